@@ -12,6 +12,7 @@ from typing import Final
 
 from deploy_chart import DATA, chart_files
 from deploy_components import component_files, documents, generated
+from deploy_observer import observer_files
 
 from ferrolb import __version__
 from ferrolb.crds import crd_names, crd_text
@@ -59,6 +60,7 @@ def wanted() -> dict[Path, str]:
     texts[ROLES / "view.yaml"] = view_manifest()
     texts |= chart_files()
     texts |= component_files()
+    texts |= observer_files()
     for folder in (CRDS, ROLES):
         names = sorted(path.name for path in texts if path.parent == folder)
         texts[folder / _INDEX] = generated({"resources": names})

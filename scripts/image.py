@@ -30,7 +30,15 @@ from image_python import (
 )
 from image_sbom import bill_of_materials
 from image_tools import ImageError
-from version import build_version, image_name, image_tag, manifest_for, set_version, write_chart
+from version import (
+    OBSERVER,
+    build_version,
+    image_name,
+    image_tag,
+    manifest_for,
+    set_version,
+    write_chart,
+)
 
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
@@ -119,9 +127,11 @@ def write_image(target: Path, names: list[str], architecture: str) -> None:
     if general := next((name for name in names if "=" not in name), None):
         manifest = target.with_name("ferrolb.yaml")
         manifest.write_text(manifest_for(general), encoding="utf-8")
+        observer = target.with_name(OBSERVER.name)
+        observer.write_text(manifest_for(general, OBSERVER), encoding="utf-8")
         chart = target.with_name("ferrolb-chart")
         write_chart(chart, _VERSION, general)
-        sys.stderr.write(f"{manifest}, {chart}: install {general}\n")
+        sys.stderr.write(f"{manifest}, {observer}, {chart}: install {general}\n")
 
 
 def main(arguments: list[str]) -> int:

@@ -35,7 +35,8 @@ def push(archive: Path, registry: str, *, is_insecure: bool) -> None:
         if subprocess.run(command, check=False).returncode:
             raise ImageError(f"{target} was not pushed")
         sys.stdout.write(f"pushed {target}\n")
-    _write_manifest(archive.with_name("ferrolb.yaml"), targets)
+    _write_manifest(archive.with_name("ferrolb.yaml"), targets, "install it")
+    _write_manifest(archive.with_name("ferrolb-observer.yaml"), targets, "only observe MetalLB")
 
 
 def _names(archive: Path) -> list[str]:
@@ -47,14 +48,14 @@ def _names(archive: Path) -> list[str]:
     return [name for image in images for name in image["RepoTags"]]
 
 
-def _write_manifest(built: Path, targets: dict[str, str]) -> None:
+def _write_manifest(built: Path, targets: dict[str, str], purpose: str) -> None:
     """Write a copy of the build's manifest, if it has one, for the pushed image."""
     text = built.read_text(encoding="utf-8") if built.exists() else ""
     for name, target in targets.items():
         if f"image: {name}\n" in text:
-            pushed = built.with_name("ferrolb-pushed.yaml")
+            pushed = built.with_name(f"{built.stem}-pushed.yaml")
             pushed.write_text(text.replace(name, target), encoding="utf-8")
-            sys.stdout.write(f"To install it: kubectl apply -f {pushed}\n")
+            sys.stdout.write(f"To {purpose}: kubectl apply -f {pushed}\n")
 
 
 def main(arguments: list[str]) -> int:

@@ -15,8 +15,9 @@ from typing import Final
 ROOT: Final = Path(__file__).resolve().parent.parent
 VERSION_FILE: Final = ROOT / "src" / "ferrolb" / "__init__.py"
 MANIFEST: Final = ROOT / "deploy" / "ferrolb.yaml"
+OBSERVER: Final = ROOT / "deploy" / "ferrolb-observer.yaml"
 CHART: Final = ROOT / "charts" / "ferrolb"
-IMAGE_FILES: Final = (MANIFEST, *sorted(ROOT.glob("deploy/base/*.yaml")))
+IMAGE_FILES: Final = (MANIFEST, OBSERVER, *sorted(ROOT.glob("deploy/base/*.yaml")))
 """The files that may name the last release's image."""
 RELEASED_DIGEST: Final = ROOT / "scripts" / "released.sha256"
 """The digest of the last release's sources; `make release` writes it."""

@@ -45,8 +45,9 @@ def test_registry_serves_each_image_unchanged_and_a_manifest_names_it(image, reg
         url = f"http://{registry}/v2/net/{name}/manifests/test"
         served = httpx2.get(url, headers={"Accept": entry["mediaType"]}, trust_env=False)
         assert served.headers["Docker-Content-Digest"] == entry["digest"]
-    manifest = image.archive.with_name("ferrolb-pushed.yaml").read_text()
-    assert re.findall(r" image: (.+)", manifest) == [f"{registry}/net/ferrolb:test"] * 2
+    for file in ("ferrolb-pushed.yaml", "ferrolb-observer-pushed.yaml"):
+        manifest = image.archive.with_name(file).read_text()
+        assert re.findall(r" image: (.+)", manifest) == [f"{registry}/net/ferrolb:test"] * 2
 
 
 def test_plain_http_is_refused_by_default(image, registry):

@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- $settings := .Values.prometheus.prometheusRule }}
 {{- if $settings.enabled }}
 {{- $inUse := "metallb_allocator_addresses_in_use_total" }}
@@ -34,4 +35,5 @@ spec:
         {{- with $settings.extraAlerts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+{{- end }}
 {{- end }}

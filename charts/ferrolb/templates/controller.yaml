@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- if .Values.controller.enabled }}
 {{- $program := list . "controller" }}
 {{- $own := .Values.controller }}
@@ -66,5 +67,6 @@ spec:
   {{- if semverCompare ">=1.27-0" .Capabilities.KubeVersion.Version }}
   unhealthyPodEvictionPolicy: AlwaysAllow
   {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}

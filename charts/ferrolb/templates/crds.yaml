@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- if .Values.crds.enabled }}
 {{- /* Deleting a definition would delete every pool with it. */}}
 {{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" }}
@@ -6,5 +7,6 @@
 {{- $_ := set $definition.metadata "annotations" (merge dict $keep ($definition.metadata.annotations | default dict)) }}
 ---
 {{ toYaml $definition }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- if .Values.dashboard.enabled }}
 apiVersion: v1
 kind: ConfigMap
@@ -11,5 +12,6 @@ kind: ConfigMap
 {{ include "ferrolb.metadata" (dict "root" . "suffix" "-console-dashboard" "namespace" "openshift-config-managed" "labels" (dict "console.openshift.io/dashboard" "true")) }}
 data:
   ferrolb.json: {{ .Files.Get "generated/dashboard-openshift.json" | toJson }}
+{{- end }}
 {{- end }}
 {{- end }}

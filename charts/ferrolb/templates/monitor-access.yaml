@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- $prometheus := .Values.prometheus }}
 {{- $rules := (.Files.Get "generated/shared.yaml" | fromYaml).prometheus }}
 {{- if $prometheus.podMonitor.enabled }}
@@ -23,5 +24,6 @@ type: kubernetes.io/service-account-token
 {{- include "ferrolb.grant" $grant }}
 {{- if $prometheus.serviceMonitor.enabled }}
 {{- include "ferrolb.grant" (merge (dict "rules" $rules.cluster "clusterScoped" true) $grant) }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- $pods := .Values.prometheus.podMonitor }}
 {{- $services := .Values.prometheus.serviceMonitor }}
 {{- range $name := include "ferrolb.programs" . | fromYamlArray }}
@@ -46,5 +47,6 @@ spec:
       bearerTokenFile: /var/run/secrets/kubernetes.io/serviceaccount/token
       {{- end }}
       {{- include "ferrolb.nonEmpty" $endpoint | nindent 6 }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- if .Values.networkpolicies.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -22,5 +23,6 @@ kind: NetworkPolicy
 spec:
   podSelector: {}
   policyTypes: [Ingress, Egress]
+{{- end }}
 {{- end }}
 {{- end }}

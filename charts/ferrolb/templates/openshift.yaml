@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- if and .Values.openshift.enabled .Values.speaker.enabled }}
 {{- $name := print (include "ferrolb.fullname" .) "-speaker" }}
 {{ (.Files.Get "generated/shared.yaml" | fromYaml).securityContextConstraints | toYaml }}
@@ -5,5 +6,6 @@
 {{- if .Values.rbac.create }}
 {{- $rule := dict "apiGroups" (list "security.openshift.io") "resources" (list "securitycontextconstraints") "resourceNames" (list $name) "verbs" (list "use") }}
 {{- include "ferrolb.grant" (dict "root" . "suffix" "-speaker-scc" "rules" (list $rule) "account" (include "ferrolb.account" (list . "speaker"))) }}
+{{- end }}
 {{- end }}
 {{- end }}

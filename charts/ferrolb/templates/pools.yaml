@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- $apis := .Capabilities.APIVersions }}
 {{- /* `helm template`, which Argo CD uses, always lists apps/v1beta1; no cluster serves it. */}}
 {{- $isCluster := and ($apis.Has "v1/Service") (not ($apis.Has "apps/v1beta1")) }}
@@ -18,5 +19,6 @@ apiVersion: metallb.io/v1beta1
 kind: {{ $kind }}
 {{ include "ferrolb.metadata" (dict "root" $ "name" .name "labels" .labels "annotations" .annotations) }}
 spec: {{- omit . "name" "labels" "annotations" | toYaml | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}

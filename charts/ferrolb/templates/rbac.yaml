@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- $rules := tpl (.Files.Get "generated/rules.yaml") . | fromYaml }}
 {{- range $program := include "ferrolb.programs" . | fromYamlArray }}
 {{- $account := include "ferrolb.account" (list $ $program) }}
@@ -29,4 +30,5 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 {{ include "ferrolb.metadata" (dict "root" . "suffix" ":view" "clusterScoped" true "labels" (dict "rbac.authorization.k8s.io/aggregate-to-view" "true")) }}
 rules: {{- toYaml $rules.view.cluster | nindent 2 }}
+{{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- if .Values.speaker.enabled }}
 {{- $program := list . "speaker" }}
 {{- $own := .Values.speaker }}
@@ -102,5 +103,6 @@ apiVersion: v1
 kind: ConfigMap
 {{ include "ferrolb.metadata" (dict "root" . "name" "metallb-excludel2") }}
 data: {{- (.Files.Get "generated/shared.yaml" | fromYaml).excludedInterfaces | toYaml | nindent 2 }}
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- if not .Values.observe.enabled }}
 {{- if and .Values.controller.enabled (ne .Values.controller.webhookMode "disabled") }}
 {{- /* The controller finds these objects by name, and writes the certificate and caBundle. */}}
 {{- $webhooks := (.Files.Get "generated/shared.yaml" | fromYaml).webhooks }}
@@ -20,4 +21,5 @@ spec:
 apiVersion: v1
 kind: Secret
 {{ include "ferrolb.metadata" (dict "root" . "name" "metallb-webhook-cert") }}
+{{- end }}
 {{- end }}

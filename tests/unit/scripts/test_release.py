@@ -15,6 +15,7 @@ ROOT = Path(__file__).parents[3]
 ENVIRONMENT = {"PATH": os.environ["PATH"], "PYTHON": sys.executable, "GIT_CONFIG_NOSYSTEM": "1"}
 FILES = {
     "src/ferrolb/__init__.py": '__version__ = "1.9.0"\n',
+    "deploy/ferrolb-observer.yaml": "image: localhost/ferrolb:1.9.0\n",
     "deploy/ferrolb.yaml": "image: localhost/ferrolb:1.9.0\n",
     "deploy/base/speaker.yaml": "image: localhost/ferrolb:1.9.0\n",
     "charts/ferrolb/Chart.yaml": 'version: "1.9.0"\nappVersion: "1.9.0"\n  version: 1.0.0\n',

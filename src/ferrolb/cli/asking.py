@@ -20,7 +20,7 @@ from ferrolb.kube import ApiClient, ClientSettings, ConfigError, load_access
 from ferrolb.survey import ApiSource, FileSource, Survey, SurveyError
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
+    from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
 _COLORS: Final = {
     Severity.OK: "green",
@@ -40,14 +40,7 @@ def _namespace(_context: click.Context, _option: click.Parameter, text: str) -> 
     return name
 
 
-_OPTIONS: Final = (
-    click.option(
-        "-o",
-        "--output",
-        type=click.Choice(["text", "wide", "json", "yaml"], case_sensitive=False),
-        default="text",
-        help="wide is text with nothing left out.",
-    ),
+_CLUSTER_OPTIONS: Final = (
     click.option(
         "--kubeconfig",
         type=click.Path(path_type=Path),
@@ -74,6 +67,17 @@ _OPTIONS: Final = (
         metavar="DIR",
         help="Read saved YAML or JSON files, or a must-gather, instead of a cluster.",
     ),
+)
+
+_OPTIONS: Final = (
+    click.option(
+        "-o",
+        "--output",
+        type=click.Choice(["text", "wide", "json", "yaml"], case_sensitive=False),
+        default="text",
+        help="wide is text with nothing left out.",
+    ),
+    *_CLUSTER_OPTIONS,
     click.option(
         "--color",
         type=click.Choice(["auto", "always", "never"]),
@@ -121,14 +125,25 @@ class Asking:
 
 def asking_options(function: Callable[..., None]) -> Callable[..., None]:
     """Add the shared options; the function gets them as `asking`."""
+    return _with_options(function, _OPTIONS)
 
+
+def cluster_options(function: Callable[..., None]) -> Callable[..., None]:
+    """Add only the options that choose the cluster; the function gets them as `asking`."""
+    return _with_options(function, _CLUSTER_OPTIONS)
+
+
+def _with_options(
+    function: Callable[..., None], options: Sequence[Callable[..., Callable[..., None]]]
+) -> Callable[..., None]:
     @functools.wraps(function)
     def collect(**values: Any) -> None:  # noqa: ANN401
-        asking = Asking(**{one.name: values.pop(one.name) for one in fields(Asking)})
+        names = values.keys() & {one.name for one in fields(Asking)}
+        asking = Asking(**{name: values.pop(name) for name in names})
         function(asking=asking, **values)
 
     decorated: Callable[..., None] = collect
-    for option in reversed(_OPTIONS):
+    for option in reversed(options):
         decorated = option(decorated)
     return decorated
 

@@ -12,6 +12,7 @@ from ferrolb.converge.ignored import explain_other_class, meant_annotation
 from ferrolb.converge.notes import MESSAGE_LIMIT_BYTES
 from ferrolb.converge.outcome import Outcome
 from ferrolb.converge.urgency import Urgency
+from ferrolb.converge.uses import uses_of_node, uses_of_service
 from ferrolb.converge.wish import wish_of
 
 __all__ = [
@@ -23,5 +24,7 @@ __all__ = [
     "explain_other_class",
     "meant_annotation",
     "reason_of",
+    "uses_of_node",
+    "uses_of_service",
     "wish_of",
 ]

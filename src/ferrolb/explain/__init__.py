@@ -7,19 +7,24 @@ with what the programs report, and adds words and remedies.
 from __future__ import annotations
 
 from ferrolb.explain.address import explain_address, users_of
+from ferrolb.explain.checks.moves import last_move, recent_moves
 from ferrolb.explain.checks.preflight import cluster_preflight
-from ferrolb.explain.checks.status import cluster_status, needs_explanations
+from ferrolb.explain.checks.services import Census, State
+from ferrolb.explain.checks.status import as_sentence, cluster_status, needs_explanations
 from ferrolb.explain.finding import Finding
 from ferrolb.explain.node import explain_node
 from ferrolb.explain.peer import explain_peer
 from ferrolb.explain.pending import needs_all_services
 from ferrolb.explain.pool import explain_pool
-from ferrolb.explain.programs import controller_problem, unreached_webhook
+from ferrolb.explain.programs import controller_problem, speaker_problem, unreached_webhook
 from ferrolb.explain.service import Connection, explain_service
 
 __all__ = [
+    "Census",
     "Connection",
     "Finding",
+    "State",
+    "as_sentence",
     "cluster_preflight",
     "cluster_status",
     "controller_problem",
@@ -28,8 +33,11 @@ __all__ = [
     "explain_peer",
     "explain_pool",
     "explain_service",
+    "last_move",
     "needs_all_services",
     "needs_explanations",
+    "recent_moves",
+    "speaker_problem",
     "unreached_webhook",
     "users_of",
 ]

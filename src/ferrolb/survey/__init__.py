@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from ferrolb.survey.api import ApiSource
 from ferrolb.survey.changes import read_change
-from ferrolb.survey.checking import ask_preflight, ask_status
+from ferrolb.survey.checking import ask_preflight, ask_status, read_everything
 from ferrolb.survey.explaining import Explainer
 from ferrolb.survey.files import FileSource, parse_documents, read_documents
 from ferrolb.survey.following import follow_answers
@@ -31,5 +31,6 @@ __all__ = [
     "parse_target",
     "read_change",
     "read_documents",
+    "read_everything",
     "read_manifests",
 ]

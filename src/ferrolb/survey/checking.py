@@ -1,4 +1,4 @@
-"""Reads what `status` and `preflight` need."""
+"""Reads what `status`, `preflight` and `ui` need."""
 
 from __future__ import annotations
 
@@ -37,14 +37,7 @@ async def ask_preflight(survey: Survey, *, ignore: Collection[str] = ()) -> Answ
 
 async def ask_status(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
     """Summarize the installation."""
-    await survey.read_configuration()
-    await asyncio.gather(
-        survey.read_services(),
-        survey.read_announcements(),
-        survey.read_all_events({"reason": "nodeAssigned"}),
-        survey.read_all_events({"type": "Warning"}),
-    )
-    survey.require("Service")
+    await _read_services(survey)
     if explains := needs_explanations(Decisions(survey.snapshot())):
         await survey.read_endpoints()
     await _read_programs(survey)
@@ -53,6 +46,28 @@ async def ask_status(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
     if explains or decisions.view.pools.pools.keys() - decisions.assigner.counters.keys():
         decisions = Decisions(survey.snapshot())
     return cluster_status(decisions, ignore=ignore)
+
+
+async def read_everything(survey: Survey) -> Decisions:
+    """Read enough for the status, and to explain any object without another request."""
+    await _read_services(survey)
+    of_nodes = Query(namespace="default", fields={"involvedObject.kind": "Node"})
+    await asyncio.gather(survey.read_endpoints(), survey.read_objects(kube.EVENTS, of_nodes))
+    if any(one.unknown_annotations for one in survey.snapshot().services.values()):
+        await survey.read_objects(kube.SERVICES)
+    await _read_programs(survey)
+    return Decisions(survey.snapshot())
+
+
+async def _read_services(survey: Survey) -> None:
+    await survey.read_configuration()
+    await asyncio.gather(
+        survey.read_services(),
+        survey.read_announcements(),
+        survey.read_all_events({"reason": "nodeAssigned"}),
+        survey.read_all_events({"type": "Warning"}),
+    )
+    survey.require("Service")
 
 
 async def _read_programs(survey: Survey) -> None:

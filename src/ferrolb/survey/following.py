@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from ferrolb.answer import Answer, Severity
 from ferrolb.kube import half_to_full
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
     from ferrolb.kube import ApiClient
 
+T = TypeVar("T")
+
 _SETTLE_S: Final = 1.0
 """After a change: one `kubectl apply` causes several, and the programs need a moment."""
 
@@ -30,8 +32,8 @@ _RETRY: Final = Backoff(base_s=0.5, cap_s=15.0)
 
 
 async def follow_answers(
-    client: ApiClient, question: Callable[[Survey], Awaitable[Answer]], *, lb_namespace: str = ""
-) -> AsyncGenerator[Answer, None]:
+    client: ApiClient, question: Callable[[Survey], Awaitable[T]], *, lb_namespace: str = ""
+) -> AsyncGenerator[T | Answer, None]:
     """Yield answers without end; during an outage, that the answer is not known.
 
     Raises:
@@ -44,7 +46,7 @@ async def follow_answers(
             source.changed.clear()
             began = clock()
             try:
-                answer = await question(Survey(source, lb_namespace=lb_namespace))
+                answer: T | Answer = await question(Survey(source, lb_namespace=lb_namespace))
                 has_answered, outage = True, None
             except SurveyError as error:
                 # a starting API server refuses requests until it has read the roles

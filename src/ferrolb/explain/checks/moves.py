@@ -30,18 +30,35 @@ def recent_moves(decisions: Decisions) -> list[ServiceKey]:
             or service.allocated_from in decisions.view.routed_pools
         ):
             continue
-        own = [
-            one
-            for one in events
-            if text_at(one, "reason") == "nodeAssigned"
-            and text_at(one, "involvedObject", "uid") in {"", service.uid}
-            and '"bgp"' not in text_at(one, "message")
-        ]
+        own = _announcements(snapshot, key)
         recent = {_node(one) for one in own if _is_recent(snapshot, one, "lastTimestamp")}
         earlier = {_node(one) for one in own if not _is_recent(snapshot, one, "firstTimestamp")}
         if len(recent) > 1 or (earlier and recent - earlier):
             moved.append(key)
     return sorted(moved)
+
+
+def last_move(snapshot: Snapshot, key: ServiceKey) -> tuple[str, str, str]:
+    """Return the timestamp, former node and new node for a Service of `recent_moves`."""
+    current = snapshot.layer2.get(key, {})
+    *earlier, new = sorted(
+        _announcements(snapshot, key),
+        key=lambda one: (text_at(one, "lastTimestamp"), _node(one) in current),
+    )
+    former = next(one for one in reversed(earlier) if _node(one) != _node(new))
+    # an event that began before the former node's was repeated when the address came back
+    is_back = text_at(new, "firstTimestamp") < text_at(former, "lastTimestamp")
+    return text_at(new, "lastTimestamp" if is_back else "firstTimestamp"), _node(former), _node(new)
+
+
+def _announcements(snapshot: Snapshot, key: ServiceKey) -> list[JsonObject]:
+    return [
+        one
+        for one in snapshot.events[key]
+        if text_at(one, "reason") == "nodeAssigned"
+        and text_at(one, "involvedObject", "uid") in {"", snapshot.services[key].uid}
+        and '"bgp"' not in text_at(one, "message")
+    ]
 
 
 def _node(event: JsonObject) -> str:

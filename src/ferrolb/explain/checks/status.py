@@ -37,9 +37,14 @@ def needs_explanations(decisions: Decisions) -> bool:
     return bool(Census(decisions).suspects())
 
 
-def cluster_status(decisions: Decisions, *, ignore: Collection[str] = ()) -> Answer:
-    """Return what is wrong now, and an overview of programs, Services and pools."""
-    census = Census(decisions)
+def cluster_status(
+    decisions: Decisions, *, ignore: Collection[str] = (), census: Census | None = None
+) -> Answer:
+    """Return what is wrong now, and an overview of programs, Services and pools.
+
+    A caller that needs the state of each Service passes a new `census`, which is examined here.
+    """
+    census = census or Census(decisions)
     every = _findings(decisions, census)
     findings = ranked(every, ignore)
     programs = {"controller": _controllers(decisions), "speakers": _speakers(decisions)}
@@ -61,7 +66,7 @@ def cluster_status(decisions: Decisions, *, ignore: Collection[str] = ()) -> Ans
     return Answer(
         severity=first.severity,
         code=first.code,
-        verdict=_sentence(first.text),
+        verdict=as_sentence(first.text),
         causes=(
             *(one for one in others if one.severity is not Severity.WARNING),
             *overview,
@@ -193,7 +198,7 @@ def _tag(pod: ProgramPod) -> str:
     return pod.image.partition("@")[0].rpartition("/")[2].partition(":")[2]
 
 
-def _sentence(clause: str) -> str:
+def as_sentence(clause: str) -> str:
     """Capitalize the first word, unless it may be a name."""
     if clause.startswith(("the ", "on ", "a ", "no ", "neither ", "pool ", "pools ")):
         clause = clause[0].upper() + clause[1:]

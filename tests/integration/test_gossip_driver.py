@@ -36,7 +36,7 @@ from ferrolb.gossip import (
     derive_key,
 )
 from ferrolb.model import NodeName
-from ferrolb.net import GossipBindError, GossipDriver, Rejoin, aes_gcm
+from ferrolb.net import AnsweringLoop, GossipBindError, GossipDriver, Rejoin, aes_gcm
 
 pytestmark = pytest.mark.alone
 
@@ -136,7 +136,8 @@ def play(scene: Callable[[], Awaitable[None]]) -> None:
         asyncio.get_running_loop().set_exception_handler(lambda _, context: errors.append(context))
         await scene()
 
-    asyncio.run(watched())
+    with asyncio.Runner(loop_factory=AnsweringLoop) as runner:
+        runner.run(watched())
     assert errors == []
 
 

@@ -43,7 +43,7 @@ from ferrolb.gossip.values import (
     SuspicionDenied,
     UserMessage,
 )
-from ferrolb.gossip.watch import Watch
+from ferrolb.gossip.watch import BEAT, Watch
 from ferrolb.model import NodeName
 
 if TYPE_CHECKING:
@@ -225,10 +225,27 @@ class Membership:
         self._context.outbox.send_bare(to, [message])
         return True
 
+    def on_routine_datagram(self, data: bytes, *, now: float) -> bool:
+        """Take a datagram in if it is a neighbour's expected ping or ack; an optional shortcut.
+
+        Returns:
+            True: only `datagrams_to_send` needs a look. False: pass it to `on_datagram`.
+        """
+        if self._watch is None:
+            return False
+        keyring = self._context.keyring
+        try:
+            content = data if keyring is None else keyring.open(data, b"")
+        except MalformedError:
+            return False
+        return self._watch.on_routine(content, now=now)
+
     def on_datagram(self, data: bytes, source: SocketAddress, *, now: float) -> list[Event]:
         """Take a datagram in, whatever it holds."""
         content = self._decrypted(data)
         if content is not None:
+            if self._watch is not None and self._watch.on_routine(content, now=now):
+                return self._finish_call(now=now)
             opened = OpenedDatagram(content)
             if opened.drops:
                 self._context.drops.update(opened.drops)
@@ -240,7 +257,10 @@ class Membership:
         """Do what is due; harmless when early."""
         while (popped := self._context.timers.pop(now)) is not None:
             timer, due = popped
-            self._on_timer(timer, now=now, due=due)
+            if timer is BEAT and self._watch is not None:  # by far the most frequent
+                self._watch.on_beat(now=now, due=due)
+            else:
+                self._on_timer(timer, now=now, due=due)
         return self._finish_call(now=now)
 
     def next_deadline(self) -> float | None:
@@ -354,7 +374,7 @@ class Membership:
                 self._prober.on_tick(now=now)
             case TimerKind.TURN:
                 self._streams.on_turn(now=now)
-            case TimerKind.WATCH | TimerKind.WATCH_VERDICT | TimerKind.HERALD:
+            case TimerKind.WATCH_VERDICT | TimerKind.HERALD:
                 self._on_watch(timer, now=now, due=due)
             case _:
                 self._on_round(timer.kind, now=now)
@@ -362,8 +382,6 @@ class Membership:
     def _on_watch(self, timer: Timer, *, now: float, due: float) -> None:
         if timer.kind is TimerKind.HERALD:
             self._heralds.on_timeout(now=now)
-        elif self._watch is not None and timer.kind is TimerKind.WATCH:
-            self._watch.on_beat(now=now, due=due)
         elif self._watch is not None:
             self._watch.on_verdict(timer.subject, now=now, due=due)
 

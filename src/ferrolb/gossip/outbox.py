@@ -65,6 +65,10 @@ class Outbox:
             content = min(compressed(content), content, key=len)
         if has_checksum:
             content = with_checksum(content)
+        self.send_uncompressed(to, content)
+
+    def send_uncompressed(self, to: SocketAddress, content: bytes) -> None:
+        """Only encrypt and send: compressing frequent pings with long names would be costly."""
         if self._keyring is not None:
             content = self._keyring.seal(content, _NO_AAD)
         self._datagrams.append(Datagram(to, content))

@@ -29,6 +29,8 @@ class Neighbour(NamedTuple):
     distance: int
     is_caller: bool
     """Whether it is the one of the two that pings."""
+    is_reserve: bool = False
+    """Whether nearer members watch it, so that it needs pings only when those fall silent."""
 
 
 def neighbours(
@@ -56,9 +58,9 @@ def neighbours(
                 found.append(Neighbour(node, ahead, is_caller=False))
             continue
         back = (bisect_left(ring, node.place) - 1 - own) % size + 1
-        if min(ahead, back) <= REACH:
+        if (distance := min(ahead, back)) <= REACH:
             is_caller = (back, node.place) < (ahead, me.place)
-            found.append(Neighbour(node, min(ahead, back), is_caller))
+            found.append(Neighbour(node, distance, is_caller, is_reserve=distance > 1))
     # a sender can claim thousands of members that do not exist: they come last
     return nsmallest(
         WATCHED_MAX,

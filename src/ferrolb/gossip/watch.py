@@ -3,16 +3,21 @@
 Of two neighbours one pings and the other answers: both hear that the other lives. What it finds
 is said in memberlist's own words, a suspicion, so every member understands it and the suspect
 can deny it. Which node takes what over from a suspect is decided elsewhere.
+
+Waking up is what costs CPU time. So at rest a member exchanges pings only with the nearest
+neighbour on either side. The next ones are a reserve, for adjacent members that fail together.
 """
 
 from __future__ import annotations
 
+import math
 from collections import deque
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.gossip.messages import Ack, Dead, Ping, Suspect, encode_message
-from ferrolb.gossip.ring import neighbours
+from ferrolb.gossip.ring import Neighbour, neighbours
+from ferrolb.gossip.routine import Template
 from ferrolb.gossip.timers import Timer, TimerKind, next_in_phase
 from ferrolb.gossip.values import MemberHeard, MemberState
 
@@ -22,7 +27,7 @@ if TYPE_CHECKING:
     from ferrolb.gossip.context import Context
     from ferrolb.gossip.heralds import Heralds
     from ferrolb.gossip.roster import Node, Roster
-    from ferrolb.gossip.values import Member
+    from ferrolb.gossip.values import Member, SocketAddress
     from ferrolb.model import NodeName
 
 PING_S: Final = 0.05
@@ -36,6 +41,13 @@ ANSWER_S: Final = 0.055
 
 LATE_S: Final = 0.025
 """What the ping of a neighbour may be late before it is pinged itself."""
+
+OVERDUE_S: Final = 0.01
+"""What a ping or an ack may be late before the reserve is pinged too."""
+
+SHIFT_S: Final = 0.0005
+"""The most that one ping of a neighbour moves the own beat. Beats spread within a few seconds, and
+the next neighbour does not notice so small a delay."""
 
 STALL_S: Final = 0.1
 """A timer that is so late says that this program stood still: its verdicts are worth nothing."""
@@ -55,11 +67,14 @@ _PROCESS_BYTES: Final = 4
 """Each watching member says in its acks which process it is. memberlist leaves room for that, and
 ignores it."""
 
-_BEAT: Final = Timer(TimerKind.WATCH)
+BEAT: Final = Timer(TimerKind.WATCH)
 """When all are pinged: it costs less to wake up once. Each member has a beat of its own, so one is
 pinged by its watchers at different times."""
 
 _CALL: Final = -1
+
+_ALIVE: Final = MemberState.ALIVE
+"""Looking up a member of an enum is slow in Python 3.11."""
 
 _PINGS_MAX: Final = 64
 """Unanswered pings remembered of one member; the oldest one is always kept."""
@@ -70,6 +85,13 @@ class _Pulse:
     """One member that is watched."""
 
     node: Node
+    ping_to: Template
+    # its ping, as long as it has this address
+    ping_from: Template
+    address: SocketAddress
+    # its ack, once `process` is known
+    ack_from: Template | None = None
+    is_reserve: bool = False
     # it pings this member, and not the other way round
     is_caller: bool = False
     # unanswered pings since the last sign of life: sequence number and time; _CALL: one of its own
@@ -97,8 +119,21 @@ class _Pulse:
         sequence, due = self.pings[0]
         return sequence == _CALL and now < due + LATE_S
 
+    def is_trusted(self) -> bool:
+        """Return whether it has answered, and no member suspects it."""
+        return (
+            self.process is not None
+            and self.suspected_at is None
+            and self.node.state is _ALIVE
+            and self.node.has_answered
+        )
+
     def _misses(self, now: float) -> int:
         return 2 * MISSES if now < self.damped_until else MISSES
+
+
+def _ping_template(sender: Node, *, to: Node) -> Template:
+    return Template(Ping(sequence=0, node=to.name, source=sender.address, source_node=sender.name))
 
 
 class Watch:
@@ -124,6 +159,7 @@ class Watch:
         self._phase = 0.0
         self._beats = 0
         self._process = context.random.randrange(256**_PROCESS_BYTES).to_bytes(_PROCESS_BYTES)
+        self._ack = Template(Ack(sequence=0, payload=self._process))
 
     def answer(self, ping: Ping) -> Ack:
         """Return the answer to a ping."""
@@ -132,11 +168,11 @@ class Watch:
     def start(self, *, now: float) -> None:
         """Begin to watch."""
         self._phase = now + self._context.random.random() * PING_S
-        self._context.set_timer(_BEAT, self._phase)
+        self._context.set_timer(BEAT, self._phase)
 
     def stop(self) -> None:
         """Stop watching all members."""
-        self._context.timers.discard(_BEAT)
+        self._context.timers.discard(BEAT)
         for number in tuple(self._pulses):
             self._forget(number)
 
@@ -161,16 +197,24 @@ class Watch:
         return min(estimate, pulse.pings[0][1]) if pulse is not None and pulse.pings else estimate
 
     def on_beat(self, *, now: float, due: float) -> None:
-        """Ping all that are watched."""
+        """Ping the members that are due; the reserve only while another member is overdue."""
         if now - due > STALL_S:
             self._excuse_everybody()
-        self._context.set_timer(_BEAT, next_in_phase(self._phase, PING_S, now))
+        # the phase may have moved since this beat was set, which must not repeat it
+        after = max(now, due + PING_S / 2)
+        self._context.set_timer(BEAT, next_in_phase(self._phase, PING_S, after))
         is_slow = self._beats % SLOW_BEATS == 0
         self._beats += 1
         if is_slow and self._roster.members is not self._members:
             self._assign()
+        needs_reserve = self._is_any_overdue(now)
         for pulse in self._pulses.values():
-            is_due = is_slow if pulse.node.state.is_gone else not pulse.is_awaited(now)
+            if pulse.node.state is not _ALIVE and pulse.node.state.is_gone:
+                is_due = is_slow
+            elif pulse.is_reserve:
+                is_due = needs_reserve or bool(pulse.pings) or not pulse.is_trusted()
+            else:
+                is_due = not pulse.is_awaited(now)
             if is_due:
                 self._ping(pulse, now=now)
 
@@ -201,21 +245,62 @@ class Watch:
         Not while there is doubt about it: only an answer shows that it hears others, too.
         """
         pulse = self._pulses.get(node.number)
-        if (
-            pulse is not None
-            and pulse.is_caller
-            and pulse.process is not None
-            and pulse.suspected_at is None
-            and node.state is MemberState.ALIVE
-        ):
-            pulse.pings.clear()
-            pulse.pings.append((_CALL, now + PING_S))
+        if pulse is not None and pulse.is_caller and pulse.is_trusted():
+            self._on_call(pulse, now=now)
+
+    def on_routine(self, content: bytes, *, now: float) -> bool:
+        """Handle the expected ping or ack of a trusted member; return False for anything else.
+
+        The effect is that of decoding it. No timer changes, and there is no event.
+        """
+        for pulse in self._pulses.values():
+            if pulse.is_caller:
+                sequence = pulse.ping_from.match(content)
+                if sequence is not None:
+                    return self._on_routine_ping(pulse, sequence, now=now)
+            elif (
+                pulse.pings
+                and pulse.ack_from is not None
+                and pulse.ack_from.match(content) == pulse.pings[-1][0]
+                and pulse.is_trusted()
+            ):
+                pulse.pings.clear()
+                return True
+        return False
 
     def on_ack(self, ack: Ack, *, now: float) -> bool:
         """Handle an answer; return False if no ping awaits it."""
         for pulse in self._pulses.values():
             if any(number == ack.sequence for number, _ in pulse.pings):
                 self._on_answer(pulse, ack, now=now)
+                return True
+        return False
+
+    def _on_routine_ping(self, pulse: _Pulse, sequence: int, *, now: float) -> bool:
+        """Answer it, unless the answer may have to carry gossip or an accusation."""
+        context = self._context
+        if len(context.broadcasts) or not pulse.is_trusted() or pulse.address != pulse.node.address:
+            return False
+        context.outbox.send_uncompressed(pulse.address, self._ack.encode(sequence))
+        self._on_call(pulse, now=now)
+        return True
+
+    def _on_call(self, pulse: _Pulse, *, now: float) -> None:
+        """Await the caller's next ping, and move the own beat towards the middle between two.
+
+        This member shows that it lives by its pings and by its acks. If they alternate evenly,
+        its death is noticed up to half a beat sooner than if they coincide. The sine makes the
+        beats of a ring settle also where not all can be in the middle, as with three members.
+        """
+        pulse.pings.clear()
+        pulse.pings.append((_CALL, now + PING_S))
+        self._phase += SHIFT_S * math.sin(math.tau * (self._phase - now) / PING_S)
+
+    def _is_any_overdue(self, now: float) -> bool:
+        """Return whether a member outside the reserve owes a ping or an ack."""
+        for pulse in self._pulses.values():
+            is_overdue = pulse.pings and pulse.pings[0][1] + OVERDUE_S < now
+            if is_overdue and not pulse.is_reserve and not pulse.node.state.is_gone:
                 return True
         return False
 
@@ -229,8 +314,9 @@ class Watch:
                 pulse.damped_until = now + DAMPED_S
             pulse.suspected_at = None
             self._context.timers.discard(Timer(TimerKind.WATCH_VERDICT, node.number))
-        pulse.process = ack.payload
-        if node.state is not MemberState.ALIVE:
+        if ack.payload != pulse.process:
+            pulse.process, pulse.ack_from = ack.payload, Template(ack)
+        if node.state is not _ALIVE:
             self._context.tell(MemberHeard(node.member()))
             self._accuse(node)
 
@@ -248,13 +334,7 @@ class Watch:
         if len(pulse.pings) >= _PINGS_MAX:
             del pulse.pings[1]
         pulse.pings.append((sequence, now))
-        ping = Ping(
-            sequence=sequence,
-            node=node.name,
-            source=context.address,
-            source_node=context.name,
-        )
-        context.outbox.send_bare(node.address, [encode_message(ping)])
+        context.outbox.send_uncompressed(node.address, pulse.ping_to.encode(sequence))
 
     def _expect(self, pulse: _Pulse, *, now: float) -> None:
         """Set the time at which the silence of a member will have lasted for too long."""
@@ -277,15 +357,24 @@ class Watch:
             return
         living = [node for node in self._roster.order if not node.state.is_gone]
         found = neighbours(me, living, is_watcher=self._is_watcher)
-        wanted = {one.node.number: (one.node, one.is_caller) for one in found}
+        wanted = {one.node.number: one for one in found}
         for name in self._attended:
             node = self._roster.find(name)
             if node is not None and node is not me:
-                wanted[node.number] = (node, False)
+                wanted[node.number] = Neighbour(node, 0, is_caller=False)
         for number in self._pulses.keys() - wanted:
             self._forget(number)
-        for number, (node, is_caller) in wanted.items():
-            self._pulses.setdefault(number, _Pulse(node)).is_caller = is_caller
+        for number, one in wanted.items():
+            pulse = self._pulses.get(number)
+            if pulse is None or pulse.address != one.node.address:
+                pulse = self._pulses[number] = _Pulse(
+                    one.node,
+                    ping_to=_ping_template(me, to=one.node),
+                    ping_from=_ping_template(one.node, to=me),
+                    address=one.node.address,
+                )
+            pulse.is_reserve = one.is_reserve
+            pulse.is_caller = one.is_caller and not one.is_reserve
 
     def _forget(self, number: int) -> None:
         del self._pulses[number]

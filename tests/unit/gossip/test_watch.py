@@ -51,10 +51,10 @@ def test_all_members_suspect_a_dead_one_within_a_third_of_a_second(count):
 
 
 @pytest.mark.parametrize(
-    ("count", "neighbours"), [(2, 1), (3, 2), (5, 4), (8, 4), (40 if IS_LONG else 16, 4)]
+    ("count", "neighbours"), [(2, 1), (3, 2), (5, 2), (8, 2), (40 if IS_LONG else 16, 2)]
 )
-def test_a_member_sends_one_datagram_a_beat_to_each_of_four_neighbours(count, neighbours):
-    """To two of them a ping, to two an answer, in a cluster of any size."""
+def test_a_member_sends_one_datagram_a_beat_to_each_of_two_neighbours(count, neighbours):
+    """To one of them a ping, to the other an answer, in a cluster of any size."""
     network = WatchingNetwork()
     hosts = network.cluster(count)
     network.run(10)  # until there is no news
@@ -72,6 +72,30 @@ def test_a_member_that_only_hears_or_only_speaks_is_suspected(count):
         cut(network, 1)
         network.run(0.35)
         assert any("n1" in names for _, names in suspicions(network, 2))
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_four_members_that_die_together_are_all_suspected_soon(seed):
+    """Two of them have lost both of their nearest neighbours."""
+    network = WatchingNetwork(seed)
+    network.cluster(5)
+    network.run(1)
+    for number in range(2, 6):
+        network.crash(number)
+    network.run(0.37)
+    assert suspicions(network, 1)[-1][1] == {"n2", "n3", "n4", "n5"}
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_the_time_of_a_crash_within_a_beat_matters_little(seed):
+    """If a member's pings and acks coincided, it would take up to 305 ms."""
+    for delay_ms in range(0, 50, 10):
+        network = WatchingNetwork(seed)
+        network.cluster(3)
+        network.run(6 + delay_ms / 1000)
+        network.crash(1)
+        network.run(0.294)
+        assert suspicions(network, 2)
 
 
 def test_a_judge_that_stood_still_suspects_nobody():

@@ -71,7 +71,7 @@ def start_alone() -> list[str]:
 def freeze(lasts_s: float, **checks: bool) -> Scenario:
     def run() -> list[str]:
         found: list[str] = []
-        for seed in range(5, 10):  # the pings of each come at other times
+        for seed in range(10, 15):  # the pings of each come at other times
             world, owner = settled(seed)
             began = world.now
             world.freeze(owner)
@@ -125,7 +125,7 @@ FAULTS = {
     ),
     "the window is too thin": (freeze(0.3, may_move=False), (watch, "MISSES", 3)),
     "a suspicion reaches nobody else": (
-        lambda: crash(15, services=15),
+        lambda: crash(14, services=15),
         (heralds.Heralds, "tell", lambda *_, **_k: None),
     ),
     "what came during a freeze is answered after it": (

@@ -6,7 +6,7 @@ from modulefinder import ModuleFinder
 from pathlib import Path
 from typing import Final
 
-from image_tools import ImageError, run
+from image_tools import run
 
 _SOURCE: Final = Path(__file__).resolve().parent.parent
 _STARTED: Final = (
@@ -31,7 +31,7 @@ _UNUSED: Final = (
     *("config-*", "lib-dynload/_codecs_*", "lib-dynload/_curses*", "lib-dynload/_dbm*"),
     *("lib-dynload/_gdbm*", "lib-dynload/_test*", "lib-dynload/_xxtest*", "lib-dynload/_sqlite3*"),
     *("lib-dynload/_bz2*", "lib-dynload/_lzma*", "lib-dynload/_crypt*", "lib-dynload/nis*"),
-    *("lib-dynload/readline*", "sqlite3", "curses", "dbm"),
+    *("lib-dynload/readline*", "sqlite3", "curses", "dbm", "sitecustomize.*"),
 )
 """Parts of Python's library that the programs never load, or whose own libraries are not there."""
 
@@ -106,11 +106,9 @@ def compile_all(root: Path, *folders: Path, interpreter: Path) -> None:
     [multiarch] = (interpreter / "usr/lib").glob("*-linux-gnu")
     [loader] = multiarch.glob("ld-linux-*")
     python = interpreter / f"usr/bin/python{version_of_python(interpreter)}"
-    done = run(
-        *(loader, "--library-path", multiarch, python),
-        *("-s", "-m", "compileall", "-q", "-f", "--invalidation-mode", "unchecked-hash"),
-        *("-s", root, "-p", "/", *folders),
+    run(
+        *(loader, "--library-path", multiarch, python, "-s", "-B"),
+        *("-X", "no_debug_ranges"),  # tracebacks name lines but no columns, which saves 0.4 MiB
+        *(_SOURCE / "scripts" / "image_bytecode.py", root, *folders),
         environment={"PYTHONHASHSEED": "0"},
     )
-    if done:
-        raise ImageError(done.decode().splitlines()[0])

@@ -48,6 +48,14 @@ def test_programs_start_on_a_read_only_root_as_anybody(image: BuiltImage, tmp_pa
     assert "Read-only file system" in written.stderr
 
 
+def test_only_commands_have_docstrings(image: BuiltImage, tmp_path: Path):
+    assert "Announce the Services'" in image.run("/speaker", "--help", volume=tmp_path).stdout
+    code = "import json, ferrolb; print(json.loads.__doc__, ferrolb.__doc__); json.loads(0)"
+    done = image.run("/usr/bin/python3", "-I", "-c", code, volume=tmp_path)
+    assert done.stdout == "None None\n"
+    assert "raise TypeError(" in done.stderr  # a traceback still shows the right line
+
+
 def test_everything_there_can_be_loaded(image: BuiltImage, tmp_path: Path):
     """Nothing lacks a library, and no command lacks the room it needs."""
     done = image.run("/usr/bin/python3", "-I", "-c", IMPORT_ALL, volume=tmp_path)

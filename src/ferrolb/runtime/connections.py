@@ -14,9 +14,10 @@ from email.utils import formatdate
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-import uvicorn
 from typing_extensions import override
+from uvicorn.config import Config
 from uvicorn.protocols.http.h11_impl import H11Protocol
+from uvicorn.server import Server
 
 from ferrolb.telemetry import get_logger
 
@@ -61,7 +62,7 @@ async def serve_http(
     `max_connections` the oldest is, first of those that have asked nothing.
     """
     logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # else a line for each bad request
-    config = uvicorn.Config(
+    config = Config(
         app,
         http=_Connection,
         ws="none",  # nor is the library loaded, where one is installed
@@ -86,10 +87,10 @@ async def serve_http(
         await connections.close()
 
 
-class _Server(uvicorn.Server):
+class _Server(Server):
     """A server that leaves the signals to the program, and accepting to `_Connections`."""
 
-    def __init__(self, config: uvicorn.Config) -> None:
+    def __init__(self, config: Config) -> None:
         super().__init__(config)
         self.is_over = asyncio.Event()
 
@@ -108,7 +109,7 @@ class _Server(uvicorn.Server):
 class _Connection(H11Protocol):
     """One client."""
 
-    def __init__(self, server: uvicorn.Server) -> None:
+    def __init__(self, server: Server) -> None:
         super().__init__(server.config, server.server_state, app_state={})
         self.answered = 0
         self.closed = asyncio.Event()
@@ -132,9 +133,7 @@ class _Connection(H11Protocol):
 class _Connections:
     """The clients of one server."""
 
-    def __init__(
-        self, server: uvicorn.Server, tls: ssl.SSLContext | None, max_connections: int
-    ) -> None:
+    def __init__(self, server: Server, tls: ssl.SSLContext | None, max_connections: int) -> None:
         self._server = server
         self._tls = tls
         self._max = max_connections

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import sys
+from contextlib import suppress
 from typing import Final, Literal
 
 _OFTEN: Final = (700, 10, 1)
@@ -32,10 +33,19 @@ def freeze_loaded_objects() -> None:
     objects from the API none does, and a program grows only so many times by a tenth.
     """
     gc.collect()
+    _return_free_memory()
     _freeze()
     gc.set_threshold(*_OFTEN)
     if _freeze_more not in gc.callbacks:
         gc.callbacks.append(_freeze_more)
+
+
+def _return_free_memory() -> None:
+    """Return the freed buffers of the first lists to the system: 2 MiB with 2,000 Services."""
+    with suppress(ImportError, AttributeError):  # only glibc has `malloc_trim`
+        import ctypes  # noqa: PLC0415 - an optional part of Python
+
+        ctypes.CDLL(None).malloc_trim(ctypes.c_size_t(0))
 
 
 def _freeze_more(phase: Literal["start", "stop"], info: dict[str, int]) -> None:

@@ -1,7 +1,7 @@
 """What a speaker has in memory: most of it is code, so what is loaded by accident counts.
 
-Tried for less memory, and not worth it: requests without httpx2 (1.7 MB), `PYTHONOPTIMIZE=2`
-(3.4 MB, but no asserts and no help texts), glibc's settings for malloc (0.4 MB at most).
+Tried for less memory, and not worth it: requests without httpx2 (1.7 MB), glibc's settings for
+malloc (0.4 MB at most), `PYTHONMALLOC=malloc` (1.6 MB more).
 pycryptodome is smaller than cryptography, but without AES-NI it encrypts by tables in memory,
 which leak the key to any process that shares the cache.
 """
@@ -10,12 +10,18 @@ import json
 import subprocess
 import sys
 
+from ferrolb.cli.deferred import DEFERRED
+
 RUN = """
-import asyncio, json, sys
+import asyncio, contextlib, json, sys
 before = set(sys.modules)
-import ferrolb.cli.speaker, ferrolb.speaker
+import ferrolb.cli
+sys.argv[1:] = ["speaker", "--node-name=n1", "--kubeconfig=/dev/null"]
+with contextlib.suppress(SystemExit):
+    ferrolb.cli.main()
 from ferrolb.kube import Access, ApiClient, UnreachableError
 from ferrolb.runtime import Health, bind_socket, health_app, serve_http
+from ferrolb.telemetry import get_logger, new_registry, render
 
 async def work():
     listener = bind_socket("127.0.0.1", 0)
@@ -29,21 +35,20 @@ async def work():
         try:
             await client.get("/")
         except UnreachableError:
-            pass
+            get_logger().error("failed", exc_info=True, path=listener)
+    render(new_registry())
 
 asyncio.run(work())
-after = [name for name, module in sys.modules.items() if getattr(module, "__file__", None)]
+after = [name for name, module in sys.modules.items() if hasattr(module, "__builtins__")]
 print(json.dumps(sorted(set(after) - before)))
 """
 """Loads what a speaker does, and has it answer and ask once: libraries load parts of them late."""
 
 LIBRARIES = {
-    *("anyio", "click", "h11", "httpcore2", "httpx2", "idna", "msgspec"),
+    *("anyio", "click", "h11", "httpcore2", "httpx2", "msgspec"),
     *(
         "prometheus_client",
-        "socksio",
         "structlog",
-        "truststore",
         "typing_extensions",
         "uvicorn",
         "yaml",
@@ -57,8 +62,9 @@ WHERE_INSTALLED = {"h2", "hpack", "hyperframe", "sniffio"}
 
 def test_a_speaker_loads_no_more_than_it_uses():
     done = subprocess.run([sys.executable, "-c", RUN], capture_output=True, text=True, check=True)
-    loaded = set(json.loads(done.stdout))
+    loaded = set(json.loads(done.stdout.splitlines()[-1]))
     others = {name.partition(".")[0] for name in loaded} - set(sys.stdlib_module_names)
     assert others - WHERE_INSTALLED == {*LIBRARIES, "ferrolb"}
     rooms = {name.split(".")[1] for name in loaded if name.startswith("ferrolb.")}
-    assert not rooms & {"controller", "converge", "devserver", "ipam", "lab", "pki", "store"}
+    assert not rooms & {"controller", "converge", "explain", "ipam", "pki", "sandbox", "survey"}
+    assert not loaded & {*DEFERRED, "html", "multiprocessing"}

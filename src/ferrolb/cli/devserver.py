@@ -19,6 +19,7 @@ class _Flags:
     names: tuple[str, ...]
     rbac: bool
     faults: bool
+    pod_logs: Path | None
     log_level: str
 
 
@@ -52,6 +53,11 @@ Examples:
 @click.option("--name", "names", multiple=True, help="Further name or address for the certificate.")
 @click.option("--rbac", is_flag=True, help="Let roles and bindings decide what may be done.")
 @click.option("--faults", is_flag=True, help="Let requests fail as /ferrolb/faults says.")
+@click.option(
+    "--pod-logs",
+    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    help="Directory whose files POD.log and POD.previous.log are served as the Pods' logs.",
+)
 @click.option("--log-level", default="warn", show_default=True, help="all, debug, ... none.")
 @click.pass_context
 def command(ctx: click.Context, /, **_params: object) -> None:
@@ -81,6 +87,7 @@ def command(ctx: click.Context, /, **_params: object) -> None:
         extra_names=flags.names,
         is_rbac=flags.rbac,
         has_faults=flags.faults,
+        pod_logs=flags.pod_logs,
     )
 
     def say(endpoint: Endpoint) -> None:

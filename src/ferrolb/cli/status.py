@@ -22,6 +22,7 @@ from ferrolb.cli.asking import (
     print_answer,
     respond,
 )
+from ferrolb.cli.past import at_option, respond_about_past
 from ferrolb.survey import SurveyError, ask_status, follow_answers
 
 if TYPE_CHECKING:
@@ -36,20 +37,28 @@ if TYPE_CHECKING:
 Examples:
   ferrolb status
   ferrolb status --watch
+  ferrolb status --at 03:14
   ferrolb status --fail-on warning --ignore poolNearlyFull -o json
 
 Exit status: 0 nothing is wrong, 1 something is wrong, 2 not known.
 """,
 )
 @click.option("-w", "--watch", is_flag=True, help="Print the status again whenever it changes.")
+@at_option
 @pipeline_options
 @asking_options
-def command(*, asking: Asking, watch: bool, ignore: tuple[str, ...], fail_on: Severity) -> None:
+def command(
+    *, asking: Asking, watch: bool, at: str | None, ignore: tuple[str, ...], fail_on: Severity
+) -> None:
     """Show what is wrong now, the programs, the Services and the pools.
 
     It changes nothing, and also works where MetalLB runs.
     """
     asking, question = asking.about_installation(), partial(ask_status, ignore=ignore)
+    if at is not None:
+        if watch:
+            raise click.UsageError("--watch shows the present, not --at")
+        respond_about_past(asking, at, ignore=ignore, fail_on=fail_on)
     if not watch:
         respond(asking, question, fail_on=fail_on)
     if asking.saved is not None:

@@ -13,6 +13,7 @@ from ferrolb.controller.other_class import report_other_classes
 from ferrolb.controller.pool_definition import check_pool_definition
 from ferrolb.controller.pool_status import PoolStatusReconciler, PoolStatusTrigger
 from ferrolb.controller.pools import PoolReconciler
+from ferrolb.controller.recording import Recording
 from ferrolb.controller.review import ConfigurationReviewer
 from ferrolb.controller.services import ServiceReconciler
 from ferrolb.controller.signals import Signals
@@ -38,6 +39,7 @@ from ferrolb.kube import (
 )
 from ferrolb.model import TAKEAWAY_DELAY_S
 from ferrolb.runtime import (
+    DecisionLog,
     ObjectEvents,
 )
 from ferrolb.telemetry import (
@@ -53,7 +55,7 @@ if TYPE_CHECKING:
     from ferrolb.controller.options import ControllerOptions
     from ferrolb.controller.term import Term
     from ferrolb.kube import ApiClient, Change, NamespaceObject, RawObject, ServiceObject
-    from ferrolb.model import ServiceKey
+    from ferrolb.model import PoolSet, ServiceKey
 
 COMPONENT: Final = "metallb-controller"
 """Source of the events, as users see it in `kubectl describe` (REQ-7)."""
@@ -68,7 +70,7 @@ class Assigner:
     It is dropped when its term ends or it is `overruled`: its decisions are outdated then.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - each is a part that outlasts a term
         self,
         client: ApiClient,
         options: ControllerOptions,
@@ -77,6 +79,7 @@ class Assigner:
         metrics: ControllerMetrics,
         silent: SilentServices,
         pod: OwnPod,
+        decisions: DecisionLog,
     ) -> None:
         self._client = client
         self._options = options
@@ -86,6 +89,7 @@ class Assigner:
         self.overruled = asyncio.Event()
         self.watches = Watches(namespace=options.namespace)
         self._engine = self._make_engine()
+        self._recording = Recording(decisions, self._engine, self.watches.services)
         writer = self._writer = StatusWriter(client, metrics=self._metrics)
         self._counters = self._make_pool_status(writer)
         observer = FailureCounter(self._metrics)
@@ -148,6 +152,7 @@ class Assigner:
             metrics=self._metrics,
             signals=signals,
             guard=lambda obj, outcome: self._own_term().writing(obj, outcome),
+            record=self._recording.on_outcome,
         )
 
     def _make_coverage(self, silent: SilentServices) -> CoverageReporter:
@@ -182,8 +187,13 @@ class Assigner:
             ),
             metrics=self._metrics,
             signals=signals,
-            in_force=self._coverage.set_pools,
+            in_force=self._on_pools,
         )
+
+    def _on_pools(self, pools: PoolSet) -> None:
+        self._coverage.set_pools(pools)
+        if self._term is not None:
+            self._recording.on_pools(pools)
 
     def stand_by(self, group: asyncio.TaskGroup) -> None:
         """Follow the configuration, to know the last valid form of each pool at a takeover."""
@@ -263,6 +273,7 @@ class Assigner:
     def _subscribe_as_leader(self) -> None:
         watches = self.watches
         watches.services.subscribe(self._services.on_change)
+        watches.services.subscribe(self._recording.on_service)
         watches.pools.subscribe(self._trigger.changed)
         watches.nodes.subscribe(self._node_addresses.on_change)
         self._coverage.subscribe()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.announce import SilenceReason
@@ -10,6 +11,7 @@ from ferrolb.controller.assigner import COMPONENT, Assigner
 from ferrolb.controller.leadership import Leadership
 from ferrolb.controller.memberlist import MemberlistSecret
 from ferrolb.controller.presence import hold_identity
+from ferrolb.controller.recording import BYTES_PER_DAY
 from ferrolb.kube import (
     ApiError,
     ConfigError,
@@ -23,6 +25,7 @@ from ferrolb.kube import (
 )
 from ferrolb.rbac import Program
 from ferrolb.runtime import (
+    DecisionLog,
     Health,
     StartupError,
     require_definitions,
@@ -81,6 +84,7 @@ class _Controller:
         settings = RecorderSettings(component=COMPONENT, instance=options.pod_name)
         self._recorder = EventRecorder(client, settings, metrics=self._metrics)
         self._is_prepared = False
+        self._decisions = DecisionLog(node="", bytes_per_day=BYTES_PER_DAY)
         self._assigner = self._make_assigner()
         self._registry.register(PoolSamples(self._samples))
         rights.subscribe(self._on_rights)
@@ -93,6 +97,7 @@ class _Controller:
             metrics=self._metrics,
             silent=self._silent,
             pod=self._pod,
+            decisions=self._decisions,
         )
 
     def _samples(self) -> list[PoolSample]:
@@ -103,7 +108,7 @@ class _Controller:
 
     async def run(self) -> None:
         """Serve, and be a standby and the leader in turn."""
-        with hold_identity(self._options.pod_name) as identity:
+        with hold_identity(self._options.pod_name) as identity, closing(self._decisions):
             leadership = Leadership(
                 self._client,
                 self._options,

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ferrolb.controller.signals import Signals
     from ferrolb.converge import Engine, Outcome
     from ferrolb.kube import Cache, Change, EventRecorder, ServiceObject, StatusWriter
-    from ferrolb.model import AddressCondition, EventNote
+    from ferrolb.model import AddressCondition, EventNote, Service
     from ferrolb.telemetry import ControllerMetrics
 
     Guard = Callable[[ServiceObject, Outcome], AbstractAsyncContextManager[None]]
@@ -50,9 +50,11 @@ class ServiceReconciler:
         metrics: ControllerMetrics,
         signals: Signals,
         guard: Guard = lambda _obj, _outcome: nullcontext(),
+        record: Callable[[Service, Outcome], None] = lambda _service, _outcome: None,
     ) -> None:
         """`guard` encloses each write, and may delay or refuse it."""
         self._guard = guard
+        self._record = record
         self._services = services
         self._engine = engine
         self._writer = writer
@@ -108,6 +110,7 @@ class ServiceReconciler:
             self._unsaid[service_key] = outcome = admitted
             await self._write(obj, outcome, condition)
         self._unsaid.pop(service_key, None)
+        self._record(service, outcome)
         self._record_events(obj, outcome, unsaid)
         if condition != shown and not outcome.is_changed:
             # after the events, which report the refusal even if the status cannot be written

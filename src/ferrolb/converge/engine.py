@@ -276,6 +276,14 @@ class Engine:
         standing = self._known.get(key, _NOTHING_KNOWN).standing_events
         return tuple(event for event in standing if event.type == EventType.WARNING)
 
+    def holders(self, ip: IPAddress) -> frozenset[ServiceKey]:
+        """Return the Services that hold an address."""
+        return self._allocator.holders(ip)
+
+    def former_addresses(self, key: ServiceKey) -> tuple[IPAddress, ...]:
+        """Return what a deleted Service of this name held."""
+        return self._former.get(key)
+
     def usage(self) -> Mapping[PoolName, PoolUsage]:
         """Return the counters of every pool."""
         return self._allocator.usage()

@@ -298,11 +298,16 @@ class ApiClient:
         `silence_s` without a byte, and `UnreachableError` when the connection breaks, also in the
         middle of a line.
         """
+        async with self.stream_lines(path, options.params(), silence_s=options.silence_s) as lines:
+            yield lines
+
+    @asynccontextmanager
+    async def stream_lines(
+        self, path: ApiPath, params: Mapping[str, str], *, silence_s: float
+    ) -> AsyncIterator[AsyncIterator[bytes]]:
+        """Like `stream_watch`, for any response that consists of lines."""
         request = self._http.build_request(
-            "GET",
-            path,
-            params=options.params(),
-            timeout=self._limits(options.silence_s),
+            "GET", path, params=params, timeout=self._limits(silence_s)
         )
         response = await self._open(request, self._settings.request_timeout_s)
         try:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from ferrolb.model import find_old_name
 from ferrolb.runtime.configuration_log import ConfigurationLog
 from ferrolb.runtime.connections import serve_http
+from ferrolb.runtime.decision_log import DecisionLog
 from ferrolb.runtime.endpoints import (
     EndpointOptions,
     Health,
@@ -32,6 +33,7 @@ from ferrolb.runtime.tls import (
 __all__ = [
     "DEFAULT_NAMESPACE",
     "ConfigurationLog",
+    "DecisionLog",
     "EndpointOptions",
     "Finding",
     "Health",

@@ -35,6 +35,7 @@ class ProgramPod:
     name: str
     node: NodeName
     image: str = ""
+    container: str = ""
     is_running: bool = True
     is_ready: bool = True
     problem: str = ""
@@ -94,6 +95,7 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
         name=text_at(pod, "metadata", "name"),
         node=NodeName(text_at(pod, "spec", "nodeName")),
         image=text_at(container, "image"),
+        container=text_at(container, "name"),
         is_running=is_running,
         is_ready=is_running and all(text_at(one, "type") != "Ready" for one in failed),
         problem="" if is_running else next(filter(None, reasons), fallback),

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from ferrolb.speaker.layer2.first_use import FirstUse
     from ferrolb.speaker.layer2.services import Decide
     from ferrolb.speaker.peers.failover import Failover
+    from ferrolb.speaker.recording import Inputs
 
 
 def build_decision(
@@ -23,7 +24,7 @@ def build_decision(
     first_use: FirstUse,
     deference: Deference,
     now: Callable[[], float],
-    observe: Callable[[ServiceKey, Announce | Withhold], None],
+    observe: Callable[[ServiceKey, Inputs, Announce | Withhold], None],
 ) -> Decide:
     """Return the function that decides whether `node` announces a Service.
 
@@ -33,7 +34,7 @@ def build_decision(
     3. First use withholds a new address until probes show that no other host uses it.
     4. Without the API, deference withholds an address that another speaker keeps claiming.
 
-    `observe` receives each result.
+    `observe` receives each result with its inputs.
     """
 
     def decide_announcement(
@@ -46,7 +47,7 @@ def build_decision(
         is_routed = service is not None and service.allocated_from in view.routed_pools
         unused = first_use.review(key, service, elected, now=now(), is_routed=is_routed)
         decision = deference.review(unused)
-        observe(key, decision)
+        observe(key, (service, endpoints, view), decision)
         return decision
 
     return decide_announcement

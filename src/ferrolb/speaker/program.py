@@ -191,9 +191,11 @@ class _Speaker:
                 await asyncio.wait({work})
             finally:
                 self._shared.life.on(Input.STOPPED)
+                self._shared.recording.stop()
                 work.cancel()
                 await self._wire.handover.run(self._peers.leave)
                 await asyncio.wait({work})
+                self._shared.recording.close()
                 wire.cancel()
                 peers.cancel()
 
@@ -254,6 +256,7 @@ class _Speaker:
         self._configuration.load()
         freeze_loaded_objects()  # takes a while, and no address is answered yet
         self._shared.life.on(Input.READY)
+        self._shared.recording.start()
         if self._peers.failover is not None:
             self._wire.frames.notice_stalls()
         self._subscribe()

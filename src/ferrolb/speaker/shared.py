@@ -19,6 +19,7 @@ from ferrolb.kube import (
     RequeueAfter,
 )
 from ferrolb.speaker.life import Life
+from ferrolb.speaker.recording import Recording
 from ferrolb.speaker.watches import Watches
 from ferrolb.telemetry import (
     ClientMetrics,
@@ -54,6 +55,7 @@ class Shared:
         self.node: Final = options.node_name
         self.now: Final = asyncio.get_running_loop().time
         self.life: Final = Life()
+        self.recording: Final = Recording(self.node, self.life)
         self.watches: Final = Watches()
         self.endpoints: Final = EndpointIndex(endpoints_changed)
         self.pod: Final = OwnPod(client, namespace=options.namespace, name=options.pod_name)

@@ -10,7 +10,10 @@ from ferrolb.survey.files import FileSource, parse_documents, read_documents
 from ferrolb.survey.following import follow_answers
 from ferrolb.survey.intent import PLANNED, Intent, find_kind, parse_target, read_manifests
 from ferrolb.survey.live import LiveSource
+from ferrolb.survey.move_feed import MoveFeed
+from ferrolb.survey.pod_logs import read_pod_logs
 from ferrolb.survey.reading import Survey
+from ferrolb.survey.saved_logs import read_saved_logs, read_saved_moves
 from ferrolb.survey.source import Query, SurveyError
 
 __all__ = [
@@ -20,6 +23,7 @@ __all__ = [
     "FileSource",
     "Intent",
     "LiveSource",
+    "MoveFeed",
     "Query",
     "Survey",
     "SurveyError",
@@ -33,4 +37,7 @@ __all__ = [
     "read_documents",
     "read_everything",
     "read_manifests",
+    "read_pod_logs",
+    "read_saved_logs",
+    "read_saved_moves",
 ]

@@ -130,6 +130,16 @@ class Survey:
             },
         )
 
+    async def read_programs(self) -> list[ProgramPod]:
+        """Return the installation's Pods that have a node; raise `SurveyError` if not readable."""
+        found = await asyncio.gather(
+            *(self._search(kube.PODS, one, _decode_pod) for one in _PROGRAMS)
+        )
+        self.require(kube.PODS.kind)
+        pods = [*{(pod.namespace, pod.name): pod for some in found for pod in some if pod}.values()]
+        namespace = find_installation(pods, {}, namespace=self._lb_namespace).namespace
+        return [one for one in pods if one.namespace == namespace and one.node]
+
     async def read_services(self, key: ServiceKey | None = None) -> None:
         """Read one Service, or all."""
         query = Query(namespace=key.namespace, name=key.name) if key else _ALL

@@ -64,6 +64,7 @@ class Speaker:
             endpoints=SimpleNamespace(endpoints=lambda _: self.endpoints),
             recorder=self.recorder,
             passes=self.woken,
+            recording=SimpleNamespace(on_routes=lambda *_: None),
             decided=asyncio.Event(),
             client_metrics=ClientMetrics(new_registry()),
             failures=None,

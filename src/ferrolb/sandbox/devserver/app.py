@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from starlette.applications import Starlette
@@ -21,6 +22,7 @@ from ferrolb.sandbox.devserver.access.token_requests import request_token
 from ferrolb.sandbox.devserver.apimachinery import PathRequest, ResourceRequest
 from ferrolb.sandbox.devserver.discovery.documents import Documents
 from ferrolb.sandbox.devserver.handlers.deleting import delete_collection, delete_object
+from ferrolb.sandbox.devserver.handlers.pod_logs import get_log
 from ferrolb.sandbox.devserver.handlers.reading import get_object, list_objects, watch_objects
 from ferrolb.sandbox.devserver.handlers.writing import create_object, patch_object, update_object
 from ferrolb.sandbox.devserver.metrics import RequestLabels
@@ -43,6 +45,8 @@ from ferrolb.sandbox.devserver.responses.plain_text import internal_page
 from ferrolb.sandbox.devserver.responses.representations import add_warnings, json_response
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from starlette.types import Receive, Scope, Send
 
     from ferrolb.sandbox.devserver.apimachinery import User
@@ -67,9 +71,9 @@ OPEN_PATHS: Final = frozenset({"/healthz", "/livez", "/readyz"})
 """Answered without a token, for probes."""
 
 
-def make_app(cluster: Cluster, *, address: str) -> Starlette:
+def make_app(cluster: Cluster, *, address: str, pod_logs: Path | None = None) -> Starlette:
     """Return the application; `address` is how clients reach it."""
-    api = _Api(cluster, Documents(cluster, address=address))
+    api = _Api(cluster, Documents(cluster, address=address), pod_logs)
 
     async def failed(_request: Request, error: Exception) -> Response:
         cluster.metrics.count_request(_plain_labels("", 500))
@@ -85,7 +89,8 @@ def make_app(cluster: Cluster, *, address: str) -> Starlette:
 class _Api:
     """Answers every path."""
 
-    def __init__(self, cluster: Cluster, documents: Documents) -> None:
+    def __init__(self, cluster: Cluster, documents: Documents, pod_logs: Path | None) -> None:
+        self._pod_logs = pod_logs
         self._cluster = cluster
         self._documents = documents
 
@@ -133,6 +138,10 @@ class _Api:
             if resource.traits.is_custom:
                 return self._documents.nothing_at(request.url.path)
             raise method_not_allowed()
+        asked = (request.method, path.group, path.plural, path.subresource)
+        if self._pod_logs is not None and asked == ("GET", "", "pods", "log"):
+            call = self._call(request, replace(path, subresource=""), resource, user)
+            return await get_log(self._cluster, call, self._pod_logs)
         call = self._call(request, path, resource, user)
         try:
             if request.method != "GET":

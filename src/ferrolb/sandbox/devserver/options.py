@@ -47,5 +47,7 @@ class DevServerOptions:
     """Whether roles are enforced; without, every account may do everything."""
     has_faults: bool = False
     """Whether administrators may have requests fail, at `/ferrolb/faults`; on loopback only."""
+    pod_logs: Path | None = None
+    """Directory with a file POD.log for each Pod whose log is served."""
     node_ports: tuple[int, int] = DEFAULT_NODE_PORTS
     """First and last port for Services of type NodePort and LoadBalancer."""

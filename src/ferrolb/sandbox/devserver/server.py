@@ -114,7 +114,7 @@ async def _serve(
     )
     with _as_startup_error("cannot use the data directory"):
         cluster = make_cluster(options, token)
-    app = make_app(cluster, address=f"{endpoint.host}:{port}")
+    app = make_app(cluster, address=f"{endpoint.host}:{port}", pod_logs=options.pod_logs)
 
     def announce() -> None:
         with _as_startup_error("cannot write the kubeconfig"):

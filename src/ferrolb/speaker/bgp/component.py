@@ -69,6 +69,7 @@ class Bgp:
             changed=self._on_backend,
             decided=shared.decided,
             will_return=self._will_return,
+            record=shared.recording.on_session,
         )
         self._frr = FrrBackend(shared, links, changed=self._on_backend, reload=reload)
         self._backend = self._frr if options.is_frr_k8s else self._native

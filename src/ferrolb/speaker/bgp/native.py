@@ -48,7 +48,7 @@ class NativeBgp:
     A change of one peer touches no other session, and routes change without the end of a session.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - all but two are optional
         self,
         *,
         node: NodeName,
@@ -57,6 +57,7 @@ class NativeBgp:
         changed: Callable[[], None] = lambda: None,
         decided: asyncio.Event | None = None,
         will_return: Callable[[], bool] = lambda: True,
+        record: Callable[[str, str, str], None] = lambda *_: None,
     ) -> None:
         """Start with no session.
 
@@ -68,9 +69,14 @@ class NativeBgp:
             decided: as for `Host`.
             will_return: returns whether the node is expected to keep forwarding after this
                 speaker stops. Only then are routers asked to keep the routes.
+            record: as for `Host`.
         """
         self._host = Host(
-            node=node, addresses_beside=addresses_beside, changed=changed, decided=decided
+            node=node,
+            addresses_beside=addresses_beside,
+            changed=changed,
+            decided=decided,
+            record=record,
         )
         self._will_return = will_return
         self.bfd = Bfd(faults_changed=changed)

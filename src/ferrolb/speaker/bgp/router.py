@@ -54,6 +54,8 @@ class Host:
     """Called when a session comes up or goes down."""
     decided: asyncio.Event | None = None
     """Set while no pass over a Service waits, so that all routes are known."""
+    record: Callable[[str, str, str], None] = lambda *_: None
+    """Takes the name of a BGPPeer, the new state of its session, and the cause."""
 
 
 class Router:
@@ -173,6 +175,7 @@ class Router:
             self._log.info(
                 "peer deconfigured, closing BGP session", _event="peerRemoved", reason=reason
             )
+            self._host.record(self.peer.name, "closed", reason)
         self._is_stopped.set()
         self._session.stop(reason, subcode=subcode)
 
@@ -235,6 +238,7 @@ class Router:
         match news:
             case SessionUp(session):
                 self.record.up(session, now=_now())
+                self._host.record(self.peer.name, "up", "")
                 self.versions = frozenset(family.version for family in session.next_hops)
                 self._host.changed()
                 self._log.info(
@@ -250,19 +254,20 @@ class Router:
             case SessionEnded(was_established=True):
                 self.record.down(now=_now())
                 self._host.changed()
-                self._warn("BGP session down", news)
+                self._warn("BGP session down", news, state="down")
             case _ if self.record.session is None:
-                self._warn("failed to connect to peer", news)
+                self._warn("failed to connect to peer", news, state="failed")
             case _:
                 pass  # of two connections, the other has become the session
 
-    def _warn(self, text: str, failure: Failure) -> None:
+    def _warn(self, text: str, failure: Failure, *, state: str) -> None:
         """Log what is wrong: once, however often the same is tried again."""
         cause = cause_of(failure, asn=self._settings.asn)
         reason = cause if has_reason(failure) else ""
         self.record.failed(f"{text}: {cause}", now=_now(), reason=reason)
         if self.record.is_new(cause):
             self._log.warning(text, cause=cause)
+            self._host.record(self.peer.name, state, cause)
 
 
 def settings_of(peer: BgpPeer, node: NodeName) -> PeerSettings:

@@ -131,6 +131,8 @@ class RouteAnnouncer:
         decision = decide_routes(
             service, endpoints, view, self._config, node=node, sessions=self._sessions
         )
+        inputs = (service, endpoints, view, self._config)
+        self._shared.recording.on_routes(key, inputs, self._wanted.get(key), decision)
         if not isinstance(decision, Advertise):
             self._withdraw(key, decision.reason)
             if decision.reason is WithholdReason.NO_PEER and self._config.without_password:

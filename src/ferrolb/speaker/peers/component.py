@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.announce import Announce, Withhold
     from ferrolb.l2 import Claimed, Found
     from ferrolb.model import MacAddress, NodeName, ServiceKey
+    from ferrolb.speaker.recording import Inputs
     from ferrolb.speaker.shared import Shared
     from ferrolb.speaker.wire.component import Wire
 
@@ -128,12 +129,14 @@ class Peers:
         nodes = self._shared.watches.nodes.values()
         return any(not ips.isdisjoint(node.addresses) for node in nodes) or self.is_speaker(mac)
 
-    def on_decision(self, key: ServiceKey, decision: Announce | Withhold) -> None:
-        """Record the duration of each failover that a decision completes."""
+    def on_decision(self, key: ServiceKey, inputs: Inputs, decision: Announce | Withhold) -> None:
+        """Record a decision, and the duration of each failover that it completes."""
+        seconds = None
         if self._outages is not None:
             held, now = self._announcer.addresses, self._shared.now()
             for seconds in self._outages.on_decision(key, decision, held=held, now=now):
                 self._failover_times.observe(seconds)
+        self._shared.recording.on_layer2(key, inputs, decision, outage_s=seconds)
 
     def on_claim(self, claim: Claimed) -> bool:
         """Another host claims an address announced here; return whether failover settles it."""
@@ -154,6 +157,7 @@ class Peers:
     def _on_members(self) -> None:
         if self.members is None or self._shared.life.is_leaving:
             return
+        self._shared.recording.on_members(self.members)
         self._changed(self.members)
         if self.failover is not None:
             self.failover.on_doubts()

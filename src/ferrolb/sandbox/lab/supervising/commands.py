@@ -38,6 +38,8 @@ class Commands:
             f"--data={self._folder / 'api'}",
             f"--write-kubeconfig={self._folder / KUBECONFIG_NAME}",
         )
+        if self._options.api is ApiKind.DEV:
+            argv.append(f"--pod-logs={self._folder}")
         # a real one keeps keys in a temporary folder, and the process that would remove that is
         # killed with the supervisor: this way it goes with the lab's own
         if self._options.kubelet is KubeletKind.REAL:

@@ -1,0 +1,80 @@
+"""The option `--at` of `explain` and `status`."""
+
+from __future__ import annotations
+
+import asyncio
+import sys
+import time
+import zoneinfo
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta, timezone, tzinfo
+from typing import TYPE_CHECKING, Final, NoReturn
+
+import click
+
+from ferrolb.answer import Answer, Severity
+from ferrolb.cli.asking import Asking, print_answer
+from ferrolb.history import MomentError, Subject, explain_past, parse_moment
+from ferrolb.survey import ApiSource, Survey, SurveyError, read_pod_logs, read_saved_logs
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+at_option: Final = click.option(
+    "--at",
+    metavar="TIME",
+    help="Show what happened then, from the programs' logs: 03:14, 3:14:07, "
+    '"yesterday 23:50", "2026-12-24 03:14 Europe/Berlin", 2026-12-24T02:14:07Z or "10m ago". '
+    "Without a zone it is local time. Needs the right to get pods/log, or --from with saved logs.",
+)
+
+
+def respond_about_past(
+    asking: Asking,
+    at: str,
+    *,
+    subject: Callable[[str], Subject] = lambda _: Subject(),
+    ignore: tuple[str, ...] = (),
+    fail_on: Severity,
+) -> NoReturn:
+    """Print the answer and exit with its status; `subject` takes the default namespace."""
+    try:
+        answer = asyncio.run(_ask(asking, at, subject, ignore))
+    except MomentError as error:
+        answer = Answer(severity=Severity.UNKNOWN, code="badArgument", verdict=f"{error}.")
+    except SurveyError as error:
+        answer = Answer(severity=Severity.UNKNOWN, code=error.code, verdict=str(error))
+    print_answer(asking, answer)
+    sys.exit(answer.exit_status(fail_on))
+
+
+async def _ask(
+    asking: Asking, at: str, subject_in: Callable[[str], Subject], ignore: tuple[str, ...]
+) -> Answer:
+    now, end = datetime.now(UTC), None
+    moment = parse_moment(at, now=now, find_zone=_find_zone)
+    if asking.saved is None:
+        async with asking.connect() as client:
+            subject = subject_in(client.namespace)
+            survey = Survey(ApiSource(client), lb_namespace=asking.lb_namespace)
+            logs, unknown = await read_pod_logs(survey, client)
+    else:
+        subject = subject_in("")
+        logs, unknown = read_saved_logs(asking.saved)
+        if times := [one for log in logs for one in (log.first, log.last) if one]:
+            end = max(times)
+            moment = parse_moment(at, now=now, find_zone=_find_zone, saved=(min(times), end))
+    is_wide = asking.output != "text"
+    answer = explain_past(logs, subject, moment, unknown=unknown, is_wide=is_wide, ignore=ignore)
+    if end is not None and answer.footer:
+        return replace(answer, footer=f"{answer.footer} Their last line is of {moment.full(end)}.")
+    return answer
+
+
+def _find_zone(name: str) -> tzinfo | None:
+    """Return a zone of the IANA database, or the local one by its abbreviation."""
+    for local, west_s in zip(time.tzname, (time.timezone, time.altzone), strict=True):
+        if name.upper() == local:
+            return timezone(timedelta(seconds=-west_s), local)
+    known = (one for one in zoneinfo.available_timezones() if one.lower() == name.lower())
+    return next(map(zoneinfo.ZoneInfo, known), None)

@@ -1,0 +1,93 @@
+"""Version 1 of the `record` in a log line with the message "decision". Empty fields are omitted."""
+
+from __future__ import annotations
+
+from typing import Annotated, Final
+
+from msgspec import Meta, Struct, field
+
+VERSION: Final = 1
+
+_Seconds = Annotated[float, Meta(ge=-1e8, le=1e8)]
+
+
+class Request(Struct, frozen=True, rename="camel"):
+    """What a Service asks for. `sharing` and `backend` are checksums of its key and selector."""
+
+    family: str = ""
+    policy: str = "SingleStack"
+    prefers_ipv6: bool = False
+    pool: str = ""
+    ips: tuple[str, ...] = ()
+    ports: tuple[tuple[str, int], ...] = ()
+    sharing: int = 0
+    backend: int = 0
+
+
+class PoolInputs(Struct, frozen=True, rename="camel"):
+    """A pool as it was for one Service; `reserved` means for other Services."""
+
+    ranges: tuple[str, ...] = ()
+    manual: bool = False
+    avoids_buggy: bool = False
+    pinned: bool = False
+    priority: int = 0
+    reserved: bool = False
+    full: bool = False
+
+
+class Inputs(Struct, frozen=True):
+    """What a decision depended on, with selectors already evaluated."""
+
+    flags: str = ""
+    """Words. With `partial`, the decision cannot be repeated from these inputs."""
+    nodes: dict[str, str] = field(default_factory=dict)
+    """Words for what was unusual about each node."""
+    scores: dict[str, int] = field(default_factory=dict)
+    peers: tuple[str, ...] = ()
+    advertisements: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """The matching BGPAdvertisements with their `peers`."""
+    request: Request = Request()
+    former: tuple[str, ...] = ()
+    """The addresses of a deleted Service of the same name, if they were assigned again."""
+    holders: dict[str, Request] = field(default_factory=dict)
+    """The Services that have a requested address."""
+    pools: dict[str, PoolInputs] = field(default_factory=dict)
+
+    def has(self, flag: str) -> bool:
+        """Return whether a word is among the flags."""
+        return flag in self.flags.split()
+
+    def facts(self, node: str) -> list[str]:
+        """Return the words of a node."""
+        return self.nodes.get(node, "").split()
+
+
+class Record(Struct, frozen=True):
+    """A decision about `services`, or a new `state` of `name`."""
+
+    kind: str
+    """layer2, bgp, address; speaker, controller, session, pool; omitted."""
+    by: str = ""
+    """The node of the speaker that wrote it; empty for the controller."""
+    ago: _Seconds = 0.0
+    """How long before the line's time stamp it happened."""
+    services: tuple[str, ...] = ()
+    """Each is NAMESPACE/NAME and its addresses, separated by spaces."""
+    name: str = ""
+    state: str = ""
+    reason: str = ""
+    text: str = ""
+    pool: str = ""
+    source: str = field(default="", name="from")
+    """The previous node; for an address, the previous pool."""
+    target: str = field(default="", name="to")
+    seconds: _Seconds = field(default=0.0, name="for")
+    """Of the preceding silence, or during which records were omitted."""
+    peers: tuple[str, ...] = ()
+    before: tuple[str, ...] = ()
+    """The Service's previous addresses."""
+    count: int = 0
+    only: tuple[str, ...] = ()
+    """The subjects of the omitted records; empty if there were many."""
+    inputs: Inputs = Inputs(flags="partial")

@@ -1,0 +1,49 @@
+"""How many bytes of decision records a program may log. Times are monotonic seconds."""
+
+from __future__ import annotations
+
+from typing import Final
+
+_DAY_S: Final = 86_400
+
+_BURST: Final = 0.3
+"""The part of a day's bytes that is available at once; the rest arrives evenly."""
+
+_WINDOW_S: Final = 600.0
+_FLAPPING: Final = 6
+"""A subject with more records in one window flaps."""
+
+_BULK: Final = 100
+"""More subjects in one window are a bulk change. Only so many are counted, to bound memory."""
+
+_RESERVE_FROM_FLAPPING: Final = 0.9
+_RESERVE_FROM_BULK: Final = 0.4
+"""The parts of the burst that such records leave to the others."""
+
+
+class LogBudget:
+    """A token bucket with reserves, so that noise does not displace a single later incident."""
+
+    def __init__(self, bytes_per_day: int) -> None:
+        self._left = self._burst = _BURST * bytes_per_day
+        self._rate = (bytes_per_day - self._burst) / _DAY_S
+        self._filled_at = self._window_ends = float("-inf")
+        self._counts: dict[str, int] = {}
+
+    def reserve_for(self, subject: str, *, now: float) -> float:
+        """Count a record, and return the part of the burst that it must leave."""
+        if now >= self._window_ends:
+            self._window_ends, self._counts = now + _WINDOW_S, {}
+        if subject not in self._counts and len(self._counts) >= _BULK:
+            return _RESERVE_FROM_BULK
+        self._counts[subject] = self._counts.get(subject, 0) + 1
+        return _RESERVE_FROM_FLAPPING if self._counts[subject] > _FLAPPING else 0.0
+
+    def spend(self, size: int, *, reserve: float, now: float) -> bool:
+        """Take `size` bytes if that leaves the reserve; return whether they were taken."""
+        self._left = min(self._burst, self._left + (now - self._filled_at) * self._rate)
+        self._filled_at = now
+        if self._left - size < reserve * self._burst:
+            return False
+        self._left -= size
+        return True

@@ -1,0 +1,77 @@
+"""`--at` on the logs that the whole programs write in virtual time."""
+
+import asyncio
+from collections import Counter
+from datetime import datetime, timedelta
+from random import Random
+
+import pytest
+from tests.fakes.memory_network import replace_sockets
+from tests.fakes.virtual_time import run_virtual
+from tests.night import FAULTS, Night, Output, ask, ask_status, now
+from tests.property.test_plan import compare
+from tests.repetitions import IS_LONG
+
+from ferrolb.history.repeating import repeat
+
+SLOT_S = 24 * 60
+"""Twenty of these make eight hours; a fault begins anywhere in the first 20 minutes."""
+
+
+async def spend_night(output, monkeypatch, random):
+    happened = []
+    async with asyncio.TaskGroup() as group:
+        night = Night(group, output, monkeypatch)
+        await night.begin()
+        for fault in random.sample(FAULTS, 20):
+            await asyncio.sleep(before_s := random.uniform(0, 1200))
+            began = now()
+            async for name, code, words, *delay_s in fault(night):
+                happened.append((began + timedelta(seconds=sum(delay_s)), name, code, words))
+                await asyncio.sleep(90)
+            await asyncio.sleep(SLOT_S - before_s - 90)
+        night.end()
+    return happened
+
+
+@pytest.mark.rule("PAST-1")
+@pytest.mark.parametrize("seed", range(10 if IS_LONG else 1))
+def test_cause_and_moment_of_twenty_faults_in_a_night(seed, monkeypatch, tmp_path):
+    output = Output()
+    happened = run_virtual(spend_night(output, monkeypatch, Random(seed)))
+    output.save(tmp_path)
+    assert "s3cret" not in "".join(
+        one for some in output.lines.values() for one in some if '"record"' in one
+    )
+    wrong = []
+    for at, name, code, words in happened:
+        options = ("--from", tmp_path, "--at", f"{at:%H:%M} UTC")
+        answer = ask(name, *options)
+        error = abs(datetime.fromisoformat(answer["change"]["at"]) - at)
+        if answer["code"] != code or words not in answer["verdict"] or error.total_seconds() > 1:
+            wrong.append(f"{at} {code}: {answer['code']}: {answer['verdict']}")
+        assert (answer["repeated"] in {"same", None}, answer["unknown"]) == (True, []), answer
+        assert ask_status(*options)["verdict"].startswith(f"At {at:%Y-%m-%d %H:%M}")
+    assert not wrong, "\n".join(wrong)
+    # nothing is recorded at rest
+    for log in output.logs():
+        for entry in log.entries:
+            since_s = [(entry.at - at).total_seconds() for at, *_ in happened]
+            assert since_s[0] < 0 or any(-7 < one < 130 for one in since_s), entry
+
+
+@pytest.mark.rule("PAST-2")
+def test_the_recorded_inputs_give_the_recorded_results_in_random_clusters(monkeypatch):
+    replace_sockets(monkeypatch)
+    counts, different = Counter(), []
+    for seed in range(60 if IS_LONG else 3):
+        output = Output()
+        run_virtual(compare(seed, Counter()))
+        for _, record in (entry for log in output.logs() for entry in log.entries):
+            for service in record.services:
+                if results := repeat(record, service.split()[1:]):
+                    counts[record.kind] += 1
+                    if results[0] != results[1]:
+                        different.append(f"{seed} {results} {record}")
+    assert not different, "\n".join(different[:5])
+    assert counts.keys() == {"address", "layer2", "bgp"}

@@ -79,7 +79,9 @@ def explain_past(
     else:
         answer = _answer(main, subject, moment)
     known = min(main[0].at, moment.start) if main else since
-    if gaps := _omissions(entries, subject, moment, since=known):
+    # what a starting speaker takes over is also in the log of the previous node
+    relevant = [one for one in entries if main is None or one.record.reason != "start"]
+    if gaps := _omissions(relevant, subject, moment, since=known):
         unknown = (*gaps, *unknown)
         if main and main[-1].at < moment.start:
             answer = replace(answer, severity=Severity.UNKNOWN)
@@ -139,7 +141,7 @@ def _with_failures(own: list[Change], changes: Sequence[Change]) -> list[Change]
     """Add the failures of the speakers that the moves started from."""
     moves = [one for one in own if one.is_fault and one.record.kind == "layer2"]
     failures = (
-        one
+        replace(one, is_lasting=False)
         for one in changes
         if one.is_fault and one.source and not one.service
         if any(one.source == move.source and abs(move.at - one.at) < _RELATED for move in moves)
@@ -163,7 +165,7 @@ def _grouped(changes: Iterable[Change]) -> list[list[Change]]:
 
 
 def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> list[Change] | None:
-    """Return the most important group at the moment, else the last one before it."""
+    """Return the most important group at the moment, else an open fault, else the last one."""
     until = [one for one in groups if one[0].at < moment.end]
     if within := [one for one in until if one[-1].at >= moment.start]:
         return min(
@@ -182,16 +184,44 @@ def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> lis
         for one in reversed(until)
         if one[0].code not in _EFFECTS and until[-1][0].at - one[0].at < _TOGETHER
     )
-    return next(causes, until[-1]) if until else None
+    return _open_fault(until) or next(causes, until[-1] if until else None)
+
+
+def _open_fault(groups: list[list[Change]]) -> list[Change] | None:
+    """Return the newest fault that no later change has ended."""
+    settled: set[tuple[str, ...]] = set()
+    for group in reversed(groups):
+        if group[0].code in _EFFECTS:
+            continue
+        lasting = [
+            one
+            for one in group
+            if one.is_lasting and settled.isdisjoint({_topic(one), (one.service, "gone")})
+        ]
+        if lasting:
+            return lasting
+        settled.update(map(_topic, group))
+    return None
+
+
+def _topic(change: Change) -> tuple[str, ...]:
+    """Return what the change is about: a later one with the same topic replaces it."""
+    record = change.record
+    if record.kind == "session" or not change.service:
+        return (record.kind, record.name, change.node)
+    if change.code in {"serviceDeleted", "notLoadBalancer"}:
+        return (change.service, "gone")
+    return (change.service, "address" if record.kind == "address" else "announcement")
 
 
 def _answer(group: list[Change], subject: Subject, moment: Moment) -> Answer:
     change = group[0]
     verdict, is_wrong = f"At {moment.full(change.at)} {_sentence(group)}.", change.is_fault
     if group[-1].at < moment.start:
+        when = "Still unresolved:" if change.is_lasting else "Before,"
         verdict = (
             f"No change of {subject.label} is recorded at {moment.full(moment.at)}. "
-            f"Before, at {moment.short(change.at)[:-3]}, {_sentence(group)}."
+            f"{when} at {moment.short(change.at)[:-3]}, {_sentence(group)}."
         )
         is_wrong = change.is_lasting
     checks = _repeated(change)
@@ -225,7 +255,7 @@ def _repeated(change: Change) -> tuple[Cause, ...]:
 
 
 def _around(groups: list[list[Change]], main: list[Change] | None, most: int) -> list[list[Change]]:
-    index = next((number for number, one in enumerate(groups) if one is main), 0)
+    index = next((number for number, one in enumerate(groups) if main and main[0] in one), 0)
     start = max(min(index - (most - 1) // 2, len(groups) - most), 0)
     return groups[start : start + most]
 

@@ -66,7 +66,7 @@ def find_moves(logs: Sequence[Log], unknown: Iterable[str] = ()) -> Moves:
         for one in find_changes(entries)
         if one.service and one.source != one.target and (one.source or one.outage_s)
     ]
-    omitted = {one.record.by for one in entries if one.record.kind == "omitted"} - {""}
+    omitted = {one.record.by for one in entries if one.record.reason == "budget"} - {""}
     gaps = [f"{name_some(sorted(omitted))} omitted records to limit the log"] if omitted else []
     return Moves(
         changes=tuple(reversed(moves[-MAX_MOVES:])),
@@ -119,6 +119,7 @@ class _Timeline:
         self._speakers: dict[str, Change] = {}
         self._pools: dict[str, Change] = {}
         self._deleted: set[str] = set()
+        self._routed = {one.record.pool for one in entries if one.record.kind == "bgp"}
 
     def add_state(self, change: Change) -> None:
         record = change.record
@@ -222,7 +223,10 @@ class _Timeline:
             if set(record.before) <= set(change.addresses):
                 return replace(change, code="assigned", what=what)
             loss = edit or (record.text and f"of this: {record.text}")
-            what, why = f"{what} instead of {old}", loss or "it requested another address or pool"
+            what, why = (
+                f"{what} instead of {old}",
+                loss or "the old address did not match its request",
+            )
             return replace(change, code="reassigned", what=what, why=why, is_fault=bool(loss))
         code, why = refusal_cause(record)
         if edit and code not in _INTENDED:
@@ -237,6 +241,8 @@ class _Timeline:
         source = record.source or ("" if last is None else last.target)
         record = msgspec.structs.replace(record, source=source)
         code, why = layer2_cause(record, None if last is None else last.record)
+        if code == "noAdvertisement" and not source and record.pool in self._routed:
+            return
         if code == "speakerSilent" and (split := self._split(source, record.by, change.at)):
             code, why, isolated = split
             if isolated == record.by:  # the old node has continued to answer
@@ -296,6 +302,8 @@ def _is_repetition(change: Change, last: Change, speaker: Change | None) -> bool
         return False
     if not change.target:
         return change.record.reason == last.record.reason
+    if change.record.source and not last.source and not last.why:
+        return False  # a starting speaker does not know the previous node
     is_restarted = speaker is not None and speaker.at - last.at > _TOGETHER
     return bool(change.record.source) or not is_restarted
 

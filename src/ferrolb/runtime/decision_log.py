@@ -59,7 +59,7 @@ class DecisionLog:
         self._waiting = []
         self._timer: asyncio.TimerHandle | None = None
         self._at_start = 0
-        self._omitted = 0
+        self._omitted = self._omitted_at_start = 0
         self._omitted_names: set[str] = set()
         self._omitted_since = self._omitted_until = 0.0
         self._omissions_timer: asyncio.TimerHandle | None = None
@@ -81,6 +81,7 @@ class DecisionLog:
         if not is_start or self._at_start <= _MAX_AT_START:
             self._wait(key, ips, describe)
         else:
+            self._omitted_at_start += 1
             self._omit(key, asyncio.get_running_loop().time())
             self._flush_later()
 
@@ -152,11 +153,10 @@ class DecisionLog:
             return
         names = self._omitted_names if len(self._omitted_names) <= _OMITTED_NAMES else ()
         lasted_s = round(self._omitted_until - self._omitted_since, 3)
-        self._write(
-            self._omitted_since,
-            {"kind": "omitted", "count": self._omitted, "for": lasted_s, "only": sorted(names)},
-        )
-        self._omitted, self._omitted_names = 0, set()
+        reason = "start" if self._omitted == self._omitted_at_start else "budget"
+        fields = {"kind": "omitted", "reason": reason, "count": self._omitted, "for": lasted_s}
+        self._write(self._omitted_since, {**fields, "only": sorted(names)})
+        self._omitted, self._omitted_at_start, self._omitted_names = 0, 0, set()
         loop = asyncio.get_running_loop()
         self._omissions_timer = loop.call_later(_OMISSIONS_S, self._report_omissions)
 

@@ -15,13 +15,12 @@ from ferrolb.model import NodeName
 from ferrolb.runtime import DecisionLog
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from ferrolb.announce import View, Withhold
     from ferrolb.config import BgpConfig
     from ferrolb.model import Endpoints, IPAddress, Service, ServiceKey
     from ferrolb.speaker.life import Life
-    from ferrolb.speaker.peers.membership import Members
 
     Inputs: TypeAlias = tuple[Service | None, Endpoints, View]
 
@@ -74,17 +73,23 @@ class Recording:
         """Write the waiting records: the program ends."""
         self._log.close()
 
-    def on_members(self, members: Members) -> None:
-        """Record the speakers that have failed, left or returned."""
-        failed = dict.fromkeys(members.suspects | members.dead, "silent")
-        working, now = members.names.difference(failed), asyncio.get_running_loop().time()
+    def on_members(
+        self,
+        names: frozenset[NodeName],
+        *,
+        failed: Mapping[NodeName, str],
+        foreign: frozenset[NodeName],
+        silent_since: Callable[[NodeName], float | None],
+    ) -> None:
+        """Record the speakers that have left, returned, or `failed`: "silent" or "crashed"."""
+        working, now = names.difference(failed), asyncio.get_running_loop().time()
         for name in sorted(self._working - working):
-            silent_s = round(now - (members.silent_since(name) or now), 2)
+            silent_s = round(now - (silent_since(name) or now), 2)
             self._log.add("speaker", name, state=failed.get(name, "stopped"), **{"for": silent_s})
         for name in sorted(working.intersection(self._failed)):
             self._log.add("speaker", name, state="back")
         self._working, self._failed = working, failed
-        self._witness = min(working - members.unmarked, default=self._node)
+        self._witness = min(working - foreign, default=self._node)
 
     def on_session(self, peer: str, state: str, cause: str) -> None:
         """Record the state of a BGP session."""

@@ -71,13 +71,7 @@ class NativeBgp:
                 speaker stops. Only then are routers asked to keep the routes.
             record: as for `Host`.
         """
-        self._host = Host(
-            node=node,
-            addresses_beside=addresses_beside,
-            changed=changed,
-            decided=decided,
-            record=record,
-        )
+        self._host = Host(node, addresses_beside, changed, decided=decided, record=record)
         self._will_return = will_return
         self.bfd = Bfd(faults_changed=changed)
         self._bfd_profiles: tuple[BfdProfile, ...] = ()

@@ -43,7 +43,7 @@ RESTART_S: Final = 10.0
 """Delay before a session restarts after an internal error has ended it."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True)
 class Host:
     """What all sessions of a node share."""
 

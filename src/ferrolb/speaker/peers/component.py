@@ -157,7 +157,12 @@ class Peers:
     def _on_members(self) -> None:
         if self.members is None or self._shared.life.is_leaving:
             return
-        self._shared.recording.on_members(self.members)
+        self._shared.recording.on_members(
+            self.members.names,
+            failed=dict.fromkeys(self.members.suspects | self.members.dead, "silent"),
+            foreign=self.members.unmarked,
+            silent_since=self.members.silent_since,
+        )
         self._changed(self.members)
         if self.failover is not None:
             self.failover.on_doubts()

@@ -12,6 +12,7 @@ import click
 from ferrolb.cli.flags import ControllerFlags
 from ferrolb.cli.gocommand import GoCommand, hidden_flags
 from ferrolb.cli.metrics_options import metrics_of
+from ferrolb.cli.observe_options import observe_if_asked, observe_options
 from ferrolb.cli.program_options import probe_port, program_options, start_log
 from ferrolb.cli.webhook_options import webhook_options, webhooks_of
 
@@ -43,6 +44,7 @@ Examples:
 """,
 )
 @program_options
+@observe_options
 @click.option("--health-probe-host", default="", help="Address to serve probes on; empty: all.")
 @click.option(
     "--ml-secret-name",
@@ -105,6 +107,7 @@ def command(ctx: click.Context, /, **_params: object) -> None:
         flags.log_level,
         without_effect=(*_RETIRED, *_RETIRED_SWITCHES, *_NOT_YET, *_NOT_YET_SWITCHES),
     )
+    observe_if_asked("controller", flags)
     host, tls = metrics_of(flags, os.environ)
     options = ControllerOptions(
         kubeconfig=flags.kubeconfig,

@@ -33,6 +33,8 @@ class ProgramFlags:
     tls_min_version: str
     tls_cipher_suites: str
     tls_curve_preferences: str
+    observe: bool
+    observe_summary: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)

@@ -12,6 +12,7 @@ import click
 from ferrolb.cli.flags import SpeakerFlags
 from ferrolb.cli.gocommand import GoCommand, hidden_flags
 from ferrolb.cli.metrics_options import metrics_of
+from ferrolb.cli.observe_options import observe_if_asked, observe_options
 from ferrolb.cli.program_options import probe_port, program_options, start_log
 
 if TYPE_CHECKING:
@@ -47,12 +48,13 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
 """,
 )
 @program_options
+@observe_options
 @click.option(
     "--node-name",
     envvar="METALLB_NODE_NAME",
     default="",
     show_envvar=True,
-    help="Name of the Node that this speaker runs on; required.",
+    help="Name of the Node that this speaker runs on; required. With --observe, empty: all.",
 )
 @click.option(
     "--pod-name",
@@ -169,6 +171,7 @@ def command(ctx: click.Context, /, **_params: object) -> None:
         flags.log_level,
         without_effect=(*_RETIRED, *_RETIRED_SWITCHES, *_NOT_YET),
     )
+    observe_if_asked("speaker", flags, node=flags.node_name)
     options = speaker_options(flags, os.environ)
     sys.exit(run_program(lambda: run_speaker(options), make_loop=AnsweringLoop))
 

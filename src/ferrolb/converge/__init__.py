@@ -11,6 +11,7 @@ from ferrolb.converge.engine import Engine
 from ferrolb.converge.ignored import explain_other_class, meant_annotation
 from ferrolb.converge.notes import MESSAGE_LIMIT_BYTES
 from ferrolb.converge.outcome import Outcome
+from ferrolb.converge.shadow import Shadow
 from ferrolb.converge.urgency import Urgency
 from ferrolb.converge.uses import uses_of_node, uses_of_service
 from ferrolb.converge.wish import wish_of
@@ -19,6 +20,7 @@ __all__ = [
     "MESSAGE_LIMIT_BYTES",
     "Engine",
     "Outcome",
+    "Shadow",
     "Urgency",
     "decide_condition",
     "explain_other_class",

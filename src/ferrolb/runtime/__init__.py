@@ -19,6 +19,7 @@ from ferrolb.runtime.freezing import freeze_loaded_objects
 from ferrolb.runtime.metrics_server import MetricsTls
 from ferrolb.runtime.namespace import DEFAULT_NAMESPACE, own_namespace
 from ferrolb.runtime.object_events import ObjectEvents
+from ferrolb.runtime.pages import Page, Pages
 from ferrolb.runtime.pieces import in_pieces
 from ferrolb.runtime.program import StartupError, run_program
 from ferrolb.runtime.readiness import require_definitions
@@ -39,6 +40,8 @@ __all__ = [
     "Health",
     "MetricsTls",
     "ObjectEvents",
+    "Page",
+    "Pages",
     "SilenceTeller",
     "StartupError",
     "TlsOptions",

@@ -1,0 +1,37 @@
+"""The rows of docs/differences.md that can explain a difference."""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import Final
+
+_ADDRESSES: Final = "assigning-addresses"
+
+
+class Rule(Enum):
+    """The anchor of a heading, and words from the first cell of one row below it."""
+
+    MISSING_POOL = _ADDRESSES, "a pool name that does not exist is an error"
+    IN_USE = _ADDRESSES, "an address is free when MetalLB has not assigned it"
+    NODE_ADDRESS = _ADDRESSES, "a Node's own address is assigned like any other"
+    RECREATED = _ADDRESSES, "a Service that is deleted and recreated gets the first free address"
+    FOREIGN_STATUS = _ADDRESSES, "another load balancer's address is removed"
+    SPECIAL_ADDRESS = _ADDRESSES, "every address of a pool is assigned"
+    POOL_ORDER = _ADDRESSES, "pools of equal priority are tried in any order"
+    NOT_RETRIED = _ADDRESSES, "a Service may keep waiting when an edit of another frees an address"
+    NO_NAMESPACE = _ADDRESSES, "`namespaceSelectors` that match nothing admit every namespace"
+    SINGLE_STACK = _ADDRESSES, "a Service that becomes single-stack is assigned anew"
+    SECOND_FAMILY = _ADDRESSES, "`PreferDualStack` with one cluster IP can get two addresses"
+    INVALID_OBJECT = "configuration", "one invalid object stops the whole configuration"
+    NEWER_ELECTION = "announcing", "up to 0.16.1 `preferredNodeSelectors` mean nothing"
+    HINDERED_NODE = "announcing", "ignores `ferrolb.io/maintenance`"
+    TERMINATING = "bgp", "a node announces until its last terminating endpoint is gone"
+    PEER_FAMILY = "bgp", "ServiceBGPStatus ignores address families"
+    SHARED_PREFIX = "bgp", "ServiceBGPStatus includes the peers of Services with the same prefix"
+    NATIVE_MODE = "bgp", "the native mode rejects IPv6"
+    LOCAL_PREF = "bgp", "Services that share an address and give it two values of `localPref`"
+    BFD_ECHO = "bgp", "BFD echo is rejected with IPv6 pools"
+
+    def __init__(self, anchor: str, words: str) -> None:
+        self.reference = f"docs/differences.md#{anchor}"
+        self.words = words

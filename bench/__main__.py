@@ -27,10 +27,13 @@ from bench.report import Report
 from bench.server_cases import WatchLoad
 from bench.servers import Server, missing
 from bench.text import to_text
+from bench.update import update_page
+from ferrolb.sandbox.lab.options import MAX_NODES
 
 PAGE: Final = ROOT / "docs" / "benchmarks.md"
 
 _SIZE: Final = click.IntRange(min=1, max=100_000)
+_PODS: Final = frozenset({Case.PODS, Case.PODS_REST})
 
 
 @click.command(
@@ -40,6 +43,10 @@ Examples:
   python -m bench                                       everything; writes docs/benchmarks.md
   python -m bench --quick -o json                       see that it works, in half a minute
   python -m bench --case controller-restart --services 2000 --runs 5
+  python -m bench --case pods-rest --nodes 3 --update   renew one table of docs/benchmarks.md
+\b
+pods-rest also measures MetalLB v0.16.1 if FERROLB_METALLB_DIR names a folder with its programs
+`controller` and `speaker`, and FERROLB_MANIFESTS one with metallb-v0.16.1-native.yaml.
 """,
 )
 @click.option(
@@ -52,6 +59,12 @@ Examples:
 @click.option("--services", type=_SIZE, multiple=True, help="Size; default 1000 and 10000.")
 @click.option(
     "--existing", type=_SIZE, multiple=True, help="Size for latencies; default 10 and 10000."
+)
+@click.option(
+    "--nodes",
+    type=click.IntRange(1, MAX_NODES),
+    multiple=True,
+    help="Real nodes for pods-rest, may be repeated; default 3 and 10.",
 )
 @click.option(
     "--server",
@@ -74,6 +87,7 @@ Examples:
     type=click.Path(dir_okay=False, path_type=Path),
     help="Markdown page to write; default docs/benchmarks.md, if everything is measured.",
 )
+@click.option("--update", is_flag=True, help="Replace only the measured tables in the page.")
 @click.option("--note", default="", help="A sentence on the circumstances, for the page.")
 @click.pass_context
 def main(ctx: click.Context, /, *, output: str, page: Path | None, note: str, **_: object) -> None:
@@ -83,8 +97,8 @@ def main(ctx: click.Context, /, *, output: str, page: Path | None, note: str, **
     lacking = {server: why for server in plan.servers if (why := missing(server))}
     plan = replace(plan, servers=tuple(one for one in plan.servers if one not in lacking))
     left_out = [f"{server.label}: {why}" for server, why in lacking.items()]
-    if Case.PODS in plan.cases and (why := missing_nodes()):
-        plan = replace(plan, cases=plan.cases - {Case.PODS})
+    if plan.cases & _PODS and (why := missing_nodes()):
+        plan = replace(plan, cases=plan.cases - _PODS)
         left_out.append(f"{TITLES[Case.PODS]}: {why}")
     if plan.cases & BGP and (why := missing_routers()):
         plan = replace(plan, cases=plan.cases - BGP)
@@ -109,7 +123,11 @@ def main(ctx: click.Context, /, *, output: str, page: Path | None, note: str, **
         results=results,
         goals=judge(results),
     )
-    _publish(report, output, page or (PAGE if is_whole else None))
+    if ctx.params["update"]:
+        _publish(report, output, None)
+        _update(report, page or PAGE)
+    else:
+        _publish(report, output, page or (PAGE if is_whole else None))
 
 
 def _plan(flags: Mapping[str, Any]) -> Plan:
@@ -128,6 +146,7 @@ def _plan(flags: Mapping[str, Any]) -> Plan:
             services=(20,),
             existing=(5,),
             speaker_sizes=(10, 20),
+            nodes=flags["nodes"] or (3,),
             samples=3,
             runs=1,
             servers=default.servers if flags["servers"] else (Server.DEV,),
@@ -137,6 +156,7 @@ def _plan(flags: Mapping[str, Any]) -> Plan:
         default,
         services=flags["services"] or default.services,
         existing=flags["existing"] or default.existing,
+        nodes=flags["nodes"] or default.nodes,
         samples=flags["samples"],
         runs=flags["runs"],
     )
@@ -176,6 +196,13 @@ def _publish(report: Report, output: str, page: Path | None) -> None:
     if page is not None:
         page.write_text(to_markdown(report), encoding="utf-8")
     click.echo(to_text(report) if output == "text" else json.dumps(report.to_json(), indent=2))
+
+
+def _update(report: Report, page: Path) -> None:
+    try:
+        page.write_text(update_page(page.read_text(encoding="utf-8"), report), encoding="utf-8")
+    except (BenchError, OSError) as error:
+        raise click.ClickException(str(error)) from None
 
 
 if __name__ == "__main__":

@@ -44,6 +44,8 @@ class Plan:
     """Sizes for create to address."""
     speaker_sizes: tuple[int, ...] = (1_000, 2_000)
     """Sizes for speakers, beside a single Service."""
+    nodes: tuple[int, ...] = (3, 10)
+    """Sizes for speaker Pods at rest."""
     samples: int = 50
     runs: int = 3
     """On our own server; a real one is asked once, it takes minutes."""
@@ -84,7 +86,8 @@ class Plan:
     def layer2(self) -> Layer2Step | None:
         """Return the step of the cases that need a lab, None if none of them is asked for."""
         cases = self.cases & LAYER2
-        return Layer2Step(cases=cases, sizes=self.speaker_sizes) if cases else None
+        step = Layer2Step(cases=cases, sizes=self.speaker_sizes, nodes=self.nodes)
+        return step if cases else None
 
     def bgp(self) -> BgpStep | None:
         """Return the step of the cases that need a router, None if none of them is asked for."""

@@ -36,6 +36,7 @@ class Case(StrEnum):
     SPEAKER_MOVE = "speaker-move"
     SPEAKER_START = "speaker-start"
     PODS = "pods"
+    PODS_REST = "pods-rest"
     BGP_ROUTES = "bgp-routes"
     BGP_CREATE = "bgp-create-to-route"
     BGP_START = "bgp-start"

@@ -12,7 +12,7 @@ from bench.cluster import at_once
 from bench.counts import Requests
 from bench.figures import Case, Measurement, percentile
 from bench.objects import POOL_RANGE, address_text, pool_object, service_name, service_object
-from bench.pods import measure_pods
+from bench.pods import measure_pods, measure_pods_at_rest
 from bench.programs import BenchError
 from bench.usage import Usage, usage_of
 from ferrolb.kube import (
@@ -56,6 +56,8 @@ _DEADLINE_S: Final = 90.0
 _QUIET_S: Final = 3.0
 """Without a write for so long, speakers have reported everything."""
 _POLL_S: Final = 0.25
+_POLL_PER_CLAIM_S: Final = 0.002
+"""Fetching thousands of claims takes CPU from the speakers. Each claim has its own time stamp."""
 
 _SMALL: Final = {
     Case.ARP_REPLY: (Measured.ARP, "kill"),
@@ -77,6 +79,8 @@ class Layer2Step:
 
     cases: frozenset[Case]
     sizes: tuple[int, ...] = (1_000, 2_000)
+    nodes: tuple[int, ...] = (3,)
+    """Sizes for speaker Pods at rest."""
     samples: int = 0
     """Of failovers and drains; 0: as many as `ferrolb lab measure` takes."""
     rest_s: float = REST_S
@@ -118,6 +122,8 @@ class Layer2Step:
                 found += _Speakers(Stage.of(lab), progress).measure(self)
         if Case.PODS in self.cases:
             found.append(measure_pods(folder, self.rest_s, progress))
+        if Case.PODS_REST in self.cases:
+            found += [measure_pods_at_rest(folder, nodes, progress) for nodes in self.nodes]
         return found
 
 
@@ -173,7 +179,10 @@ class _Speakers:
             silent_ms = self._grow(size)
             memory = self._memory(size)
             found.append(replace(memory, figures={**memory.figures, "silent_ms": silent_ms}))
-        found += [self._move(step.sizes[-1]), self._start(step.sizes[-1])]
+        if Case.SPEAKER_MOVE in step.cases:
+            found.append(self._move(step.sizes[-1]))
+        if Case.SPEAKER_START in step.cases:
+            found.append(self._start(step.sizes[-1]))
         *wanted, last = [one for one in found if one.case in step.cases]
         # the lab's verdict, on all that was done in it
         self._progress.step("layer 2: the verdict")
@@ -285,6 +294,7 @@ class _Speakers:
         count = wanted if isinstance(wanted, int) else len(wanted)
         first: dict[IPAddress, float] = {}
         while time.monotonic() < deadline:
+            time.sleep(max(_POLL_S, count * _POLL_PER_CLAIM_S))
             first = {}
             for one in self._stage.witness.claims(since):
                 if one.kind.is_claim and one.node != but and one.ip in POOL_RANGE:
@@ -294,7 +304,6 @@ class _Speakers:
             if is_all:
                 times = first.values() if isinstance(wanted, int) else map(first.get, wanted)
                 return sorted(t for t in times if t is not None) or [since]
-            time.sleep(_POLL_S)
         text = f"{len(first):,} of {count:,} addresses claimed within {_DEADLINE_S:.0f} s"
         raise BenchError(text)
 

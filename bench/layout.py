@@ -28,6 +28,7 @@ TITLES: Final = {
     Case.SPEAKER_MOVE: "The owner of many addresses dies",
     Case.SPEAKER_START: "Start of all speakers",
     Case.PODS: "As Pods",
+    Case.PODS_REST: "Speaker Pods at rest",
     Case.BGP_ROUTES: "Many routes at once",
     Case.BGP_CREATE: "Create to route",
     Case.BGP_START: "Start of a speaker, with BGP",
@@ -86,6 +87,9 @@ FIGURES: Final = {
     "speaker_rss_mb": ("RSS of a speaker at rest", "MB"),
     "controller_cpu_share": ("CPU of the controller at rest", "%"),
     "speaker_cpu_share": ("CPU of a speaker at rest", "%"),
+    "metallb_cpu_share": ("CPU of MetalLB's speaker", "%"),
+    "speaker_working_set_mib": ("working set of a speaker", "MiB"),
+    "metallb_working_set_mib": ("working set of MetalLB's speaker", "MiB"),
     "limited_line_s": ("controller with 100m CPU → first line of log", "s"),
     "limited_ready_s": ("controller with 100m CPU → ready", "s"),
     "failover_p50_ms": ("cable of the owner's node cut → another announces, p50", "ms"),
@@ -124,7 +128,7 @@ def size(case: Case, count: int) -> str:
 
 def counted(case: Case) -> str:
     """Say what the sizes of a case are numbers of."""
-    return "routes" if case is Case.BGP_ROUTES else "Services"
+    return {Case.BGP_ROUTES: "routes", Case.PODS_REST: "nodes"}.get(case, "Services")
 
 
 def title(result: Result) -> str:

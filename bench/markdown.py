@@ -17,7 +17,7 @@ from bench.layout import TITLES, number, size
 from bench.report import Report
 from bench.servers import Server
 
-_PAGE: Final = Path(__file__).with_name("page.md")
+TEMPLATE: Final = Path(__file__).with_name("page.md")
 _PLACE: Final = re.compile(r"^\{(\w+)(.*)\}$", re.MULTILINE)
 
 
@@ -28,7 +28,7 @@ def to_markdown(report: Report) -> str:
         if place[1] == "circumstances":
             return "\n".join(_circumstances(report))
         if place[1] == "goals":
-            return "\n".join(_goals(report.goals))
+            return "\n".join(goal_rows(report.goals))
         if place[1] == "failover":
             return current_section()
         if place[1] == "bfd":
@@ -36,7 +36,7 @@ def to_markdown(report: Report) -> str:
         cases = [Case(name) for name in place[2].split()]
         return "\n".join(figures_beside([one for one in report.results if one.case in cases]))
 
-    return _PLACE.sub(fill, _PAGE.read_text(encoding="utf-8"))
+    return _PLACE.sub(fill, TEMPLATE.read_text(encoding="utf-8"))
 
 
 def _circumstances(report: Report) -> list[str]:
@@ -54,7 +54,7 @@ def _circumstances(report: Report) -> list[str]:
     return [*lines, f"- {report.note}"] if report.note else lines
 
 
-def _goals(judgements: Sequence[Judgement]) -> list[str]:
+def goal_rows(judgements: Sequence[Judgement]) -> list[str]:
     """Return a line a goal, with the result that is furthest from it."""
     lines = ["| goal | at most | worst | where | |", "|---|---|---|---|---|"]
     same: dict[tuple[str, float], list[Judgement]] = {}

@@ -13,7 +13,7 @@ import click
 from bench.figures import Case, Measurement
 from bench.programs import ROOT, BenchError
 from bench.servers import Server
-from bench.usage import Usage, usage_of
+from bench.usage import Usage, container_usage, usage_of
 from ferrolb.cli.lab_options import find_kube_proxy, find_node_programs
 from ferrolb.sandbox.lab import (
     ApiKind,
@@ -40,6 +40,11 @@ _CRASHES: Final = 2
 _LOSS_S: Final = 60
 _SYSTEM: Final = "--namespace=metallb-system"
 _PROGRAMS: Final = ("deployment/controller", "daemonset/speaker")
+_EXAMPLE: Final = "scripts/cluster/web.yaml"
+_SETTLE_S: Final = 6
+"""A new address is announced repeatedly for 5 s."""
+_TOP_S: Final = 20
+"""Two periods of the liveness probe."""
 _WAIT_S: Final = 120
 _CTR: Final = ("ctr", "--namespace=k8s.io")
 
@@ -59,23 +64,9 @@ def measure_pods(folder: Path, rest_s: float, progress: "Progress") -> Measureme
     Raises:
         BenchError: something did not come up.
     """
-    progress.step("pods: the image")
-    image = folder / "image.tar"
-    _run([sys.executable, "scripts/image.py", f"--out={image}"])
-    kubelet, backend = find_node_programs()
-    options = LabOptions(
-        name="bench-pods",
-        root=folder,
-        api=ApiKind.REAL,
-        kube_proxy=ProxyKind.REAL,
-        kube_proxy_path=find_kube_proxy(ApiKind.REAL, ProxyKind.REAL),
-        kubelet=KubeletKind.REAL,
-        kubelet_path=kubelet,
-        backend_path=backend,
-        images=(image,),
-    )
+    image = _build_image(folder, progress)
     progress.step("pods: three nodes")
-    with Lab.up(options) as lab:
+    with Lab.up(_options(folder, 3, image)) as lab:
         pods = _Pods(lab)
         progress.step("pods: installing")
         figures = {"image_mb": image.stat().st_size / 1e6, **pods.install(folder / "ferrolb.yaml")}
@@ -96,8 +87,69 @@ def measure_pods(folder: Path, rest_s: float, progress: "Progress") -> Measureme
     return Measurement(case=Case.PODS, services=0, figures=figures, server=Server.REAL)
 
 
+def measure_pods_at_rest(folder: Path, nodes: int, progress: "Progress") -> Measurement:
+    """Measure what `kubectl top` shows for our speakers, then for MetalLB's on the same nodes.
+
+    Raises:
+        BenchError: something did not come up.
+    """
+    images, manifests = [_build_image(folder, progress)], {"speaker": folder / "ferrolb.yaml"}
+    if os.environ.get("FERROLB_METALLB_DIR"):
+        archive, manifests["metallb"] = _pack_metallb(folder)
+        images.append(archive)
+    progress.step(f"pods: {nodes} nodes")
+    figures: dict[str, float] = {}
+    with Lab.up(_options(folder, nodes, *images)) as lab:
+        pods, installed = _Pods(lab), None
+        for name, manifest in manifests.items():
+            progress.step(f"pods: {manifest.name} at rest on {nodes} nodes")
+            if installed is not None:
+                pods.uninstall(installed)
+            pods.install(installed := manifest)
+            figures |= {f"{name}_{figure}": value for figure, value in pods.top().items()}
+    return Measurement(case=Case.PODS_REST, services=nodes, figures=figures, server=Server.REAL)
+
+
+def _build_image(folder: Path, progress: "Progress") -> Path:
+    """Return the image, which is built once in a run; its manifest is beside it."""
+    image = folder / "image.tar"
+    if not image.exists():
+        progress.step("pods: the image")
+        _run([sys.executable, "scripts/image.py", f"--out={image}"])
+    return image
+
+
+def _pack_metallb(folder: Path) -> tuple[Path, Path]:
+    """Return MetalLB's images and manifest."""
+    from tests.nodes import real_metallb  # noqa: PLC0415 - it loads pytest and the tests' fixtures
+
+    manifest = real_metallb.METALLB_MANIFEST
+    if not manifest.exists():
+        raise BenchError(f"{manifest} is missing; FERROLB_MANIFESTS names its folder")
+    try:
+        return real_metallb.write_metallb_images(folder), manifest
+    except FileNotFoundError as error:
+        raise BenchError(f"FERROLB_METALLB_DIR: {error.filename} is missing") from error
+
+
+def _options(folder: Path, nodes: int, *images: Path) -> LabOptions:
+    kubelet, backend = find_node_programs()
+    return LabOptions(
+        name=f"bench-pods-{nodes}",
+        nodes=nodes,
+        root=folder,
+        api=ApiKind.REAL,
+        kube_proxy=ProxyKind.REAL,
+        kube_proxy_path=find_kube_proxy(ApiKind.REAL, ProxyKind.REAL),
+        kubelet=KubeletKind.REAL,
+        kubelet_path=kubelet,
+        backend_path=backend,
+        images=images,
+    )
+
+
 class _Pods:
-    """FerroLB on a lab's real nodes."""
+    """FerroLB or MetalLB on a lab's real nodes."""
 
     def __init__(self, lab: Lab) -> None:
         self._lab = lab
@@ -108,7 +160,7 @@ class _Pods:
         self._kubectl("apply", "-f", str(manifest))
         self._await_rollout(*_PROGRAMS)
         ready_s = time.monotonic() - since
-        self._kubectl("apply", "-f", "scripts/cluster/web.yaml")
+        self._apply_example(until=since + ready_s + _WAIT_S)
         path = "jsonpath={.status.loadBalancer.ingress[0].ip}"
         self._kubectl("wait", "service/web", f"--for={path}", f"--timeout={_WAIT_S}s")
         address = self._kubectl("get", "service/web", "-o", path)
@@ -118,6 +170,24 @@ class _Pods:
             if time.monotonic() - since > _WAIT_S:
                 raise BenchError(f"{address} is not reached")
         return {"pods_ready_s": ready_s, "reachable_s": time.monotonic() - since}
+
+    def uninstall(self, manifest: Path) -> None:
+        """Undo `install`."""
+        for path in (_EXAMPLE, str(manifest)):
+            self._kubectl("delete", "-f", path, "--ignore-not-found", f"--timeout={_WAIT_S}s")
+
+    def top(self) -> dict[str, float]:
+        """Return the highest CPU share and working set among the speakers' containers."""
+        time.sleep(_SETTLE_S)
+        speakers = self._processes("speaker")
+        before = [container_usage(self._lab, *one) for one in speakers]
+        time.sleep(_TOP_S)
+        after = [container_usage(self._lab, *one) for one in speakers]
+        pairs = zip(before, after, strict=True)
+        return {
+            "cpu_share": max(100 * (b.cpu_s - a.cpu_s) / (b.at - a.at) for a, b in pairs),
+            "working_set_mib": max(one.working_set_mib for one in after),
+        }
 
     def rest(self, rest_s: float) -> dict[str, float]:
         """Let both programs do nothing; of the speakers the one that used the most counts."""
@@ -152,6 +222,18 @@ class _Pods:
         limits = f"--limits=cpu={LIMIT},memory={MEMORY_LIMIT}"
         self._kubectl("set", "resources", speaker, _SYSTEM, limits)
         self._await_rollout(speaker)
+
+    def _apply_example(self, *, until: float) -> None:
+        """Wait for the webhooks: MetalLB's are reachable only some time after its Pod is ready."""
+        while True:
+            try:
+                self._kubectl("apply", "-f", _EXAMPLE)
+            except BenchError as error:
+                if "failed calling webhook" not in str(error) or time.monotonic() > until:
+                    raise
+                time.sleep(1)
+            else:
+                return
 
     def _usages(self) -> dict[str, dict[str, Usage]]:
         return {

@@ -1,5 +1,6 @@
-"""What a process on one of a lab's hosts has used."""
+"""What a process or container on one of a lab's hosts has used."""
 
+import time
 from dataclasses import dataclass
 from typing import Final
 
@@ -35,3 +36,27 @@ def usage_of(lab: Lab, host: str, pid: int) -> Usage:
         rss_mb=int(sizes["Rss"]) * 1024 / 1e6,
         pss_mb=int(sizes["Pss"]) * 1024 / 1e6,
     )
+
+
+@dataclass(frozen=True, slots=True)
+class ContainerUsage:
+    """Of one container at a moment, as the kubelet reports it to `kubectl top`."""
+
+    at: float
+    cpu_s: float
+    working_set_mib: float
+
+
+def container_usage(lab: Lab, node: str, pid: int) -> ContainerUsage:
+    """Read the control groups of the container that a process is in; labs have version 1.
+
+    Raises:
+        BenchError: it has ended.
+    """
+    files = ("cpuacct/cpuacct.usage", "memory/memory.usage_in_bytes", "memory/memory.stat")
+    done = lab.exec(node, ["cat", *(f"/proc/{pid}/root/sys/fs/cgroup/{one}" for one in files)])
+    if done.returncode:
+        raise BenchError(f"no figures of process {pid} on {node}: {done.stderr.strip()}")
+    cpu_ns, used, *stat = done.stdout.splitlines()
+    inactive = dict(line.split() for line in stat)["total_inactive_file"]
+    return ContainerUsage(time.monotonic(), int(cpu_ns) / 1e9, (int(used) - int(inactive)) / 2**20)

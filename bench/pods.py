@@ -187,6 +187,7 @@ class _Pods:
         return {
             "cpu_share": max(100 * (b.cpu_s - a.cpu_s) / (b.at - a.at) for a, b in pairs),
             "working_set_mib": max(one.working_set_mib for one in after),
+            "uncached_mib": max(one.uncached_mib for one in after),
         }
 
     def rest(self, rest_s: float) -> dict[str, float]:

@@ -45,6 +45,8 @@ class ContainerUsage:
     at: float
     cpu_s: float
     working_set_mib: float
+    uncached_mib: float
+    """Without the image's files, which count only if this container read them from disk."""
 
 
 def container_usage(lab: Lab, node: str, pid: int) -> ContainerUsage:
@@ -58,5 +60,10 @@ def container_usage(lab: Lab, node: str, pid: int) -> ContainerUsage:
     if done.returncode:
         raise BenchError(f"no figures of process {pid} on {node}: {done.stderr.strip()}")
     cpu_ns, used, *stat = done.stdout.splitlines()
-    inactive = dict(line.split() for line in stat)["total_inactive_file"]
-    return ContainerUsage(time.monotonic(), int(cpu_ns) / 1e9, (int(used) - int(inactive)) / 2**20)
+    sizes = {name: int(size) for name, size in map(str.split, stat)}
+    return ContainerUsage(
+        at=time.monotonic(),
+        cpu_s=int(cpu_ns) / 1e9,
+        working_set_mib=(int(used) - sizes["total_inactive_file"]) / 2**20,
+        uncached_mib=(int(used) - sizes["total_cache"]) / 2**20,
+    )

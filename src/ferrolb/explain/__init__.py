@@ -12,6 +12,9 @@ from ferrolb.explain.checks.preflight import cluster_preflight
 from ferrolb.explain.checks.services import Census, State
 from ferrolb.explain.checks.status import as_sentence, cluster_status, needs_explanations
 from ferrolb.explain.finding import Finding
+from ferrolb.explain.migration.installed import Migration
+from ferrolb.explain.migration.report import check_migration, check_way_back
+from ferrolb.explain.migration.services import has_newer_selectors
 from ferrolb.explain.node import explain_node
 from ferrolb.explain.peer import explain_peer
 from ferrolb.explain.pending import needs_all_services
@@ -23,8 +26,11 @@ __all__ = [
     "Census",
     "Connection",
     "Finding",
+    "Migration",
     "State",
     "as_sentence",
+    "check_migration",
+    "check_way_back",
     "cluster_preflight",
     "cluster_status",
     "controller_problem",
@@ -33,6 +39,7 @@ __all__ = [
     "explain_peer",
     "explain_pool",
     "explain_service",
+    "has_newer_selectors",
     "last_move",
     "needs_all_services",
     "needs_explanations",

@@ -44,6 +44,11 @@ class Rule:
     without: str
     """What a user sees where the right is missing."""
 
+    @property
+    def is_essential(self) -> bool:
+        """Whether the program does nothing without it."""
+        return self.without == _WAITS
+
 
 def _controller(resource: str, *verbs: str, use: str, without: str, group: str = METALLB) -> Rule:
     return Rule(

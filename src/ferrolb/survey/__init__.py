@@ -10,6 +10,7 @@ from ferrolb.survey.files import FileSource, parse_documents, read_documents
 from ferrolb.survey.following import follow_answers
 from ferrolb.survey.intent import PLANNED, Intent, find_kind, parse_target, read_manifests
 from ferrolb.survey.live import LiveSource
+from ferrolb.survey.migrating import read_migration
 from ferrolb.survey.move_feed import MoveFeed
 from ferrolb.survey.pod_logs import read_pod_logs
 from ferrolb.survey.reading import Survey
@@ -37,6 +38,7 @@ __all__ = [
     "read_documents",
     "read_everything",
     "read_manifests",
+    "read_migration",
     "read_pod_logs",
     "read_saved_logs",
     "read_saved_moves",

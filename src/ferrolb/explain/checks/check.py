@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from ferrolb.answer import Severity, name_some
+from ferrolb.answer import Cause, Severity, count_of, name_some
 from ferrolb.config import POOL_KIND
 
 if TYPE_CHECKING:
@@ -65,6 +65,27 @@ def ranked(findings: Iterable[Finding], ignore: Collection[str]) -> list[Finding
     order = (Severity.ERROR, Severity.UNKNOWN, Severity.WARNING, Severity.OK)
     kept = (one for one in findings if one.code.lower() not in codes)
     return sorted(kept, key=lambda one: order.index(one.severity))
+
+
+def counted(findings: Collection[Finding]) -> str:
+    """Return `2 problems and 1 remark`; "" if there is no finding."""
+    problems = sum(one.severity is Severity.ERROR for one in findings)
+    counts = {"problem": problems, "remark": len(findings) - problems}
+    return " and ".join(count_of(number, noun) for noun, number in counts.items() if number)
+
+
+def as_causes(findings: Iterable[Finding]) -> tuple[Cause, ...]:
+    """Return a line for each finding, with its own remedy."""
+    return tuple(
+        Cause(
+            "problem" if one.severity is Severity.ERROR else "remark",
+            one.text,
+            one.code,
+            one.do,
+            one.severity,
+        )
+        for one in findings
+    )
 
 
 def on_nodes(findings: Iterable[tuple[str, Finding | None]]) -> Iterator[Finding]:

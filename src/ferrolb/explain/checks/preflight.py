@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.answer import Answer, Cause, Severity, count_of
-from ferrolb.explain.checks.check import ranked, run_checks, unknown, unread
+from ferrolb.answer import Answer, Severity, count_of
+from ferrolb.explain.checks.check import as_causes, counted, ranked, run_checks, unknown, unread
 from ferrolb.explain.checks.cluster import CLUSTER
 from ferrolb.explain.checks.health import HEALTH
 from ferrolb.explain.checks.network import NETWORK
@@ -40,8 +40,7 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
             f"The answer is not known: {why}.",
         )
     elif findings:
-        counts = {"problem": problems, "remark": len(findings) - problems}
-        found = " and ".join(count_of(number, noun) for noun, number in counts.items() if number)
+        found = counted(findings)
         severity, code, verdict = findings[0].severity, findings[0].code, f"{found}; {tally}."
     else:
         severity, code, verdict = Severity.OK, Code.WORKS, f"Nothing is wrong; {tally}."
@@ -49,16 +48,7 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
         severity=severity,
         code=code,
         verdict=verdict,
-        causes=tuple(
-            Cause(
-                "problem" if one.severity is Severity.ERROR else "remark",
-                one.text,
-                one.code,
-                one.do,
-                one.severity,
-            )
-            for one in findings
-        ),
+        causes=as_causes(findings),
         unknown=unseen,
         details={"installed": snapshot.installation.is_found, "passed": [*passed]},
     )

@@ -1,0 +1,71 @@
+"""`ferrolb migrate`."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+import click
+
+import ferrolb
+from ferrolb.cli.asking import Asking, asking_options, pipeline_options, respond
+from ferrolb.cli.migrate_flags import try_flags
+from ferrolb.explain import Migration, check_migration, check_way_back
+from ferrolb.survey import read_migration
+
+if TYPE_CHECKING:
+    from ferrolb.answer import Answer, Severity
+    from ferrolb.survey import Survey
+
+
+def _image(_context: click.Context, _option: click.Parameter, text: str) -> str:
+    if not re.fullmatch(r"([\w.:-]+/)*ferrolb:\w[\w.-]*", text.strip(), re.ASCII):
+        raise click.BadParameter("write REGISTRY/ferrolb:TAG")
+    return text.strip()
+
+
+@click.group("migrate")
+def command() -> None:
+    """Prepare the switch from MetalLB, and the way back."""
+
+
+@command.command(
+    epilog="""\b
+Examples:
+  ferrolb migrate check --image registry.example/net/ferrolb:1.2.3
+  ferrolb migrate check --from metallb-native.yaml -o wide
+  ferrolb migrate check --fail-on warning --ignore oldAnnotation
+  ferrolb migrate check --back
+
+Exit status: 0 ready, 1 something must be done first, 2 not known.
+""",
+)
+@click.option(
+    "--image",
+    default=f"localhost/ferrolb:{ferrolb.__version__.replace('+', '-')}",
+    show_default=True,
+    callback=_image,
+    help="The printed commands use its variants ferrolb-controller and ferrolb-speaker.",
+)
+@click.option("--back", is_flag=True, help="Print the commands that restore MetalLB's images.")
+@pipeline_options
+@asking_options
+def check(
+    *, asking: Asking, image: str, back: bool, ignore: tuple[str, ...], fail_on: Severity
+) -> None:
+    """List what must be done before FerroLB's images replace MetalLB's.
+
+    Checks version, flags, replicas, memory limits, roles, webhooks, alerts and BGP, and runs
+    FerroLB's rules on all Services. Each obstacle has its consequence and its remedy. When no
+    problem is left, it prints the commands that switch. It changes nothing and reads no Secret.
+    """
+    asking = asking.about_installation()
+
+    async def ask(survey: Survey) -> Answer:
+        snapshot = await read_migration(survey, namespace=asking.lb_namespace, is_back=back)
+        migration = Migration(snapshot, image=image, parse=try_flags)
+        if back:
+            return check_way_back(migration)
+        return check_migration(migration, ignore=ignore, is_live=asking.saved is None)
+
+    respond(asking, ask, fail_on=fail_on)

@@ -1,0 +1,45 @@
+"""Runs the programs' own flag parsers on a container's arguments, without starting a program."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from ferrolb.cli import controller, speaker
+from ferrolb.cli.flags import ControllerFlags, SpeakerFlags
+from ferrolb.cli.metrics_options import metrics_of
+from ferrolb.cli.webhook_options import webhooks_of
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+
+def try_flags(
+    program: str, arguments: Sequence[str], variables: Mapping[str, str]
+) -> tuple[str, list[str]]:
+    """Return why the program would not start, or "", and the flags that it would ignore."""
+    command = speaker.command if program == "speaker" else controller.command
+    # a Pod gets these two from the kubelet
+    words = ["--namespace=any", *(["--node-name=any"] if program == "speaker" else [])]
+    words += [
+        f"{one.opts[0]}={variables[one.envvar]}"
+        for one in command.params
+        if isinstance(one.envvar, str) and variables.get(one.envvar)
+    ]
+    try:
+        context = command.make_context(program, [*words, *arguments], help_option_names=[])
+        if program == "speaker":
+            speaker.speaker_options(SpeakerFlags(**context.params), variables)
+        else:
+            flags = ControllerFlags(**context.params)
+            metrics_of(flags, variables)
+            webhooks_of(flags)
+    except click.ClickException as error:
+        return error.format_message(), []
+    return "", [
+        one.opts[0]
+        for one in command.params
+        if not one.expose_value
+        and context.get_parameter_source(one.name or "") is click.core.ParameterSource.COMMANDLINE
+    ]

@@ -1,0 +1,102 @@
+"""From observing a real MetalLB to serving and back, by the manual's commands, under traffic."""
+
+import json
+import re
+
+import pytest
+from tests.cluster import pool, service, wait_until
+from tests.installers import run
+from tests.nodes.conftest import IMAGE, PATIENCE, PROGRAMS, ROOT, TAG, running_nodes, wait_installed
+from tests.nodes.metallb_manifests import wait_webhooks
+from tests.nodes.real_metallb import install_metallb, needs_metallb, write_metallb_images
+from tests.nodes.test_upgrades import add_service, addresses
+from tests.nodes.traffic import asked_meanwhile, serve_web
+from tests.repetitions import IS_LONG
+
+pytestmark = [
+    pytest.mark.alone,
+    needs_metallb,
+    pytest.mark.skipif(not IS_LONG, reason="takes minutes: left to the long profile"),
+]
+
+SYSTEM = "-n=metallb-system"
+
+
+def documented(heading):
+    section = (ROOT / "docs" / "migrating.md").read_text().split(f"# {heading}\n")[1]
+    return "\n".join(re.findall(r"^\$ (.+)", section.partition("\n## ")[0], re.MULTILINE))
+
+
+def paste(cluster, commands):
+    return run("bash", "-ec", commands, TAG=TAG, **cluster.environment)
+
+
+def templates(cluster):
+    found = cluster.get("deployments,daemonsets", SYSTEM)["items"]
+    return [one["spec"]["template"] for one in found]
+
+
+def images(cluster):
+    return {one["spec"]["containers"][0]["image"] for one in cluster.get("pods", SYSTEM)["items"]}
+
+
+def wait_agreement(cluster):
+    """Wait until both observers have compared everything; they must have found no difference."""
+    cluster.kubectl("rollout", "status", "deployments", "-n=ferrolb-observer", PATIENCE)
+    for program in PROGRAMS:
+        path = f"/api/v1/namespaces/ferrolb-observer/services/{program}:9120/proxy/summary"
+
+        def settled(path=path):
+            found = json.loads(cluster.kubectl("get", "--raw", path))
+            return found["current"]["same"] and not found["current"]["transition"] and found
+
+        summary = wait_until(f"the {program} is compared", settled)
+        assert summary["total"]["unexplained"] == 0, summary
+
+
+def switch(cluster, web, commands, expected):
+    before, name = addresses(cluster), f"new-{len(addresses(cluster))}"
+    with asked_meanwhile(cluster, web):
+        paste(cluster, commands)
+        wait_installed(cluster)
+        wait_until(f"only {expected} run", lambda: images(cluster) == expected)
+        wait_webhooks(cluster)
+        add_service(cluster, name)
+    after = addresses(cluster)
+    assert after.pop(name) not in before.values()
+    assert after == before
+    cluster.lab.exec("client", ["ip", "neighbour", "flush", "all"])
+    assert all(cluster.curl(before[one][0])["pod"] for one in ("web", "a", "b", "c"))
+
+
+@pytest.mark.rule("MIG-3")
+def test_switch_and_way_back_lose_no_request_and_change_no_address(tmp_path):
+    with running_nodes(tmp_path, write_metallb_images(tmp_path)) as cluster:
+        install_metallb(cluster)
+        cluster.kubectl("apply", "-f", str(IMAGE.with_name("ferrolb-observer.yaml")))
+        web = serve_web(cluster)
+        cluster.apply(pool("others", "203.0.113.1-203.0.113.15"))
+        for name in ("gap-1", "gap-2", "c", "b", "a"):
+            ports = [{"port": 80, "targetPort": 8080}]
+            cluster.apply(service(name, ports=ports, selector={"app": "web"}))
+            cluster.wait_address(name)
+        cluster.kubectl("delete", "service", "gap-1", "gap-2")  # assigning anew would fill these
+        wait_agreement(cluster)
+        former, theirs = templates(cluster), images(cluster)
+
+        swap = documented("Swap the images")
+        assert paste(cluster, documented("Move from MetalLB, and back")).splitlines() == [
+            "MetalLB 0.16.1 in metallb-system can be switched: no obstacle.",
+            "Do:",
+            *(f"  {line}" for line in swap.replace("$TAG", TAG).splitlines()),
+        ]
+        switch(cluster, web, swap, set(PROGRAMS.values()))
+
+        # now the previous revision is no longer MetalLB's
+        cluster.kubectl("rollout", "restart", "deployment/controller", SYSTEM)
+        wait_installed(cluster)
+        back = paste(cluster, documented("Go back")).partition("Do:\n")[2]
+        assert len(back.splitlines()) == 2
+        switch(cluster, web, back, theirs)
+        assert templates(cluster) == former
+        wait_agreement(cluster)

@@ -1,0 +1,310 @@
+"""`ferrolb migrate check` on saved objects, and on MetalLB's published manifests."""
+
+import copy
+import json
+
+import pytest
+from tests.checking import ask, codes_of
+from tests.cluster import advertisement, node, pool, service
+from tests.installers import ROOT, objects_in
+from tests.metallb_published import FOLDER, MISSING
+
+pytestmark = pytest.mark.rule("MIG-1")
+
+IMAGE = "--image=registry.example/ferrolb:1"
+WORKLOADS = {"controller": "Deployment/controller", "speaker": "DaemonSet/speaker"}
+EXCLUDED = {"node.kubernetes.io/exclude-from-external-load-balancers": ""}
+
+
+class Saved:
+    """Our manifest with MetalLB's images, a pool and a served Service."""
+
+    def __init__(self, folder):
+        self.file = folder / "saved.json"
+        files = ("base/controller", "base/speaker", "rbac/controller", "rbac/speaker")
+        self.objects = objects_in(
+            "---\n".join((ROOT / "deploy" / f"{name}.yaml").read_text() for name in files)
+        )
+        for program in WORKLOADS:
+            del self.container(program)["args"][0]
+        self.images("quay.io/metallb/{}:v0.16.1")
+        self.add(pool("lan", "192.0.2.0/28"), advertisement(), node("n1"), node("n2"))
+        self.serve("web", "192.0.2.5")
+
+    def add(self, *objects):
+        self.objects |= {f"{one['kind']}/{one['metadata']['name']}": one for one in objects}
+        return self
+
+    def make(self, api_version, kind, name, meta=(), **fields):
+        metadata = {"name": name, "namespace": "metallb-system", **dict(meta)}
+        return self.add({"apiVersion": api_version, "kind": kind, "metadata": metadata, **fields})
+
+    def serve(self, name, ip, **fields):
+        status = {"loadBalancer": {"ingress": [{"ip": ip}] if ip else []}}
+        self.add(service(name, clusterIPs=["10.96.0.9"], **fields) | {"status": status})
+        meta = {"namespace": "default", "labels": {"kubernetes.io/service-name": name}}
+        endpoints = [{"addresses": ["10.1.0.1"], "nodeName": "n1"}]
+        return self.make("discovery.k8s.io/v1", "EndpointSlice", name, meta, endpoints=endpoints)
+
+    def workload(self, program="speaker"):
+        return self.objects[WORKLOADS[program]]
+
+    def container(self, program="speaker"):
+        return self.workload(program)["spec"]["template"]["spec"]["containers"][0]
+
+    def images(self, pattern):
+        for program in WORKLOADS:
+            self.container(program)["image"] = pattern.format(program)
+        return self
+
+    def bgp(self, mode, **spec):
+        self.container()["env"].append({"name": "METALLB_BGP_TYPE", "value": mode})
+        if mode == "frr":
+            self.workload()["spec"]["template"]["spec"]["containers"].append({"name": "frr"})
+        self.make("metallb.io/v1beta1", "BFDProfile", "fast", spec={})
+        spec |= {"myASN": 64512, "peerASN": 64513, "peerAddress": "10.0.0.1"}
+        return self.make("metallb.io/v1beta2", "BGPPeer", "router", spec=spec)
+
+    def frr(self, name, address="10.0.0.1"):
+        spec = {
+            "bgp": {"routers": [{"neighbors": [{"address": address}]}]},
+            "nodeSelector": {"matchLabels": {"kubernetes.io/hostname": "n1"}},
+        }
+        self.make("frrk8s.metallb.io/v1beta1", "FRRConfiguration", name, spec=spec)
+
+    def alert(self, expr):
+        spec = {"groups": [{"rules": [{"expr": expr}]}]}
+        self.make("monitoring.coreos.com/v1", "PrometheusRule", "mine", spec=spec)
+
+    def webhook(self, path):
+        webhooks = [{"name": "new.metallb.io", "clientConfig": {"service": {"path": path}}}]
+        kind = ("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration")
+        self.make(*kind, "metallb-webhook-configuration", webhooks=webhooks)
+
+    def roll_out(self, revision, pattern):
+        self.images(pattern)
+        for program, kind in (("controller", "ReplicaSet"), ("speaker", "ControllerRevision")):
+            meta = {"ownerReferences": [{"name": program}]}
+            fields = {"spec": copy.deepcopy(self.workload(program)["spec"])}
+            if kind == "ReplicaSet":
+                meta["annotations"] = {"deployment.kubernetes.io/revision": str(revision)}
+            else:
+                fields = {"data": fields, "revision": revision}
+            self.make("apps/v1", kind, f"{program}-{revision}", meta, **fields)
+
+    def check(self, *words):
+        self.file.write_text(json.dumps({"kind": "List", "items": [*self.objects.values()]}))
+        return check(self.file, *words)
+
+
+def check(path, *words):
+    status, text = ask("migrate", "check", IMAGE, f"--from={path}", "-ojson", *words)
+    return json.loads(text) | {"status": status}
+
+
+@pytest.fixture
+def saved(tmp_path):
+    return Saved(tmp_path)
+
+
+def test_plain_installation_has_no_obstacle_and_gets_the_two_commands(saved):
+    saved.check()
+    output = ask("migrate", "check", IMAGE, f"--from={saved.file}", "--fail-on=warning")
+    assert output.status == 0
+    assert output.first == "MetalLB 0.16.1 in metallb-system can be switched: no obstacle."
+    assert output.text.splitlines()[-2:] == [
+        f"  kubectl set image -n metallb-system {one.lower()} "
+        f"{name}=registry.example/ferrolb-{name}:1"
+        for name, one in WORKLOADS.items()
+    ]
+
+
+def share_behind_selector(saved):
+    rule = {"matchExpressions": [{"key": "private", "operator": "DoesNotExist"}]}
+    saved.add(advertisement(serviceSelectors=[rule]))
+    saved.serve("web", "192.0.2.5", annotations={"metallb.io/allow-shared-ip": "key"})
+
+
+CORDONED = node("n1") | {"spec": {"unschedulable": True}}
+PROBLEMS = [
+    ("tooOld", "ConfigMap", lambda s: s.images("metallb/{}:v0.12.1")),
+    ("gossipKeyDiffers", "100%", lambda s: s.images("mirror:5000/{}:v0.13.12@sha256:00")),
+    ("flagRejected", "--later", lambda s: s.container()["args"].append("--later=1")),
+    ("flagRejected", "--help", lambda s: s.container()["args"].append("--help")),
+    ("flagRejected", "'bird'", lambda s: s.bgp("bird")),
+    ("flagRejected", "'x'", lambda s: s.container("controller").update(args=["-webhook-mode=x"])),
+    ("otherCommand", "/opt/speaker", lambda s: s.container().update(command=["/opt/speaker"])),
+    ("severalControllers", "=1", lambda s: s.workload("controller")["spec"].update(replicas=2)),
+    ("memoryLimit", "50M,", lambda s: s.container()["resources"].update(limits={"memory": "50M"})),
+    ("missingRight", "create", lambda s: s.objects.pop("RoleBinding/pod-lister")),
+    ("webhookNotServed", "new.metallb.io", lambda s: s.webhook("/validate-new")),
+    ("invalidConfiguration", "bad", lambda s: s.add(pool("bad", "192.0.2.300/32"))),
+    ("bfdPortsTaken", "ferrolb-speaker:1", lambda s: s.bgp("frr", bfdProfile="fast")),
+    (
+        "bgpExtras",
+        "no effect",
+        lambda s: s.bgp("frr").make("v1", "ConfigMap", "bgpextras", data={"extras": "log stdout"}),
+    ),
+    ("peerFieldApplies", "null", lambda s: s.bgp("frr-k8s", sourceAddress="10.0.0.9")),
+    ("sameRouter", "kubectl delete", lambda s: s.bgp("native").frr("metallb-n1")),
+    ("electionDiffers", "uncordon n1", lambda s: s.images("metallb/{}:v0.14.9").add(CORDONED)),
+    ("announcementEnds", "default/web", share_behind_selector),
+    (
+        "addressChanges",
+        "lose 192.0.2.5 and get 192.0.2.7",
+        lambda s: s.serve("web", "192.0.2.5", loadBalancerIP="192.0.2.7"),
+    ),
+    ("addressChanges", "lose 192.0.2.5", lambda s: s.serve("twin", "192.0.2.5")),
+]
+REMARKS = [
+    ("flagIgnored", "--enable-pprof", lambda s: s.container()["args"].append("-enable-pprof")),
+    (
+        "noRollout",
+        "patch",
+        lambda s: s.workload()["spec"]["updateStrategy"].update(type="OnDelete"),
+    ),
+    (
+        "managedByGitOps",
+        "Flux",
+        lambda s: s.workload()["metadata"]["labels"].update({"helm.toolkit.fluxcd.io/name": "lb"}),
+    ),
+    ("sameRouter", "10.0.0.1", lambda s: s.bgp("frr-k8s").frr("mine")),
+    ("sameRouter", "one session", lambda s: s.bgp("native").frr("mine")),
+    ("alertWithoutMetric", "go_threads", lambda s: s.alert('go_threads{job=~"metallb.*"} > 9')),
+    (
+        "oldAnnotation",
+        "metallb.io/address-pool=lan metallb.universe.tf/address-pool-",
+        lambda s: s.serve(
+            "web", "192.0.2.5", annotations={"metallb.universe.tf/address-pool": "lan"}
+        ),
+    ),
+    (
+        "getsAddress",
+        "default/new",
+        lambda s: s.serve("new", None, annotations={"metallb.io/address-pool": "gone"}),
+    ),
+]
+
+
+@pytest.mark.parametrize(("code", "named", "change"), PROBLEMS)
+def test_problem_has_a_remedy_and_withholds_the_switch(saved, code, named, change):
+    change(saved)
+    answer = saved.check()
+    assert (answer["status"], answer["code"]) == (1, code)
+    assert named in str(answer["causes"][0])
+    assert answer["causes"][0]["do"]
+    assert "set image" not in str(answer["do"])
+    assert saved.check(f"--ignore={code}")["status"] == 0
+
+
+@pytest.mark.parametrize(("code", "named", "change"), REMARKS)
+def test_remark_fails_only_on_request(saved, code, named, change):
+    change(saved)
+    answer = saved.check()
+    assert (answer["status"], codes_of(answer)) == (0, {code})
+    assert named in str(answer["causes"][0])
+    assert saved.check("--fail-on=warning")["status"] == 1
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda s: s.serve("new", None),
+        lambda s: s.serve("other", "198.51.100.1", loadBalancerClass="example.org/other"),
+        lambda s: s.add(CORDONED, node("n2", **EXCLUDED)),
+        lambda s: s.bgp("native", sourceAddress="10.0.0.9").frr("mine", "10.0.0.2"),
+        lambda s: s.bgp("frr-k8s").frr("metallb-n1"),
+        lambda s: s.alert('metallb_bgp_session_up{job="metallb"} or go_threads{job!="metallb"}'),
+        lambda s: s.container()["args"].extend(["--port", "$(PORT)", "--ml-bindaddr=$(IP)"]),
+        lambda s: s.container()["resources"].update(limits={"memory": "0.1Gi"}),
+    ],
+)
+def test_harmless_settings_are_not_reported(saved, change):
+    change(saved)
+    assert saved.check()["code"] == "works"
+
+
+def test_exclude_label_is_reported_where_metallb_ignores_it(saved):
+    saved.images("metallb/{}:v0.13.12").add(node("n1", **EXCLUDED), node("n2", **EXCLUDED))
+    saved.workload()["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"] = "100%"
+    answer = saved.check()
+    assert (answer["status"], codes_of(answer)) == (1, {"excludedByLabel"})
+
+
+def test_helm_release_is_named(saved):
+    saved.workload()["metadata"]["annotations"] = {"meta.helm.sh/release-name": "lb"}
+    assert "Helm release lb" in saved.check()["do"][-1]
+
+
+def test_wrong_namespace_is_not_reported_as_ready(saved):
+    assert saved.check("-n", "other")["status"] == 2
+
+
+@pytest.mark.rule("MIG-2")
+def test_way_back_restores_the_last_revision_of_metallb(saved):
+    saved.roll_out(9, "metallb/{}:v0.15.3")
+    saved.roll_out(10, "metallb/{}@sha256:00")
+    assert saved.check("--back")["do"] == []
+    saved.roll_out(11, "localhost/ferrolb-{}:1")
+    saved.roll_out(12, "localhost/ferrolb-{}:2")
+    saved.workload("controller")["spec"]["replicas"] = 2
+    assert saved.check()["code"] == "switched"
+    assert saved.check("--back")["do"] == [
+        "kubectl scale -n metallb-system deployment/controller --replicas=1",
+        "kubectl rollout undo -n metallb-system deployment/controller --to-revision=10",
+        "kubectl rollout undo -n metallb-system daemonset/speaker --to-revision=10",
+    ]
+    saved.workload()["metadata"]["ownerReferences"] = [{"kind": "MetalLB", "name": "metallb"}]
+    assert saved.check("--back")["do"] == [
+        "kubectl set env -n metallb-system deployment/metallb-operator-controller-manager "
+        "CONTROLLER_IMAGE=metallb/controller@sha256:00 SPEAKER_IMAGE=metallb/speaker@sha256:00"
+    ]
+
+
+@pytest.mark.rule("MIG-2")
+@pytest.mark.parametrize(
+    ("first", "second"), [("ferrolb-{}:1", "ferrolb-{}:2"), ("metallb/{}:v0.16.1", "ferrolb:1")]
+)
+def test_no_undo_is_offered_without_a_revision_or_with_our_roles(saved, first, second):
+    saved.roll_out(1, first)
+    saved.roll_out(2, second)
+    answer = saved.check("--back")
+    assert (answer["status"], answer["code"]) == (1, "noRevision")
+
+
+PUBLISHED = {
+    "metallb-v0.13.12-native.yaml": "gossipKeyDiffers",
+    "metallb-v0.13.12-frr.yaml": "gossipKeyDiffers frrUnused oldDefinition",
+    "metallb-v0.1[456].*-native.yaml": "",
+    "metallb-v0.1[45].*-frr.yaml": "frrUnused oldDefinition",
+    "metallb-v0.1[45].*-frr-k8s.yaml": "oldDefinition",
+    "metallb-v0.16.1-frr.yaml": "frrUnused",
+    "metallb-v0.16.1-frr-k8s.yaml": "",
+    "operator/native.yaml": "managedByOperator",
+    "operator/*frr.yaml": "managedByOperator frrUnused",
+    "operator/*frr-k8s*.yaml": "managedByOperator",
+    "operator/install-*.yaml": "managedByOperator",
+    "operator/older/*-speaker.yaml": "frrUnused",
+    "operator/older/*-controller.yaml": "",
+    "operator/older/*-daemon.yaml": "notFound",
+    "operator/frr-k8s-example/*.yaml": "notFound",
+}
+needs_manifests = pytest.mark.skipif(not FOLDER.exists(), reason=MISSING)
+
+
+@needs_manifests
+@pytest.mark.parametrize("pattern", PUBLISHED)
+def test_published_manifests_have_exactly_their_obstacles(pattern):
+    paths = sorted(FOLDER.glob(pattern))
+    assert paths
+    for path in paths:
+        assert codes_of(check(path)) == set(PUBLISHED[pattern].split()), path
+
+
+@needs_manifests
+@pytest.mark.parametrize(("mode", "code"), [("frr-k8s", "works"), ("native", "sameRouter")])
+def test_metallbs_own_frr_configurations_matter_only_without_frr_k8s(tmp_path, mode, code):
+    example = FOLDER.glob("operator/frr-k8s-example/*.yaml")
+    for path in (FOLDER / f"metallb-v0.16.1-{mode}.yaml", *example):
+        (tmp_path / path.name).symlink_to(path.resolve())
+    assert check(tmp_path)["code"] == code

@@ -55,7 +55,8 @@ class AddressComparer:
         self._waiting: set[ServiceKey] = set()
         self._differing: dict[ServiceKey | None, float] = {}
         # addresses of Services that were edited since MetalLB last looked at all waiting ones
-        self._edited: set[IPAddress] = set()
+        self._edited: dict[IPAddress, float] = {}
+        self._changed_at: dict[ServiceKey, float] = {}
 
     def on_service(
         self, key: ServiceKey, service: Service | None, *, now: float, is_in_order: bool
@@ -128,12 +129,14 @@ class AddressComparer:
                 if new is not None and change.is_in_order and not self._obstacle:
                     yield str(key), self._judge(old, new, change.at)
             self._choices.on_change(self._engine, old, new, now=change.at)
-            self._edited |= addresses_shown(old)
+            self._edited |= dict.fromkeys(addresses_shown(old), change.at)
             if new is None and old.ingress:
                 self._edited.clear()
         if new is None:
             self._engine.forget(key)
+            self._changed_at.pop(key, None)
         else:
+            self._changed_at[key] = change.at
             self._services[key] = new
             self._engine.follow(new)
 
@@ -160,6 +163,7 @@ class AddressComparer:
         theirs = addresses_shown(service)
         subject = Subject.ADDRESS if theirs else Subject.REFUSAL
         if self._obstacle:
+            self._chosen.pop(key, None)
             return not_comparable(subject, self._obstacle)
         if len(theirs) < len(service.cluster_ips):
             self._waiting.add(key)
@@ -172,7 +176,8 @@ class AddressComparer:
         rule = find_rule(self._state, service, ours=ours, theirs=theirs)
         if self._acceptance.is_stale:
             rule = rule or Rule.INVALID_OBJECT
-        if theirs < (wanted := frozenset(ours.addresses)) and (wanted - theirs) & self._edited:
+        wanted, tried_at = frozenset(ours.addresses), self._changed_at.get(key, -inf) - TRANSITION_S
+        if theirs < wanted and any(self._edited.get(ip, -inf) > tried_at for ip in wanted - theirs):
             rule = rule or Rule.NOT_RETRIED
         return address_difference(ours, theirs, rule)
 

@@ -47,7 +47,9 @@ def compare_configuration(state: JsonObject | None, errors: Sequence[ConfigError
     condition = next((one for one in read_conditions(state) if one.type in types), None)
     if condition is None:
         obstacle = "no ConfigurationState is readable; MetalLB writes them since 0.15.3"
-        return Acceptance(not_comparable(_SUBJECT, obstacle), is_stale=bool(errors))
+        if errors:
+            obstacle = f"FerroLB rejects {errors[0].object}, and {obstacle}"
+        return Acceptance(not_comparable(_SUBJECT, obstacle), is_stale=False)
     message = condition.message.lower()
     if condition.is_true != bool(errors):
         found = same(_SUBJECT)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.compare.values import TRANSITION_S, Comparison, Result, Subject
+from ferrolb.compare.values import SILENT_S, TRANSITION_S, Comparison, Result, Subject
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -17,6 +17,9 @@ MAX_LISTED: Final = 100
 
 MAX_EXTENSION_S: Final = 20.0
 """How far further changes can prolong a transition in which the programs never agree."""
+
+_CATCH_UP_S: Final = 5.0
+"""What a silent program gets after its first sign of life."""
 
 _DIFFERENT: Final = (Result.UNEXPLAINED, Result.DOCUMENTED)
 
@@ -35,8 +38,8 @@ class _Entry(NamedTuple):
     comparison: Comparison
     result: Result
     since: float
-    changed_at: float
-    """When FerroLB's decision last changed."""
+    extended_s: float
+    """How long the transition lasts at least, because of what happened during it."""
 
 
 class Ledger:
@@ -77,11 +80,14 @@ class Ledger:
 
     def obstacles(self) -> list[str]:
         """Return why decisions cannot be compared now."""
-        return sorted(filter(None, +self._obstacles))
+        return sorted(self._obstacles)
 
     def _count(self, entry: _Entry, step: int) -> None:
         self.current[entry.comparison.subject, entry.result] += step
-        self._obstacles[entry.comparison.obstacle] += step
+        if obstacle := entry.comparison.obstacle:
+            self._obstacles[obstacle] += step
+            if not self._obstacles[obstacle]:
+                del self._obstacles[obstacle]
 
     def _keep_open(self, name: str, entry: _Entry) -> list[Difference]:
         if entry.result not in _DIFFERENT:
@@ -106,10 +112,13 @@ def _continues(old: Comparison, new: Comparison) -> bool:
 
 
 def _advance(old: _Entry | None, new: Comparison, now: float) -> _Entry:
-    since = old.since if old else now
-    changed_at = old.changed_at if old and old.comparison.ferrolb == new.ferrolb else now
-    extension_s = min(changed_at - since, MAX_EXTENSION_S)
-    wait_s = new.patience_s and max(new.patience_s, TRANSITION_S + extension_s)
-    is_settled = old is not None and old.result is not Result.TRANSITION
-    is_early = new.result in _DIFFERENT and not is_settled and now < since + wait_s
-    return _Entry(new, Result.TRANSITION if is_early else new.result, since, changed_at)
+    since, extended_s = (old.since, old.extended_s) if old else (now, 0.0)
+    if new.result not in _DIFFERENT or (old and old.result is not Result.TRANSITION):
+        return _Entry(new, new.result, since, extended_s)
+    age_s = now - since
+    if old and old.comparison.ferrolb != new.ferrolb:
+        extended_s = max(extended_s, TRANSITION_S + min(age_s, MAX_EXTENSION_S))
+    if old and old.comparison.patience_s > new.patience_s:
+        extended_s = max(extended_s, min(age_s + _CATCH_UP_S, SILENT_S))
+    is_early = age_s < max(new.patience_s, extended_s)
+    return _Entry(new, Result.TRANSITION if is_early else new.result, since, extended_s)

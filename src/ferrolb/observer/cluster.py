@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from ferrolb import kube
 from ferrolb.config import read_conditions
-from ferrolb.model import Namespace, NodeName, parse_address
+from ferrolb.model import Namespace, NodeName, array_at, parse_address
 from ferrolb.snapshot import ProgramPod, Snapshot, find_installation, read_program_pod
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ class Cluster:
         self._objects[kube.CONFIGURATION_STATES.kind] = states
         self._depend_on(states, lambda one: read_conditions(one.content))
         self._depend_on(self._nodes, lambda one: (kube.node_from(one), one.addresses))
-        self._depend_on(self._namespaces, lambda one: one.metadata.labels or {})
+        self._depend_on(self._namespaces, self._selectable_labels)
         self._depend_on(self._pods, lambda one: one.value)
 
     def add(
@@ -110,6 +110,13 @@ class Cluster:
             unread=unread,
             undefined=frozenset(one.kind for one in absent),
         )
+
+    def _selectable_labels(self, namespace: kube.NamespaceObject) -> object:
+        """Namespaces come and go often, and matter only if a pool selects them."""
+        pools = self._objects[kube.IP_ADDRESS_POOLS.kind].values()
+        path = ("spec", "serviceAllocation", "namespaceSelectors")
+        is_selected = any(array_at(one.content, *path) for one in pools)
+        return (namespace.metadata.labels or {}) if is_selected else None
 
     def _on_configuration(self, change: kube.Change[kube.RawObject]) -> None:
         self._is_changed |= kube.is_selected_anew(change)

@@ -171,3 +171,35 @@ def test_an_outdated_cache_is_not_compared():
     assert world.results("address") == {"not_comparable": 1}
     world.wait(1)
     assert world.results("address") == {"same": 1}
+
+
+def test_a_controller_that_returns_has_time_to_catch_up():
+    world = Observed("controller", A)
+    world.put(served("x"), served("y"))
+    world.wait(40)
+    world.put(served("x", "10.0.0.1"))
+    world.wait(3)
+    world.put(served("y", "10.0.0.2"))
+    assert world.wait() == []
+
+
+def test_an_earlier_move_does_not_explain_the_refusal_of_a_new_service():
+    world = Observed("controller", SMALL, b(autoAssign=False), served("x", "10.0.0.1"))
+    world.put(*(served("x", ip, asks={"address-pool": "b"}) for ip in ("10.0.0.1", "10.0.1.1")))
+    world.wait(11)
+    world.put(served("y"))
+    assert world.wait() == ["refusal"]
+
+
+def test_without_a_state_an_object_that_ferrolb_rejects_is_named_and_explains_nothing():
+    world = Observed("controller", A, pool("b", "typo"), served("web"))
+    world.delete(state("controller"))
+    assert world.wait() == ["refusal"]
+    assert "FerroLB rejects IPAddressPool metallb-system/b" in world.ledger.obstacles()[0]
+
+
+def test_a_namespace_that_a_pool_selects_is_followed():
+    world = Observed("controller", b(serviceAllocation=NO_NAMESPACE))
+    world.put({"kind": "Namespace", "metadata": {"name": "default", "labels": {"no": "such"}}})
+    world.assign("web", "10.0.1.1", mark="b")
+    assert world.wait() == []

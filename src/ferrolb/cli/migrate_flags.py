@@ -27,6 +27,8 @@ def try_flags(
         for one in command.params
         if isinstance(one.envvar, str) and variables.get(one.envvar)
     ]
+    if "\0" in "".join([*words, *arguments]):
+        return "a flag or variable contains a NUL character", []
     try:
         context = command.make_context(program, [*words, *arguments], help_option_names=[])
         if program == "speaker":

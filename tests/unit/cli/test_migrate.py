@@ -41,7 +41,8 @@ class Saved:
 
     def serve(self, name, ip, **fields):
         status = {"loadBalancer": {"ingress": [{"ip": ip}] if ip else []}}
-        self.add(service(name, clusterIPs=["10.96.0.9"], **fields) | {"status": status})
+        fields.setdefault("clusterIPs", ["10.96.0.9"])
+        self.add(service(name, **fields) | {"status": status})
         meta = {"namespace": "default", "labels": {"kubernetes.io/service-name": name}}
         endpoints = [{"addresses": ["10.1.0.1"], "nodeName": "n1"}]
         return self.make("discovery.k8s.io/v1", "EndpointSlice", name, meta, endpoints=endpoints)
@@ -130,6 +131,7 @@ PROBLEMS = [
     ("tooOld", "ConfigMap", lambda s: s.images("metallb/{}:v0.12.1")),
     ("gossipKeyDiffers", "100%", lambda s: s.images("mirror:5000/{}:v0.13.12@sha256:00")),
     ("flagRejected", "--later", lambda s: s.container()["args"].append("--later=1")),
+    ("flagRejected", "NUL", lambda s: s.container()["args"].append("--kubeconfig=\0")),
     ("flagRejected", "--help", lambda s: s.container()["args"].append("--help")),
     ("flagRejected", "'bird'", lambda s: s.bgp("bird")),
     ("flagRejected", "'x'", lambda s: s.container("controller").update(args=["-webhook-mode=x"])),
@@ -157,6 +159,16 @@ PROBLEMS = [
     ("addressChanges", "lose 192.0.2.5", lambda s: s.serve("twin", "192.0.2.5")),
 ]
 REMARKS = [
+    (
+        "getsAddress",
+        "second address",
+        lambda s: s.add(pool("lan", "192.0.2.0/28", "2001:db8::/120")).serve(
+            "web",
+            "192.0.2.5",
+            clusterIPs=["10.96.0.9", "fd00::9"],
+            ipFamilyPolicy="PreferDualStack",
+        ),
+    ),
     ("flagIgnored", "--enable-pprof", lambda s: s.container()["args"].append("-enable-pprof")),
     (
         "noRollout",
@@ -229,6 +241,14 @@ def test_exclude_label_is_reported_where_metallb_ignores_it(saved):
     saved.workload()["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"] = "100%"
     answer = saved.check()
     assert (answer["status"], codes_of(answer)) == (1, {"excludedByLabel"})
+
+
+def test_another_products_controller_is_left_alone(saved):
+    expected = saved.check()
+    spec = copy.deepcopy(saved.workload("controller")["spec"])
+    spec["template"]["spec"]["containers"] = [{"image": "ingress:1", "args": ["--class=metallb"]}]
+    saved.make("apps/v1", "Deployment", "ingress", spec=spec)
+    assert saved.check() == expected
 
 
 def test_helm_release_is_named(saved):

@@ -174,4 +174,13 @@ def _workloads(snapshot: Snapshot) -> list[Workload]:
                 ref = ref_to(kind, one)
                 pod = replace(pod, namespace=ref.namespace, node=NodeName(ref.name))
                 found.append(Workload(ref, one, pod))
-    return found
+    return list(filter(_is_load_balancer, found))
+
+
+def _is_load_balancer(workload: Workload) -> bool:
+    """Return False for another product's controller that only mentions MetalLB."""
+    names = (text_at(one, "name") for one in array_at(workload.container, "env"))
+    image = workload.pod.image
+    return (
+        "metallb" in image or is_ferrolb(image) or any(one.startswith("METALLB_") for one in names)
+    )

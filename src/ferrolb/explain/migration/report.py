@@ -11,6 +11,7 @@ from ferrolb.explain.finding import Code
 from ferrolb.explain.migration import routing, services, surroundings, workloads
 from ferrolb.explain.migration.installed import is_ferrolb
 from ferrolb.explain.migration.switching import back_commands, last_metallb, switch_commands
+from ferrolb.model import quote_short
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -124,6 +125,9 @@ def _unknown(migration: Migration) -> tuple[str, ...]:
         lines.append("MetalLB's version, so the obstacles of 0.13 and 0.14 are not checked")
     elif migration.version > (16, 1):
         lines.append("what MetalLB has changed since 0.16.1")
+    if migration.controllers[1:]:
+        lb_class = quote_short(migration.snapshot.installation.lb_class)
+        lines.append(f"the Services of other load balancer classes than {lb_class}")
     if others := migration.snapshot.installation.others:
         lines.append(f"the installation in {name_some(sorted(others))}; choose it with -n")
     return tuple(lines)

@@ -62,6 +62,12 @@ def addresses(migration: Migration) -> Iterator[Finding]:
                 f"{one.key} would lose {name_some(held)} and get {then}{why}",
                 (kubectl.edit(ref, "make the pools and its requests allow that address"),),
             )
+        elif 0 < len(held) < len(outcome.addresses):
+            yield remark(
+                Obstacle.GETS_ADDRESS,
+                f"{one.key} would get a second address, and be reachable at {then}",
+                kubectl.edit(ref, "to prevent that, set ipFamilyPolicy to SingleStack"),
+            )
         elif outcome.addresses and not held and wanted and wanted not in pools:
             yield remark(
                 Obstacle.GETS_ADDRESS,

@@ -305,3 +305,20 @@ FAULTS = (
     session_breaks,
     routes_are_no_longer_advertised,
 )
+
+FAILOVER = {
+    "kind": "layer2",
+    "by": "n1",
+    "from": "n2",
+    "to": "n1",
+    "for": 0.31,
+    "pool": "lan",
+    "inputs": {"nodes": {"n1": "", "n2": "silent"}},
+    "services": ["shop/web 192.0.2.1"],
+}
+"""A record of version 1, which later releases must still read."""
+
+
+def line(time, **record):
+    head = {"ts": f"2025-01-15T{time}Z", "level": "info", "caller": "decision_log.py:1"}
+    return json.dumps(head | {"record": {"v": 1, **record}, "msg": "decision"}) + "\n"

@@ -31,5 +31,10 @@ class Change:
     peers: tuple[str, ...] = ()
     is_fault: bool = False
     is_lasting: bool = False
-    """The fault continues until the next change."""
+    """The fault continues until `ended`."""
+    ended: datetime | None = None
     record: Record = field(default=Record(kind=""), compare=False, repr=False)
+
+    def lasts_until(self, at: datetime) -> bool:
+        """Return whether this is a fault that has not ended by then."""
+        return self.is_lasting and (self.ended is None or self.ended > at)

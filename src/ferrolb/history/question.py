@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.answer import Answer, Cause, Severity, command, count_of, name_some
 from ferrolb.history.repeating import repeat
-from ferrolb.history.timeline import find_changes, merge, problems_of
+from ferrolb.history.timeline import EFFECTS, find_changes, merge, problems_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -27,9 +27,6 @@ _RELATED: Final = timedelta(seconds=10)
 
 _LINES: Final = 4
 _WIDE_LINES: Final = 200
-
-_EFFECTS: Final = frozenset({"noIPAllocated", "ipNotAllowed"})
-"""The controller's record names the cause of these."""
 
 
 class Subject(NamedTuple):
@@ -173,7 +170,7 @@ def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> lis
             key=lambda one: (
                 subject.kind == "pool" and one[0].record.kind != "pool",
                 not one[0].is_fault,
-                one[0].code in _EFFECTS,
+                one[0].code in EFFECTS,
                 not one[0].why and subject.kind != "peer",
                 one[0].record.kind == "speaker",
                 abs(one[0].at - moment.at),
@@ -182,48 +179,22 @@ def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> lis
     causes = (
         one
         for one in reversed(until)
-        if one[0].code not in _EFFECTS and until[-1][0].at - one[0].at < _TOGETHER
+        if one[0].code not in EFFECTS and until[-1][0].at - one[0].at < _TOGETHER
     )
-    return _open_fault(until) or next(causes, until[-1] if until else None)
-
-
-def _open_fault(groups: list[list[Change]]) -> list[Change] | None:
-    """Return the newest fault that no later change has ended."""
-    settled: set[tuple[str, ...]] = set()
-    for group in reversed(groups):
-        if group[0].code in _EFFECTS:
-            continue
-        lasting = [
-            one
-            for one in group
-            if one.is_lasting and settled.isdisjoint({_topic(one), (one.service, "gone")})
-        ]
-        if lasting:
-            return lasting
-        settled.update(map(_topic, group))
-    return None
-
-
-def _topic(change: Change) -> tuple[str, ...]:
-    """Return what the change is about: a later one with the same topic replaces it."""
-    record = change.record
-    if record.kind == "session" or not change.service:
-        return (record.kind, record.name, change.node)
-    if change.code in {"serviceDeleted", "notLoadBalancer"}:
-        return (change.service, "gone")
-    return (change.service, "address" if record.kind == "address" else "announcement")
+    still_open = ([one for one in group if one.lasts_until(moment.at)] for group in reversed(until))
+    return next(filter(None, still_open), None) or next(causes, until[-1] if until else None)
 
 
 def _answer(group: list[Change], subject: Subject, moment: Moment) -> Answer:
     change = group[0]
     verdict, is_wrong = f"At {moment.full(change.at)} {_sentence(group)}.", change.is_fault
     if group[-1].at < moment.start:
-        when = "Still unresolved:" if change.is_lasting else "Before,"
+        is_wrong = change.lasts_until(moment.at)
+        when = "Still unresolved:" if is_wrong else "Before,"
         verdict = (
             f"No change of {subject.label} is recorded at {moment.full(moment.at)}. "
             f"{when} at {moment.short(change.at)[:-3]}, {_sentence(group)}."
         )
-        is_wrong = change.is_lasting
     checks = _repeated(change)
     is_different = any(one.code == "different" for one in checks)
     severity = Severity.WARNING if is_different else Severity.OK

@@ -29,6 +29,9 @@ _TOGETHER: Final = timedelta(seconds=10)
 _MUTUAL: Final = timedelta(seconds=2)
 """Both sides of a cut notice it within this time."""
 
+EFFECTS: Final = frozenset({"noIPAllocated", "ipNotAllowed"})
+"""The controller's record names the cause of these."""
+
 _AT: Final = attrgetter("at")
 
 _SPEAKER_STATES: Final = {
@@ -102,7 +105,30 @@ def find_changes(
             if is_wanted(name):
                 change = Change(at=at, code="", service=name, addresses=(*ips,), record=record)
                 timeline.add_decision(change)
-    return sorted(timeline.changes, key=_AT)
+    return _with_ends(sorted(timeline.changes, key=_AT))
+
+
+def _with_ends(changes: list[Change]) -> list[Change]:
+    """Let each lasting fault end with the next change of its topic, or with its Service."""
+    following: dict[tuple[str, ...], datetime] = {}
+    found = []
+    for one in reversed(changes):
+        topic = _topic(one)
+        ends = (following.get(topic), following.get((one.service, "gone")))
+        ended = one.at if one.code in EFFECTS else min(filter(None, ends), default=None)
+        found.append(replace(one, ended=ended) if one.is_lasting else one)
+        if one.record.services or not one.service:  # not a copy for a routed Service
+            following[topic] = one.at
+    return found[::-1]
+
+
+def _topic(change: Change) -> tuple[str, ...]:
+    record = change.record
+    if record.kind in {"session", "speaker", "pool"}:
+        return (record.kind, record.name, record.by if record.kind == "session" else "")
+    if change.code in {"serviceDeleted", "notLoadBalancer"}:
+        return (change.service, "gone")
+    return (change.service, "address" if record.kind == "address" else "announcement")
 
 
 class _Timeline:
@@ -173,11 +199,8 @@ class _Timeline:
         self.changes.append(change)
         if state == "started":
             self._routes[node].clear()
-        elif state == "back":
-            self._add_for_routes(node, replace(change, what="had its BGP speaker again"))
-        else:
-            why = node_cause(state, node)[1]
-            self._add_for_routes(node, replace(change, what="lost its BGP speaker", why=why))
+        elif state != "back":
+            self._add_for_routes(node, replace(change, what="lost its BGP speaker", why=what))
 
     def _on_session(self, change: Change) -> None:
         record = change.record

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import aclosing
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.answer import name_some
@@ -50,6 +51,10 @@ async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], l
     except TimeoutError:
         pass  # `failures` names the unfinished logs
     absent = sorted({"controller", "speaker"} - {pod.component for pod in pods})
+    if absent == ["controller"]:  # the lab's has no Pod, but its log is served under this name
+        log, pod = Log("controller"), replace(pods[0], name="controller", container="controller")
+        if not await read_log(client, pod, log) and log.entries:
+            logs[log.name], absent = log, []
     unknown = describe_failures(failures) + [f"no Pod of a {one} was found" for one in absent]
     return [one for one in logs.values() if one.entries or not failures[one.name]], unknown
 

@@ -25,13 +25,16 @@ _CHUNK_BYTES: Final = 65_536
 
 
 async def get_log(cluster: Cluster, call: Call, folder: Path) -> Response:
-    """Answer with POD.log or POD.previous.log; of the other options only `follow` has an effect."""
-    await get_object(cluster, call)  # the name of an existing Pod cannot leave the folder
+    """Answer with POD.log or POD.previous.log; of the other options only `follow` has an effect.
+
+    A file is served even without its Pod, for a program that runs as a plain process.
+    """
     suffix = ".previous.log" if call.query.get("previous") == "true" else ".log"
-    path = folder / (call.path.name + suffix)
+    path = folder / (call.path.name + suffix)  # a segment of a URL path has no slash
     try:
         path.stat()
-    except OSError as error:
+    except (OSError, ValueError) as error:
+        await get_object(cluster, call)  # raises 404
         raise bad_request(f"pod {quote(call.path.name)} has no such log") from error
     chunks = _chunks(path, follows=call.query.get("follow") == "true")
     return StreamingResponse(chunks, media_type="text/plain")

@@ -1,0 +1,80 @@
+"""Logs through the API, in virtual time: previous containers, dead nodes, rights, following."""
+
+import asyncio
+from contextlib import asynccontextmanager
+
+import pytest
+from tests.fakes.memory_api import MemoryApi
+from tests.fakes.virtual_time import run_virtual
+from tests.night import FAILOVER, line
+
+from ferrolb.history import find_moves
+from ferrolb.kube import ForbiddenError
+from ferrolb.survey import ApiSource, MoveFeed, Survey, read_pod_logs
+
+pytestmark = pytest.mark.rule("PAST-1")
+
+
+class Api(MemoryApi):
+    """The name of a Pod says what happens to a request for its log."""
+
+    def __init__(self, *names):
+        super().__init__()
+        self.asked, self.written = 0, asyncio.Queue()
+        for name in names:
+            state = {"name": "speaker", "restartCount": 1, "state": {"running": {}}}
+            pod = {
+                "metadata": {"namespace": "lb", "name": name, "labels": {"component": "speaker"}},
+                "spec": {"nodeName": name, "containers": [{"name": "speaker", "image": "ferrolb"}]},
+                "status": {"phase": "Running", "containerStatuses": [state]},
+            }
+            self.put("pods", pod)
+
+    @asynccontextmanager
+    async def stream_lines(self, path, params, *, silence_s):
+        self.asked += 1
+        if "/dead/" in path:
+            await asyncio.Event().wait()
+        if "/restarted/" not in path:
+            raise ForbiddenError("forbidden", code=403)
+
+        async def lines():
+            if "previous" in params:
+                yield line("03:14:07", **FAILOVER).encode()
+            while "follow" in params:
+                yield await self.written.get()
+
+        yield lines()
+
+
+def test_unreadable_logs_are_named_after_five_seconds_and_the_others_are_used():
+    async def run():
+        api = Api("dead", "forbidden", "restarted")
+        async with asyncio.timeout(6):
+            return find_moves(*await read_pod_logs(Survey(ApiSource(api)), api))
+
+    moves = run_virtual(run())
+    assert [(one.source, one.target, one.outage_s) for one in moves.changes] == [("n2", "n1", 0.31)]
+    assert moves.unknown == (
+        "the log of dead cannot be read: no answer from the node in 5 s",
+        "the log of forbidden cannot be read: you may not get pods/log in lb",
+        "no Pod of a controller was found",
+    )
+
+
+def test_the_feed_follows_without_polling_and_keeps_the_moves_of_a_deleted_pod():
+    async def run():
+        api = Api("forbidden", "restarted")
+        feed = MoveFeed(api)
+        task = asyncio.create_task(feed.run())
+        await asyncio.sleep(500)
+        assert (api.asked, len(feed.moves().changes)) == (4, 1)
+        api.written.put_nowait(line("03:15:00", **FAILOVER | {"from": "n1", "to": "n2"}).encode())
+        api.remove("pods", ("lb", "restarted"))
+        await asyncio.sleep(5)
+        task.cancel()
+        return feed.moves()
+
+    moves = run_virtual(run())
+    assert [one.target for one in moves.changes] == ["n2", "n1"]
+    assert "you may not get pods/log" in moves.unknown[0]

@@ -94,7 +94,7 @@ def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpo
         pools=PoolSet(pools={pool: Pool(name=pool, entries=entries)}),
         advertisements={pool: (advertisement,)},
         nodes={name: _node(name, inputs) for name in every - having("deleted")},
-        members=None if inputs.has("noGossip") else every - having("silent", "crashed", "stopped"),
+        members=None if inputs.has("noGossip") else every - having("silent", "stopped"),
         foreign=having("metallb"),
         lost_interfaces=dict.fromkeys(having("noInterface"), _INTERFACES),
         skips_terminating=not inputs.has("keepsTerminating"),

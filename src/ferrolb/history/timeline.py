@@ -183,6 +183,8 @@ class _Timeline:
         record = change.record
         node, state, last = record.name, record.state, self._speakers.get(record.name)
         was = "" if last is None else last.record.state
+        if state == "silent" and self._reporters("crashed", node, change.at):
+            return
         what = f"the speaker on {node} {_SPEAKER_STATES[state]}"
         if state == "silent" and (split := self._split(node, record.by, change.at)):
             if split[2] == record.by:
@@ -266,6 +268,10 @@ class _Timeline:
         code, why = layer2_cause(record, None if last is None else last.record)
         if code == "noAdvertisement" and not source and record.pool in self._routed:
             return
+        if code == "speakerSilent" and self._reporters("crashed", source, change.at):
+            # only some speakers have a connection whose end shows the crash
+            code, crashed = node_cause("crashed", source)
+            why = why.replace(node_cause("silent", source)[1], crashed)
         if code == "speakerSilent" and (split := self._split(source, record.by, change.at)):
             code, why, isolated = split
             if isolated == record.by:  # the old node has continued to answer
@@ -299,7 +305,7 @@ class _Timeline:
 
     def _split(self, silent: str, reporter: str, at: datetime) -> tuple[str, str, str] | None:
         """If two speakers missed each other, return the cause and the node that more had missed."""
-        of_silent, of_reporter = self._missed_by(silent, at), self._missed_by(reporter, at)
+        of_silent, of_reporter = (self._reporters("silent", one, at) for one in (silent, reporter))
         if silent not in of_reporter:
             return None
         if len(of_silent) == len(of_reporter):
@@ -308,13 +314,13 @@ class _Timeline:
         node = silent if len(of_silent) > len(of_reporter) else reporter
         return "cutOff", f"{node} was cut off from the other speakers", node
 
-    def _missed_by(self, node: str, at: datetime) -> set[str]:
-        """Return the speakers that missed a node then, or began to a moment later."""
+    def _reporters(self, state: str, node: str, at: datetime) -> set[str]:
+        """Return the speakers that saw a node in this state then, or a moment later."""
         found = set()
         for reporter, some in self._reports[node].items():
             start, end = (bisect_right(some, one, key=_AT) for one in (at, at + _MUTUAL))
             recent = (one for one in some[max(start - 1, 0) : end] if at - one.at < _TOGETHER)
-            if any(one.record.state == "silent" for one in recent):
+            if any(one.record.state == state for one in recent):
                 found.add(reporter)
         return found
 

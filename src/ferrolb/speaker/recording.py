@@ -58,7 +58,8 @@ class Recording:
         # recorded here as unanswered: the reason, and whether a failed speaker had the Service
         self._unanswered: dict[ServiceKey, tuple[str, bool]] = {}
         self._working: frozenset[NodeName] = frozenset()
-        self._failed: Mapping[NodeName, str] = {}
+        self._failed: frozenset[NodeName] = frozenset()
+        self._crashed: set[NodeName] = set()
         self._witness = _NO_NODE
 
     def start(self) -> None:
@@ -77,19 +78,26 @@ class Recording:
         self,
         names: frozenset[NodeName],
         *,
-        failed: Mapping[NodeName, str],
+        failed: frozenset[NodeName],
         foreign: frozenset[NodeName],
         silent_since: Callable[[NodeName], float | None],
     ) -> None:
-        """Record the speakers that have left, returned, or `failed`: "silent" or "crashed"."""
+        """Record the speakers that have failed, left or returned."""
         working, now = names.difference(failed), asyncio.get_running_loop().time()
         for name in sorted(self._working - working):
             silent_s = round(now - (silent_since(name) or now), 2)
-            self._log.add("speaker", name, state=failed.get(name, "stopped"), **{"for": silent_s})
+            state = "crashed" if name in self._crashed else "silent"
+            state = state if name in failed else "stopped"
+            self._log.add("speaker", name, state=state, **{"for": silent_s})
         for name in sorted(working.intersection(self._failed)):
             self._log.add("speaker", name, state="back")
         self._working, self._failed = working, failed
+        self._crashed.clear()
         self._witness = min(working - foreign, default=self._node)
+
+    def on_crashed(self, name: NodeName) -> None:
+        """The failure that `on_members` reports next is the end of that speaker's process."""
+        self._crashed.add(name)
 
     def on_session(self, peer: str, state: str, cause: str) -> None:
         """Record the state of a BGP session."""
@@ -179,7 +187,7 @@ def _describe_layer2(
     decision: Announce | Withhold,
     *,
     source: NodeName,
-    failed: Mapping[NodeName, str],
+    failed: frozenset[NodeName],
 ) -> dict[str, object]:
     service, endpoints, view = inputs
     verdict = decision.verdict
@@ -197,7 +205,8 @@ def _describe_layer2(
         own = (one.interfaces for one in advertisements if name in one.nodes)
         is_absent = view.members is not None and name not in view.members
         facts = {
-            failed.get(name, "stopped"): name in failed or is_absent,
+            "silent": name in failed,
+            "stopped": is_absent and name not in failed,
             "notSelected": name not in standing.listed,
             "noInterface": lost and all(one and one <= lost for one in own),
             "metallb": name in view.foreign,

@@ -94,7 +94,7 @@ def test_a_fault_is_named_until_it_ends(asked):
 
 
 def test_a_fault_of_a_node_ends_when_the_service_is_announced_by_another(asked):
-    lost = line("03:00:00", **FAILOVER | {"to": "", "reason": "noEndpoints"})
+    lost = line("03:00:00", **FAILOVER | {"to": "", "reason": "noEndpoints", "inputs": {}})
     found = line("03:01:00", **FAILOVER | {"from": ""})
     assert asked(lost + found, "node", "n2")["exit"] == 0
 
@@ -106,6 +106,11 @@ def test_the_view_of_an_isolated_node_is_not_reported_as_a_move(asked):
     text += MOVE + line("03:14:07", **FAILOVER | alone | {"services": ["shop/other 192.0.2.2"]})
     assert "moved from n2 to n1, because n2 was cut off" in asked(text)["verdict"]
     assert "also announced by n2" in asked(text, "shop/other")["verdict"]
+
+
+def test_a_crash_is_named_although_the_new_node_saw_only_silence(asked):
+    crash = line("03:14:06.9", kind="speaker", by="n3", name="n2", state="crashed")
+    assert asked(crash + MOVE)["verdict"] == VERDICT.replace("was silent", "had crashed")
 
 
 @pytest.mark.rule("PAST-2")

@@ -159,7 +159,7 @@ class Peers:
             return
         self._shared.recording.on_members(
             self.members.names,
-            failed=dict.fromkeys(self.members.suspects | self.members.dead, "silent"),
+            failed=self.members.suspects | self.members.dead,
             foreign=self.members.unmarked,
             silent_since=self.members.silent_since,
         )

@@ -9,7 +9,6 @@ from tests.lab_router import web
 from tests.night import ask
 from tests.repetitions import IS_LONG
 
-
 pytestmark = [
     pytest.mark.rule("PAST-1"),
     pytest.mark.skipif(not IS_LONG, reason="on a busy machine, speakers fall silent by themselves"),

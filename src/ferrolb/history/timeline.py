@@ -6,6 +6,8 @@ from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from functools import lru_cache
+from itertools import accumulate
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
@@ -22,6 +24,7 @@ if TYPE_CHECKING:
     from ferrolb.history.logs import Entry, Log
 
 MAX_MOVES: Final = 10_000
+"""The newest are kept; finding so many takes about half a second."""
 
 _TOGETHER: Final = timedelta(seconds=10)
 """Several programs record one incident within this time, also with MetalLB's gossip timing."""
@@ -64,6 +67,10 @@ class Moves:
 def find_moves(logs: Sequence[Log], unknown: Iterable[str] = ()) -> Moves:
     """Return the moves in these logs. A first announcement or a deletion is not a move."""
     entries = [one for one in merge(logs) if one.record.kind in {"layer2", "speaker", "omitted"}]
+    since = min((one.first for one in logs if one.first and one.entries), default=None)
+    sizes = list(accumulate(len(one.record.services) or 1 for one in reversed(entries)))
+    if (count := bisect_right(sizes, 2 * MAX_MOVES)) < len(entries):  # two nodes record a move
+        entries, since = entries[-count:], entries[-count].at
     moves = [
         one
         for one in find_changes(entries)
@@ -73,7 +80,7 @@ def find_moves(logs: Sequence[Log], unknown: Iterable[str] = ()) -> Moves:
     gaps = [f"{name_some(sorted(omitted))} omitted records to limit the log"] if omitted else []
     return Moves(
         changes=tuple(reversed(moves[-MAX_MOVES:])),
-        since=min((one.first for one in logs if one.first and one.entries), default=None),
+        since=since,
         unknown=(*unknown, *problems_of(logs), *gaps),
     )
 
@@ -140,6 +147,7 @@ class _Timeline:
         for one in entries:
             if one.record.kind == "speaker":
                 self._reports[one.record.name].setdefault(one.record.by, []).append(one)
+        self._reporters = lru_cache(self._find_reporters)  # asked for each Service of a record
         self._announced: dict[str, Change] = {}  # each Service's last change on layer 2
         self._routes: dict[str, dict[str, Change]] = defaultdict(dict)  # by node and Service
         self._speakers: dict[str, Change] = {}
@@ -314,7 +322,7 @@ class _Timeline:
         node = silent if len(of_silent) > len(of_reporter) else reporter
         return "cutOff", f"{node} was cut off from the other speakers", node
 
-    def _reporters(self, state: str, node: str, at: datetime) -> set[str]:
+    def _find_reporters(self, state: str, node: str, at: datetime) -> set[str]:
         """Return the speakers that saw a node in this state then, or a moment later."""
         found = set()
         for reporter, some in self._reports[node].items():

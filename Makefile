@@ -14,7 +14,7 @@ PYTHON ?= python3
 OLDEST := 1.34.3
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
 
-.PHONY: help can-run-nodes setup run test test-tools coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-oldest envtest envtest-build cluster check soak bench bench-failover image push release hooks schemas deploy docs lock clean
+.PHONY: help can-run-nodes setup run test test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-oldest envtest envtest-build cluster check soak bench bench-failover image push release hooks schemas deploy docs lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -36,6 +36,10 @@ test-tools: $(STAMP) ## the tests of dev server, lab, demo, image build, benchma
 
 coverage: check ## both, slower, and which branches of the code no test has been to
 	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/coverage.sh
+
+test-ui: $(STAMP) ## the web page in Chromium, which it installs; writes build/screenshots
+	scripts/setup.sh $(VENV) browser
+	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/test.sh -q tests/ui $(ARGS)
 
 test-rootless: $(STAMP) ## the tests that make networks, without any right (root gives all of them up)
 	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/test_rootless.sh $(ARGS)
@@ -126,6 +130,8 @@ lock: ## resolve the dependencies again into requirements/ (needs uv)
 	  --extra dev --no-emit-package ferrolb pyproject.toml -o requirements/dev.txt
 	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
 	  --constraint requirements/dev.txt --no-emit-package ferrolb pyproject.toml -o requirements/run.txt
+	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
+	  --constraint requirements/dev.txt requirements/browser.in -o requirements/browser.txt
 
 clean: ## remove everything that make made
 	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .coverage .coverage.* .run dist build

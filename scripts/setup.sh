@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Makes the project's own environment: setup.sh VENV. Run by `make setup`.
+# `setup.sh VENV browser` adds what only `make test-ui` needs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 venv=${1:?usage: setup.sh VENV}
@@ -25,6 +26,11 @@ need_packages() {
     exit 1
   fi
 }
+
+if [ "${2:-}" = browser ]; then
+  command -v chromium >/dev/null || need_packages chromium fonts-dejavu-core
+  exec "$venv/bin/pip" install --quiet --disable-pip-version-check --no-deps --require-hashes -r requirements/browser.txt
+fi
 
 python=${PYTHON:-python3}
 command -v "$python" >/dev/null || need_packages python3 python3-venv

@@ -18,6 +18,9 @@ settings.register_profile(
 settings.register_profile("random", _UNTIMED, max_examples=1000, print_blob=True)
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 
+collect_ignore = ["ui"]
+"""It needs a browser, and runs only if it is named: `make test-ui`."""
+
 _LONGEST = (
     "tests/lab/test_speakers.py",
     "tests/integration/test_controller.py",

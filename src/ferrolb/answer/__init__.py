@@ -5,7 +5,7 @@ Pure. Answers hold raw text; it is escaped here, once, when it is rendered.
 
 from __future__ import annotations
 
-from ferrolb.answer.rendering import MAX_LINES, render_json, render_text
+from ferrolb.answer.rendering import MAX_LINES, merge_unknown, render_json, render_text
 from ferrolb.answer.text import advice, command, count_of, escape, name_some
 from ferrolb.answer.values import Answer, Cause, Severity
 
@@ -18,6 +18,7 @@ __all__ = [
     "command",
     "count_of",
     "escape",
+    "merge_unknown",
     "name_some",
     "render_json",
     "render_text",

@@ -28,7 +28,7 @@ _ABOUT_KIND: Final = re.compile(r"(you may not \w+ |the files have no )(\w+)(.*)
 def render_text(answer: Answer, *, is_wide: bool = False) -> list[str]:
     """Return the escaped lines; unless `is_wide`, causes are left out to fit `MAX_LINES`."""
     limit = None if is_wide else _MAX_LINE_CHARS
-    end = [_line(f"  not known: {_merged(answer.unknown)}", limit)] if answer.unknown else []
+    end = [_line(f"  not known: {merge_unknown(answer.unknown)}", limit)] if answer.unknown else []
     if answer.footer:
         end.append(_line(answer.footer, limit))
     if answer.do:
@@ -68,7 +68,7 @@ def _cause_json(cause: Cause) -> JsonObject:
     return found
 
 
-def _merged(unknown: Sequence[str]) -> str:
+def merge_unknown(unknown: Sequence[str]) -> str:
     """Join the sentences; those that differ only in the kind become one."""
     kinds: dict[tuple[str, str], list[str]] = {}
     for text in unknown:

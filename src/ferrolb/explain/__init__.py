@@ -19,7 +19,7 @@ from ferrolb.explain.node import explain_node
 from ferrolb.explain.peer import explain_peer
 from ferrolb.explain.pending import needs_all_services
 from ferrolb.explain.pool import explain_pool
-from ferrolb.explain.programs import controller_problem, speaker_problem, unreached_webhook
+from ferrolb.explain.programs import controller_problem, unreached_webhook
 from ferrolb.explain.service import Connection, explain_service
 
 __all__ = [
@@ -44,7 +44,6 @@ __all__ = [
     "needs_all_services",
     "needs_explanations",
     "recent_moves",
-    "speaker_problem",
     "unreached_webhook",
     "users_of",
 ]

@@ -12,7 +12,7 @@ from ferrolb.explain.checks.check import CheckCode
 from ferrolb.explain.finding import Code, Finding
 from ferrolb.explain.programs import speaker_problem
 from ferrolb.explain.service import explain_service
-from ferrolb.model import Endpoints
+from ferrolb.model import Endpoints, array_at, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -74,6 +74,7 @@ class Census:
         }
         self.codes: dict[ServiceKey, str] = {}
         """The cause for each Service with a problem; filled by `examine`."""
+        self._explained_nodes: dict[ServiceKey, tuple[str, ...]] = {}
 
     def suspects(self) -> list[Service]:
         """Return the Services that need an explanation."""
@@ -94,6 +95,8 @@ class Census:
                 left_out += 1
                 continue
             state = self.states[service.key] = self._explained_state(service, answer)
+            nodes = array_at(answer.details, "nodes")
+            self._explained_nodes[service.key] = tuple(map(text_at, nodes))
             if answer.severity is not Severity.OK and state is not State.STARTING:
                 self.codes[service.key] = str(answer.code)
                 groups.setdefault((state, answer.code), []).append((service.key, answer))
@@ -107,6 +110,10 @@ class Census:
     def counts(self) -> Counter[State]:
         """Return the number of Services in each state."""
         return Counter(self.states.values())
+
+    def announcers(self, key: ServiceKey) -> tuple[str, ...]:
+        """Return the nodes that announce a served Service."""
+        return self._explained_nodes.get(key) or tuple(sorted(set(self._reported_nodes(key))))
 
     def _explanations(self) -> Iterator[tuple[Service, Answer | None]]:
         """Beyond the limit, Services that are scaled to zero share one explanation."""
@@ -122,16 +129,17 @@ class Census:
                 idle = answer
             yield service, answer
 
+    def _reported_nodes(self, key: ServiceKey) -> Iterator[str]:
+        yield from self._running.intersection(self._snapshot.layer2.get(key, ()))
+        for node, peers in self._snapshot.bgp.get(key, {}).items():
+            if node in self._running and any((node, peer) not in self._down for peer in peers):
+                yield node
+
     def _reported_state(self, service: Service) -> State:
         if not service.ingress:
             return State.WAITING
         snapshot = self._snapshot
-        is_announced = not self._running.isdisjoint(snapshot.layer2.get(service.key, ())) or any(
-            node in self._running and (node, peer) not in self._down
-            for node, peers in snapshot.bgp.get(service.key, {}).items()
-            for peer in peers
-        )
-        if is_announced:
+        if any(self._reported_nodes(service.key)):
             return State.SERVED
         has_reports = {"ServiceL2Status", "ServiceBGPStatus"}.isdisjoint(
             (*snapshot.unread, *snapshot.undefined)

@@ -1,0 +1,76 @@
+"""`ferrolb ui`."""
+
+from __future__ import annotations
+
+import os
+import sys
+import threading
+import webbrowser
+from functools import partial
+from typing import NoReturn
+
+import click
+
+from ferrolb.answer import escape
+from ferrolb.cli.asking import Asking, cluster_options, for_same_cluster
+from ferrolb.survey import SurveyError
+
+
+@click.command(
+    "ui",
+    epilog="""\b
+Examples:
+  ferrolb ui
+  ferrolb ui --from must-gather/
+  ssh -t -L 8421:127.0.0.1:8421 HOST ferrolb ui --port 8421
+
+Exit status: 0 after Ctrl-C, 2 if the page cannot be served.
+""",
+)
+@click.option(
+    "--port", type=click.IntRange(0, 65535), default=0, help="On 127.0.0.1. Default: any free one."
+)
+@click.option("--no-browser", is_flag=True, help="Only print the address.")
+@cluster_options
+def command(*, asking: Asking, port: int, no_browser: bool) -> None:
+    """Show problems, pools, nodes and moves on a live web page.
+
+    The page changes nothing and has your rights. It is served only to this machine, at an address
+    with a random token. As for `ferrolb status`, -n names the installation's namespace.
+    """
+    try:
+        from ferrolb.ui import Origin, serve_page
+    except ModuleNotFoundError as error:
+        _fail(
+            f'ferrolb ui needs the extra "ui" ({error.name} is not installed): '
+            "run pip install '.[ui]' in FerroLB's source folder."
+        )
+
+    def ready(address: str, once: str) -> None:
+        click.echo(f"The page is at {address} until you press Ctrl-C.")
+        if not no_browser and _has_browser():
+            # some browsers return only when their window is closed
+            threading.Thread(target=webbrowser.open, args=(once,), daemon=True).start()
+
+    asking = asking.about_installation()
+    origin = Origin(
+        connect=asking.connect,
+        adapt=partial(for_same_cluster, asking),
+        saved=asking.saved,
+        lb_namespace=asking.lb_namespace,
+    )
+    try:
+        serve_page(origin, port=port, ready=ready)
+    except SurveyError as error:
+        _fail(str(error))
+
+
+def _has_browser() -> bool:
+    """Without a desktop, Python would start a text browser in this terminal."""
+    names = ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY")
+    return any(map(os.environ.get, names)) or sys.platform == "darwin"
+
+
+def _fail(sentence: str) -> NoReturn:
+    click.echo(escape(sentence), err=True)
+    sys.exit(2)

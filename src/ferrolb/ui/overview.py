@@ -1,0 +1,113 @@
+"""One reading of the cluster: its status, and an entry for each Service, node and pool."""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.answer import Answer, Severity
+from ferrolb.explain import Census, State, as_sentence, cluster_status
+from ferrolb.model import array_at, text_at
+from ferrolb.ui.messages import Entry
+from ferrolb.ui.search import words_of
+from ferrolb.ui.strips import pool_strips
+
+if TYPE_CHECKING:
+    from ferrolb.model import PoolName, ServiceKey
+    from ferrolb.snapshot import Decisions
+    from ferrolb.ui.strips import Strip
+
+_SEVERITIES: Final = {
+    State.SERVED: Severity.OK,
+    State.WAITING: Severity.ERROR,
+    State.SILENT: Severity.ERROR,
+    State.STARTING: Severity.UNKNOWN,
+    State.UNKNOWN: Severity.UNKNOWN,
+}
+
+
+class Overview:
+    """What several views need, computed once."""
+
+    def __init__(self, decisions: Decisions) -> None:
+        self.decisions = decisions
+        self.census = Census(decisions)
+        self.status = cluster_status(decisions, census=self.census)
+        self.problems = [
+            Answer(
+                severity=Severity(text_at(one, "severity")),
+                code=text_at(one, "code"),
+                verdict=as_sentence(text_at(one, "text")),
+                do=tuple(map(text_at, array_at(one, "do"))),
+            )
+            for one in array_at(self.status.details, "findings")
+        ]
+        self._severities = {one.code: one.severity for one in reversed(self.problems)}
+        snapshot = decisions.snapshot
+        self.services = {
+            key: self._service(key)
+            for key in sorted(snapshot.services)
+            if snapshot.services[key].is_load_balancer
+        }
+
+    @property
+    def headline(self) -> str:
+        """How many Services are served."""
+        counts, total = self.census.counts(), len(self.census.states)
+        if not total:
+            return "There are no Services to serve"
+        if counts[State.UNKNOWN]:
+            return f"The state of {counts[State.UNKNOWN]:,} of {total:,} Services is not known"
+        served = counts[State.SERVED]
+        if total == 1:
+            return f"The only Service is {'' if served else 'not '}served"
+        if served == total:
+            return f"All {total:,} Services are served"
+        return f"{served:,} of {total:,} Services {'is' if served == 1 else 'are'} served"
+
+    @cached_property
+    def entries(self) -> tuple[Entry, ...]:
+        """Everything that a search can find."""
+        pools = self.decisions.pools.pools
+        named = {"node": self.decisions.snapshot.nodes, "pool": {*pools.pools, *pools.invalid}}
+        others = (
+            Entry(kind, name, words=words_of(name))
+            for kind, names in named.items()
+            for name in sorted(names)
+        )
+        return (*others, *self.services.values())
+
+    @cached_property
+    def by_node(self) -> dict[str, list[Entry]]:
+        """The Services that each node announces."""
+        found: dict[str, list[Entry]] = {}
+        for entry in self.services.values():
+            for node in entry.nodes:
+                found.setdefault(node, []).append(entry)
+        return found
+
+    @cached_property
+    def pools(self) -> dict[PoolName, list[Strip]]:
+        """The addresses of each pool."""
+        return pool_strips(self.decisions)
+
+    def affected(self, code: str) -> list[Entry]:
+        """Return the Services whose explanation has this code."""
+        return [self.services[key] for key, own in self.census.codes.items() if own == code]
+
+    def _service(self, key: ServiceKey) -> Entry:
+        service, state = self.decisions.snapshot.services[key], self.census.states.get(key)
+        if state is None:
+            severity, text = (
+                Severity.UNKNOWN,
+                "being deleted" if service.is_being_deleted else "other class",
+            )
+        elif state is State.SERVED and key in self.census.codes:
+            severity, text = Severity.WARNING, "served, with a finding"
+        else:
+            code = self.census.codes.get(key, "")
+            severity, text = self._severities.get(code, _SEVERITIES[state]), state.value
+        addresses = tuple(map(str, service.addresses_in_status))
+        nodes = self.census.announcers(key) if state is State.SERVED else ()
+        words = words_of(str(key), key.name, *addresses, *nodes)
+        return Entry("service", str(key), severity.value, text, addresses, nodes, words)

@@ -1,0 +1,87 @@
+// Keeps the page current, and shows when it is not. All content comes from the server.
+"use strict";
+
+const SILENCE_MS = 10000; // the server sends an event twice a second
+const MAX_NEWS = 5;
+
+const element = (id) => document.getElementById(id);
+const form = element("search");
+const field = form.elements.q;
+const title = document.title;
+const requests = new Set();
+const readHeadlines = () => JSON.parse(element("view").dataset.headlines);
+let events, silence, focused;
+let headlines = readHeadlines();
+let searched = field.value;
+
+// For screen readers.
+function announce(text) {
+  const news = element("news");
+  news.appendChild(document.createElement("p")).textContent = text;
+  if (news.children.length > MAX_NEWS) news.firstChild.remove();
+}
+
+function showLost(isLost) {
+  if (isLost === document.body.classList.contains("lost")) return;
+  document.body.classList.toggle("lost", isLost);
+  document.title = isLost ? `Not current: ${title}` : title;
+  element("lost").textContent = isLost
+    ? `Not current: ferrolb ui has ended or does not answer. This is the state of ${element("view").dataset.readAt}.`
+    : "";
+}
+
+function expectEvent() {
+  clearTimeout(silence);
+  silence = setTimeout(showLost, SILENCE_MS, true);
+}
+
+function onEvent(event) {
+  expectEvent();
+  if (Number(event.data) <= Number(element("view").dataset.version) && searched === field.value) showLost(false);
+  else if (!requests.size) htmx.trigger(form, "refresh");
+}
+
+// A hidden tab gets no updates, and leaves its connection to other tabs.
+function followWhileVisible() {
+  events?.close();
+  clearTimeout(silence);
+  if (document.hidden) return;
+  events = new EventSource("events");
+  events.onmessage = onEvent;
+  events.onerror = () => showLost(true);
+  expectEvent();
+}
+
+function afterUpdate() {
+  showLost(false);
+  if (focused && !focused.isConnected) element("main").focus({ preventScroll: true });
+  const earlier = headlines;
+  headlines = readHeadlines();
+  headlines.filter((one) => !earlier.includes(one)).slice(0, MAX_NEWS).forEach(announce);
+  if (searched === field.value) return;
+  searched = field.value;
+  announce(document.querySelector("h1").textContent);
+  const address = new URL(location);
+  if (searched) address.searchParams.set("q", searched);
+  else address.searchParams.delete("q");
+  history.replaceState(null, "", address);
+}
+
+form.addEventListener("htmx:beforeSend", ({ detail }) => requests.add(detail.xhr));
+form.addEventListener("htmx:afterRequest", ({ detail }) => {
+  requests.delete(detail.xhr);
+  if (detail.successful) afterUpdate();
+});
+for (const name of ["htmx:sendError", "htmx:responseError", "htmx:timeout"]) {
+  form.addEventListener(name, () => showLost(true));
+}
+document.addEventListener("htmx:beforeSwap", () => (focused = document.activeElement));
+document.addEventListener("keydown", (event) => {
+  if (event.key === "k" && (event.ctrlKey || event.metaKey)) {
+    event.preventDefault();
+    field.focus();
+    field.select();
+  }
+});
+document.addEventListener("visibilitychange", followWhileVisible);
+followWhileVisible();

@@ -1,0 +1,189 @@
+"""What each view shows."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, Generic, TypeVar
+
+from ferrolb.answer import Answer, Severity
+from ferrolb.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, POOL_KIND
+from ferrolb.explain import explain_address, explain_node, explain_pool, explain_service, users_of
+from ferrolb.model import (
+    BadAddress,
+    NodeName,
+    PoolName,
+    ServiceKey,
+    array_at,
+    parse_address,
+    quote_short,
+    text_at,
+)
+from ferrolb.ui.rendering import render
+from ferrolb.ui.strips import Use
+from ferrolb.ui.timeline import complete_moves
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ferrolb.history import Change, Moves
+    from ferrolb.ui.messages import Question
+    from ferrolb.ui.overview import Overview
+
+T = TypeVar("T")
+
+_Values = dict[str, object]
+
+_ROWS: Final = 200
+_POOLS: Final = 20
+"""On one page, so that the browser's work does not grow with the cluster."""
+
+
+@dataclass(frozen=True)
+class _Page(Generic[T]):
+    rows: Sequence[T]
+    number: int
+    last: int
+
+
+def _page(rows: Sequence[T], question: Question, size: int = _ROWS) -> _Page[T]:
+    last = max(-(-len(rows) // size), 1)
+    number = min(max(question.page, 1), last)
+    return _Page(rows[(number - 1) * size : number * size], number, last)
+
+
+class Views:
+    """The views of one reading. Each method in `VIEWS` returns the values for its template."""
+
+    def __init__(
+        self, overview: Overview, logged: Moves, *, adapt: Callable[[Answer], Answer]
+    ) -> None:
+        self._overview = overview
+        self._decisions = overview.decisions
+        self._logged = logged
+        self._adapt = adapt
+
+    def html(self, question: Question) -> str:
+        """Return the content of a view."""
+        values = VIEWS[question.view](self, question)
+        return render(question.view, question=question, overview=self._overview, **values)
+
+    def status(self, _question: Question) -> _Values:
+        """Current problems, and a summary of everything else."""
+        overview = self._overview
+        return {
+            "problems": [self._adapt(one) for one in overview.problems],
+            # the lines about controller, speakers and Services; those about pools follow them
+            "summary": [one for one in overview.status.causes if one.severity is None][:3],
+            "fullest": [text_at(one, "name") for one in array_at(overview.status.details, "pools")][
+                :3
+            ],
+            "changes": self._moves.changes,
+        }
+
+    def services(self, question: Question) -> _Values:
+        """All Services, or those with the code in `name`."""
+        overview, code = self._overview, question.name
+        rows = overview.affected(code) if code else list(overview.services.values())
+        return {"page": _page(rows, question)}
+
+    def service(self, question: Question) -> _Values:
+        """The explanation of a Service, and its moves."""
+        namespace, _, name = question.name.partition("/")
+        key = ServiceKey(namespace, name)
+        return {
+            "answer": self._adapt(explain_service(self._decisions, key)),
+            "entry": self._overview.services.get(key),
+            "changes": [one for one in self._moves.changes if one.service == question.name],
+        }
+
+    def address(self, question: Question) -> _Values:
+        """The explanation of an address, its Services and its moves."""
+        ip = parse_address(question.name)
+        if isinstance(ip, BadAddress):
+            answer = _not_known(f"{quote_short(question.name)} is not an address.")
+            return {"answer": answer, "entries": (), "changes": ()}
+        keys = users_of(self._decisions.snapshot, ip)
+        unread = None if keys else self._unread(POOL_KIND)
+        return {
+            "answer": unread or self._adapt(explain_address(self._decisions, ip)),
+            "entries": [self._overview.services[key] for key in keys],
+            "changes": [one for one in self._moves.changes if str(ip) in one.addresses],
+        }
+
+    def pools(self, question: Question) -> _Values:
+        """The strips of all pools."""
+        page = _page(list(self._overview.pools), question, _POOLS)
+        answers = {name: self._explain_pool(name) for name in page.rows}
+        return {"page": page, "answers": answers, "unread": self._unread(POOL_KIND)}
+
+    def pool(self, question: Question) -> _Values:
+        """The explanation of a pool, and its addresses as strips and as a table."""
+        name = PoolName(question.name)
+        strips = self._overview.pools.get(name, [])
+        runs = sorted(
+            (run for one in strips for run in one.runs), key=lambda run: run.use is not Use.FREE
+        )
+        return {"answer": self._explain_pool(name), "strips": strips, "page": _page(runs, question)}
+
+    def nodes(self, question: Question) -> _Values:
+        """All nodes with the addresses that they announce."""
+        page = _page(sorted(self._decisions.snapshot.nodes), question)
+        latest: dict[str, Change] = {}
+        for one in reversed(self._moves.changes):
+            latest[one.source] = latest[one.target] = one
+        by_node = self._overview.by_node
+        return {
+            "page": page,
+            "answers": {name: explain_node(self._decisions, name) for name in page.rows},
+            "addresses": {
+                name: sorted({ip for one in by_node.get(name, ()) for ip in one.addresses})
+                for name in page.rows
+            },
+            "latest": latest,
+            "unread": self._unread("Node"),
+        }
+
+    def node(self, question: Question) -> _Values:
+        """The explanation of a node, its Services and its moves."""
+        name = NodeName(question.name)
+        return {
+            "answer": self._unread("Node") or self._adapt(explain_node(self._decisions, name)),
+            "page": _page(self._overview.by_node.get(name, []), question),
+            "changes": [one for one in self._moves.changes if name in {one.source, one.target}],
+        }
+
+    def moves(self, question: Question) -> _Values:
+        """All moves, the newest first."""
+        return {"moves": self._moves, "page": _page(self._moves.changes, question)}
+
+    @cached_property
+    def _moves(self) -> Moves:
+        return complete_moves(self._overview, self._logged)
+
+    def _explain_pool(self, name: PoolName) -> Answer:
+        unread = self._unread(POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
+        return unread or self._adapt(explain_pool(self._decisions, name))
+
+    def _unread(self, *kinds: str) -> Answer | None:
+        unread = self._decisions.snapshot.unread
+        why = "; ".join(unread[kind] for kind in kinds if kind in unread)
+        return _not_known(f"The answer is not known: {why}.") if why else None
+
+
+def _not_known(sentence: str) -> Answer:
+    return Answer(severity=Severity.UNKNOWN, code="", verdict=sentence)
+
+
+VIEWS: Final[dict[str, Callable[[Views, Question], _Values]]] = {
+    "status": Views.status,
+    "services": Views.services,
+    "service": Views.service,
+    "address": Views.address,
+    "pools": Views.pools,
+    "pool": Views.pool,
+    "nodes": Views.nodes,
+    "node": Views.node,
+    "moves": Views.moves,
+}
+"""By the last part of the address, which is also the name of the template."""

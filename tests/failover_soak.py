@@ -44,6 +44,11 @@ PATIENCE_S = 2.0
 HEARD_S = 0.1
 """So long two may answer where frames are lost: the claim of an owner that is back may be."""
 
+KILLED_S = 0.06
+"""From a kill to the first frame of a next owner that has a lifeline, if nothing is lost."""
+
+PROGRESS_S = 600.0
+
 FAULTS_PER_SEED = 4
 
 OVERLOAD_S = 12.0
@@ -77,7 +82,11 @@ CUTS = {
 FAULTS = ("freeze", "freeze", "crash", "crash", "start alone", "bursts", *CUTS)
 
 
-def run(seed: int, only: str = "") -> tuple[list[str], list[str]]:
+KILLS = ("kill", "kill", "kill with unread data", "kill with a late FIN")
+FIREWALLS = ("lost conntrack entries", "reject with tcp reset", "FIN of a middlebox")
+
+
+def run(seed: int, only: str = "", faults: tuple[str, ...] = FAULTS) -> tuple[list[str], list[str]]:
     """Run one seed; return what must not have been, and the whole story."""
     random = Random(seed)
     count = random.choice([2, 3, 3, 3, 4, 5, 10])
@@ -88,9 +97,19 @@ def run(seed: int, only: str = "") -> tuple[list[str], list[str]]:
     world.run(0.3)
     world.say(f"{count} nodes, {loss:.0%} of everything lost")
     for _ in range(FAULTS_PER_SEED):
-        fault = only or random.choice(FAULTS)
-        _strike(world, random, count, fault)
+        fault = only or random.choice(faults)
+        if fault in KILLS:
+            _kill(world, random, count, fault)
+        elif fault in FIREWALLS:
+            _disturb_connections(world, random, count, fault)
+        else:
+            _strike(world, random, count, fault)
     return world.breaches, world.trace
+
+
+def run_with_kills(seed: int) -> tuple[list[str], list[str]]:
+    """Mix killed processes and misleading firewalls with the other faults; return the same."""
+    return run(seed, faults=(*FAULTS, *3 * KILLS, *3 * FIREWALLS))
 
 
 def run_many(seed: int) -> tuple[list[str], list[str]]:
@@ -131,6 +150,7 @@ def run_overloaded(seed: int) -> tuple[list[str], list[str]]:
         world.overload(number, until=began + OVERLOAD_S, pause_s=pause_s)
     world.run(OVERLOAD_S + 3)
     _judge(world, began + OVERLOAD_S, answered_by_two_until=began + OVERLOAD_S + SETTLED_LOSSY_S)
+    _judge_reports(world, began)
     # a speaker that starts alone claims everything once
     started = min(at for at, node, _ in world.claims if node == 3 and at > began)
     for ip, owners in world.owners().items():
@@ -192,10 +212,77 @@ def _strike(world: FailoverWorld, random: Random, count: int, fault: str) -> Non
                 began = world.now  # nobody takes over from a node whose gossip is whole
     healed = world.now
     world.run(3)
+    _judge_reports(world, began)
     is_apart = fault in CUTS and CUTS[fault].frames
     _judge(world, began, answered_by_two_until=healed + PLUGGED_IN_S if is_apart else began)
     if fault == "bursts" or (fault == "freeze" and lasts_s < UNNOTICED_S and not world.loss):
         world.breaches += [f"moved: {line}" for line in world.moves(began)]
+
+
+def _kill(world: FailoverWorld, random: Random, count: int, fault: str) -> None:
+    struck = random.randrange(1, count + 1)
+    world.run(random.uniform(0, 0.05))
+    began, down_s = world.now, random.choice([START_S, random.uniform(START_S, 8.0)])
+    ready_s = random.uniform(0.05, 2.5)
+    owned = set(world.speakers[f"n{struck}"].announcer.addresses)
+    if fault == "kill with unread data":
+        for socket in world.sockets(struck):
+            world.connections.reset(socket.peer)
+    if fault == "kill with a late FIN":
+        down_s, ready_s = random.choice([(down_s, ready_s), (random.uniform(0.01, 0.3), 0.05)])
+        world.kill(struck, fin_s=(0.02, down_s + 2))
+    else:
+        world.kill(struck)
+    world.run(down_s)
+    if fault == "kill" and not world.loss:
+        _judge_speed(world, began, owned)
+    world.boot(struck, join=[n for n in range(1, count + 2) if n != struck], ready_s=ready_s)
+    world.run(3)
+    _judge_reports(world, began, crashed=f"n{struck}")
+    _judge(world, began, answered_by_two_until=began)
+
+
+def _disturb_connections(world: FailoverWorld, random: Random, count: int, fault: str) -> None:
+    struck = random.randrange(1, count + 1)
+    world.run(random.uniform(0, 0.05))
+    began, connections = world.now, world.connections
+    world.say(f"n{struck} SUFFERS {fault}")
+    for socket in world.sockets(struck):
+        ends = random.choice([[socket], [socket.peer], [socket, socket.peer]])
+        for end in ends:
+            if fault == "lost conntrack entries":
+                connections.forget(end, noticed_s=random.uniform(0, 10))
+            elif fault == "reject with tcp reset":
+                connections.rejecting.add(f"n{struck}")
+                connections.reset(end)
+            else:
+                connections.inject_fin(end)
+    world.run(random.uniform(0.5, 3))
+    world.heal()
+    world.run(1)
+    _judge(world, began, answered_by_two_until=began)
+    is_forged = fault == "FIN of a middlebox"
+    if not is_forged:
+        _judge_reports(world, began)
+    # a forged FIN moves an address for a moment if every answer of 15 ms is lost as well
+    if not (is_forged and world.loss):
+        world.breaches += [f"moved: {line}" for line in world.moves(began)]
+
+
+def _judge_reports(world: FailoverWorld, began: float, *, crashed: str = "") -> None:
+    world.breaches += [
+        f"{reporter} reports a crash of {name}, which was not killed {at - 1000:.3f}"
+        for at, reporter, name in world.crash_reports
+        if at >= began and name != crashed
+    ]
+
+
+def _judge_speed(world: FailoverWorld, began: float, owned: "set[IPAddress]") -> None:
+    reporters = {reporter for at, reporter, _ in world.crash_reports if at >= began}
+    for ip in owned:
+        claims = [(at, node) for at, node, claimed in world.claims if claimed == ip and at > began]
+        if claims and f"n{claims[0][1]}" in reporters and claims[0][0] - began > KILLED_S:
+            world.breaches.append(f"{ip} is taken over {claims[0][0] - began:.3f} s after a kill")
 
 
 def _start_alone(world: FailoverWorld, struck: int) -> None:
@@ -226,39 +313,58 @@ def _judge(world: FailoverWorld, began: float, *, answered_by_two_until: float) 
 
 
 def main() -> int:
-    """Run until something is wrong, or the time is over."""
+    """Run until the time is over; fail if anything was wrong."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=float, default=LONG_S)
     parser.add_argument("--seed", type=int, help="run this one and tell its story")
     parser.add_argument("--many", action="store_true", help=f"with --seed: of {MANY} speakers")
     parser.add_argument("--overloaded", action="store_true", help="with --seed: with pauses")
+    parser.add_argument("--kills", action="store_true", help="with --seed: with killed processes")
     arguments = parser.parse_args()
     if arguments.seed is not None:
         scenario = run_overloaded if arguments.overloaded else run
+        scenario = run_with_kills if arguments.kills else scenario
         breaches, trace = (run_many if arguments.many else scenario)(arguments.seed)
         _tell(*trace, *breaches)
         return bool(breaches)
     end = time.monotonic() + arguments.seconds
-    seed = first = Random().randrange(10**9)
+    seed = Random().randrange(10**9)
     if arguments.seconds >= LONG_S:
         breaches, _ = run_many(seed)
         if breaches:
             _tell(*breaches, f"again: python -m tests.failover_soak --many --seed {seed}")
             return 1
         _tell(f"a crash among {MANY} speakers: nothing wrong")
+    return _search(seed, end)
+
+
+def _search(first: int, end: float) -> int:
+    """Try one seed after the other, and print each finding at once."""
+    scenarios = {
+        "--seed": run,
+        "--overloaded --seed": run_overloaded,
+        "--kills --seed": run_with_kills,
+    }
+    seed, findings = first, 0
+    progress_at = time.monotonic()
     while time.monotonic() < end:
-        for scenario, flags in ((run, "--seed"), (run_overloaded, "--overloaded --seed")):
+        for flags, scenario in scenarios.items():
             breaches, _ = scenario(seed)
             if breaches:
+                findings += 1
                 _tell(*breaches, f"again: python -m tests.failover_soak {flags} {seed}")
-                return 1
         seed += 1
-    _tell(f"{seed - first} clusters with {FAULTS_PER_SEED} faults each: nothing wrong")
-    return 0
+        if time.monotonic() >= progress_at:
+            progress_at += PROGRESS_S
+            _tell(f"seeds {first} to {seed - 1}: {findings} findings so far")
+    verdict = f"{findings} findings" if findings else "nothing wrong"
+    _tell(f"{len(scenarios) * (seed - first)} clusters with random faults: {verdict}")
+    return bool(findings)
 
 
 def _tell(*lines: str) -> None:
     sys.stdout.write("\n".join(lines) + "\n")
+    sys.stdout.flush()
 
 
 if __name__ == "__main__":

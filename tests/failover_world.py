@@ -18,11 +18,12 @@ from tests.switches import Switch, said_by_owner
 
 from ferrolb.announce import Announce, Rival, Succession, View, Withhold
 from ferrolb.due import earliest
-from ferrolb.election import MARK, MARK_WATCHING, is_watching
+from ferrolb.election import LIFELINES, MARK, MARK_WATCHING, is_watching, keeps_lifelines
 from ferrolb.gossip import (
     LAN,
     DeathDenied,
     Event,
+    MemberCrashed,
     MemberHeard,
     MemberJoined,
     MemberLeft,
@@ -185,6 +186,8 @@ class FailoverWorld(GossipNetwork):
         """The gratuitous frames: when, from which node, for which address."""
         self.pauses: list[tuple[int, float, float]] = []
         """Which node was frozen, from when to when."""
+        self.crash_reports: list[tuple[float, str, str]] = []
+        """When which node has concluded from a FIN that which other has crashed."""
         self.ask_s = ASK_S
         """How often the client asks for each address."""
         self.switch: Switch | None = None
@@ -220,10 +223,11 @@ class FailoverWorld(GossipNetwork):
             address=address_of(number),
             keyring=None,
             random=Random(self._random.random()),
-            meta=MARK_WATCHING if is_quick else MARK,
+            meta=MARK_WATCHING + LIFELINES if is_quick else MARK,
         )
         if is_quick:
             membership.watch(is_watching)
+            membership.keep_lifelines(keeps_lifelines)
         return membership
 
     def start(self, count: int) -> None:
@@ -302,6 +306,10 @@ class FailoverWorld(GossipNetwork):
     def crash(self, number: int) -> None:
         self.say(f"n{number} CRASHES")
         super().crash(number)
+
+    def kill(self, number: int, **timing: tuple[float, float]) -> None:
+        self.say(f"n{number} IS KILLED")
+        super().kill(number, **timing)
 
     def freeze(self, number: int) -> None:
         self.say(f"n{number} FREEZES")
@@ -540,13 +548,23 @@ class FailoverWorld(GossipNetwork):
                     speaker.suspects = names
                     self.say(f"{name} suspects {sorted(names)}")
                     self._doubt(speaker)
-                case MemberHeard(member=member):
-                    speaker.takeover.on_heard(member.name, now=self.now)
-                case SuspicionDenied():
-                    self.say(f"{name} denies")
-                    self._on_doubted(speaker)
-                case DeathDenied():
-                    self._reassert(speaker)
+                case _:
+                    self._on_evidence(name, event)
+
+    def _on_evidence(self, name: str, event: Event) -> None:
+        speaker = self.speakers[name]
+        match event:
+            case MemberCrashed(member=member):
+                self.say(f"{name} sees the FIN of {member.name}")
+                self.crash_reports.append((self.now, name, member.name))
+                speaker.takeover.on_crashed(member.name, now=self.now)
+            case MemberHeard(member=member):
+                speaker.takeover.on_heard(member.name, now=self.now)
+            case SuspicionDenied():
+                self.say(f"{name} denies")
+                self._on_doubted(speaker)
+            case DeathDenied():
+                self._reassert(speaker)
 
     def _on_doubted(self, speaker: Speaker) -> None:
         speaker.takeover.on_doubted(now=self.now)

@@ -10,6 +10,7 @@ from random import Random
 
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+from tests.gossip_connections import Connections, Socket
 
 from ferrolb.gossip import (
     LAN,
@@ -73,7 +74,9 @@ class Host:
     address: SocketAddress
     events: list[tuple[float, Event]] = field(default_factory=list)
     is_up: bool = True
+    has_power: bool = True
     is_frozen: bool = False
+    sockets: dict[StreamId, Socket] = field(default_factory=dict)
     waiting: list[Callable[[], None]] = field(default_factory=list)
     """What came in while it was frozen: the kernel keeps it."""
     sent: int = 0
@@ -91,7 +94,7 @@ class Host:
 
 
 class GossipNetwork:
-    """Members by name on one clock; connections are a pair of hosts and their stream ids."""
+    """Members by name on one clock."""
 
     def __init__(
         self,
@@ -113,8 +116,7 @@ class GossipNetwork:
         self._random = Random(seed)
         self._queue: list[tuple[float, int, Callable[[], None]]] = []
         self._order = itertools.count()
-        self._pipes: dict[tuple[str, StreamId], tuple[str, StreamId]] = {}
-        self._ends: dict[tuple[str, StreamId], str] = {}
+        self.connections = Connections(self)
         self._cuts: set[tuple[str, str]] = set()
 
     def add(self, number: int, *, join: Iterable[int] = ()) -> Host:
@@ -123,6 +125,8 @@ class GossipNetwork:
         address = address_of(number)
         membership = self.make_member(number)
         host = Host(membership, address)
+        if name in self.hosts:
+            self.hosts[name].is_up = False
         self.hosts[name] = host
         self._names[address] = name
         membership.start(now=self.now)
@@ -148,8 +152,20 @@ class GossipNetwork:
         return hosts
 
     def crash(self, number: int) -> None:
-        """Stop a member: its address is silent from now on, connections to it never stand."""
+        """Cut a node's power: its address is silent from now on, connections to it never stand."""
         self.hosts[f"n{number}"].is_up = False
+        self.hosts[f"n{number}"].has_power = False
+
+    def kill(self, number: int, *, fin_s: tuple[float, float] = (0.001, 0.017)) -> None:
+        """Kill a member's process: its kernel sends each FIN after a time in this range."""
+        host = self.hosts[f"n{number}"]
+        host.is_up = False
+        for socket in self.sockets(number):
+            self.connections.close(socket, after_s=self._random.uniform(*fin_s))
+
+    def sockets(self, number: int) -> list[Socket]:
+        """Return a member's ends of its established connections."""
+        return [one for one in self.hosts[f"n{number}"].sockets.values() if one.peer is not None]
 
     def freeze(self, number: int) -> None:
         """Let a member's process stand still: its kernel takes in what comes, and nobody reads."""
@@ -189,6 +205,7 @@ class GossipNetwork:
 
     def heal(self) -> None:
         self._cuts.clear()
+        self.connections.rejecting.clear()
 
     def run(self, seconds: float, until: Callable[[], bool] | None = None) -> bool:
         """Let time pass; stop early when `until` holds, and return whether it does."""
@@ -237,15 +254,9 @@ class GossipNetwork:
                 deliver = functools.partial(self._deliver, name, datagram.to, datagram.payload)
                 self._later(self.latency * (0.5 + self._random.random()), deliver)
         for request in host.membership.streams_to_open():
-            connect = functools.partial(self._connect, name, request.stream, request.to)
-            self._later(self.latency, connect)
+            self.connections.connect(name, request)
         for write in host.membership.stream_writes():
-            key = (name, write.stream)
-            for at in range(0, len(write.data), self.slice):
-                part = write.data[at : at + self.slice]
-                self._later(self.latency, functools.partial(self._carry, key, part))
-            if write.close:
-                self._later(self.latency, functools.partial(self._hang_up, key))
+            self.connections.write(name, write)
 
     def _loses(self, name: str) -> bool:
         """Return whether a datagram of a member is lost."""
@@ -278,52 +289,3 @@ class GossipNetwork:
             host.waiting.append(action)
         else:
             action()
-
-    def _connect(self, name: str, stream: StreamId, to: SocketAddress) -> None:
-        other = self._reach(name, to)
-        if other is None:
-            return  # as a packet filter that drops: the machine's own deadline ends it
-        # The kernel of a frozen host accepts in its place.
-        self._ends[name, stream] = other
-        self._at(other, functools.partial(self._accept, other, name, stream))
-        self._at(name, functools.partial(self._opened, name, stream))
-
-    def _accept(self, name: str, dialler: str, stream: StreamId) -> None:
-        source = self.hosts[dialler].address
-        accepted = self.hosts[name].membership.on_stream_accepted(source, now=self.now)
-        if accepted is None:
-            self._at(dialler, functools.partial(self._closed, (dialler, stream)))
-            return
-        self._pipes[dialler, stream] = (name, accepted)
-        self._pipes[name, accepted] = (dialler, stream)
-        self._ends[name, accepted] = dialler
-
-    def _opened(self, name: str, stream: StreamId) -> None:
-        self._note(name, self.hosts[name].membership.on_stream_opened(stream, now=self.now))
-
-    def _closed(self, key: tuple[str, StreamId]) -> None:
-        name, stream = key
-        self._note(name, self.hosts[name].membership.on_stream_closed(stream, now=self.now))
-
-    def _carry(self, key: tuple[str, StreamId], data: bytes) -> None:
-        end = self._ends.get(key)
-        if end is not None and self._reach(key[0], self.hosts[end].address) == end:
-            self._at(end, functools.partial(self._take, key, data))
-
-    def _take(self, key: tuple[str, StreamId], data: bytes) -> None:
-        """Let the other end of a connection have what was written, if it has not closed."""
-        if key in self._pipes:
-            name, stream = self._pipes[key]
-            membership = self.hosts[name].membership
-            self._note(name, membership.on_stream_bytes(stream, data, now=self.now))
-
-    def _hang_up(self, key: tuple[str, StreamId]) -> None:
-        end = self._ends.pop(key, None)
-        if end is not None:
-            self._at(end, functools.partial(self._part, key))
-
-    def _part(self, key: tuple[str, StreamId]) -> None:
-        end = self._pipes.pop(key, None)
-        if end is not None:
-            self._pipes.pop(end, None)
-            self._closed(end)

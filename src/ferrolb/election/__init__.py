@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from ferrolb.election.marks import (
     DRAINS,
+    LIFELINES,
     MARK,
     MARK_WATCHING,
     is_watching,
+    keeps_lifelines,
     knows_draining,
     knows_preferences,
     lost_interfaces,
@@ -21,12 +23,14 @@ from ferrolb.election.order import address_text, digest, elect
 
 __all__ = [
     "DRAINS",
+    "LIFELINES",
     "MARK",
     "MARK_WATCHING",
     "address_text",
     "digest",
     "elect",
     "is_watching",
+    "keeps_lifelines",
     "knows_draining",
     "knows_preferences",
     "lost_interfaces",

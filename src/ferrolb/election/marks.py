@@ -25,6 +25,9 @@ DRAINS: Final = b" +drain"
 """Follows the mark of a speaker that passes over nodes with terminating endpoints, and that lists
 its BGP sessions. Earlier releases ignore words that they do not know."""
 
+LIFELINES: Final = b" +fin"
+"""Follows the mark of a speaker that keeps idle connections to detect crashes."""
+
 MAX_BYTES: Final = 512
 """The gossip's limit on what a speaker publishes about itself."""
 
@@ -72,6 +75,11 @@ def working_sessions(mark: bytes) -> frozenset[str]:
 def knows_draining(mark: bytes) -> bool:
     """Return whether the mark contains `DRAINS`."""
     return "drain" in _words(mark, b"+")
+
+
+def keeps_lifelines(mark: bytes) -> bool:
+    """Return whether the mark contains `LIFELINES`."""
+    return LIFELINES + b" " in mark + b" " and is_watching(mark)
 
 
 def _with_words(mark: bytes, sign: bytes, words: Iterable[str]) -> bytes:

@@ -12,6 +12,7 @@ from ferrolb.gossip.keyring import KEY_BYTES, OLD_KEY_BYTES, Aead, Keyring, deri
 from ferrolb.gossip.membership import Membership
 from ferrolb.gossip.settings import LAN, WAN, GossipSettings, parse_settings
 from ferrolb.gossip.values import (
+    CrashRefuted,
     Datagram,
     DeathDenied,
     Event,
@@ -20,6 +21,7 @@ from ferrolb.gossip.values import (
     JoinSucceeded,
     LeaveDone,
     Member,
+    MemberCrashed,
     MemberHeard,
     MemberJoined,
     MemberLeft,
@@ -42,6 +44,7 @@ __all__ = [
     "OLD_KEY_BYTES",
     "WAN",
     "Aead",
+    "CrashRefuted",
     "Datagram",
     "DeathDenied",
     "DropReason",
@@ -55,6 +58,7 @@ __all__ = [
     "KeyringError",
     "LeaveDone",
     "Member",
+    "MemberCrashed",
     "MemberHeard",
     "MemberJoined",
     "MemberLeft",

@@ -11,6 +11,7 @@ from ferrolb.gossip.context import Context
 from ferrolb.gossip.errors import MalformedError, SettingsError
 from ferrolb.gossip.framing import OpenedDatagram
 from ferrolb.gossip.heralds import Heralds
+from ferrolb.gossip.lifelines import Lifelines
 from ferrolb.gossip.messages import (
     Ack,
     Alive,
@@ -108,6 +109,7 @@ class Membership:
         self._prober = Prober(self._context, self._roster, self._streams)
         self._heralds = Heralds(self._context, self._roster)
         self._watch: Watch | None = None
+        self._lifelines: Lifelines | None = None
         self._suspects: frozenset[NodeName] = frozenset()
         self._gossip_phase = 0.0
 
@@ -138,6 +140,25 @@ class Membership:
         """
         self._watch = Watch(self._context, self._roster, self._heralds, is_watcher=is_watcher)
 
+    def keep_lifelines(self, is_supported: Callable[[bytes], bool]) -> None:
+        """Detect crashes of neighbours by idle connections; only before `start`, with `watch`.
+
+        `is_supported` decides by its metadata whether a member does so too.
+        """
+        self._lifelines = Lifelines(
+            self._context,
+            self._roster,
+            heralds=self._heralds,
+            streams=self._streams,
+            is_supported=is_supported,
+        )
+        self._streams.offer_user_streams(self._lifelines.adopt)
+
+    @property
+    def lifelines(self) -> frozenset[NodeName]:
+        """The members whose crash this one would detect at once."""
+        return frozenset() if self._lifelines is None else self._lifelines.peers
+
     @property
     def members(self) -> tuple[Member, ...]:
         """Alive and suspect ones, itself included, by name."""
@@ -154,10 +175,12 @@ class Membership:
         return self._context.health_score
 
     def silent_since(self, name: NodeName) -> float | None:
-        """Return when a suspect or dead member missed its first ping; None for any other."""
+        """Return when a suspect or dead member crashed or missed its first ping; else None."""
         node = self._roster.find(name)
         if node is None or node.state in (MemberState.ALIVE, MemberState.LEFT):
             return None
+        if self._lifelines is not None and (at := self._lifelines.crashed_at(node)) is not None:
+            return at
         if self._watch is not None:
             return self._watch.silent_since(node)
         return node.suspected_at - self._context.settings.probe_interval_s
@@ -202,6 +225,8 @@ class Membership:
         self._prober.stop()
         if self._watch is not None:
             self._watch.stop()
+        if self._lifelines is not None:
+            self._lifelines.stop(now=now)
         context.timers.discard(_PUSH_PULL)
         me = self._roster.find(context.name)
         if me is not None:
@@ -285,16 +310,28 @@ class Membership:
 
     def on_stream_opened(self, stream: StreamId, *, now: float) -> list[Event]:
         """Take note that a connection of `streams_to_open` stands."""
+        if self._lifelines is not None:
+            self._lifelines.on_opened(stream)
         self._streams.on_opened(stream, now=now)
         return self._finish_call(now=now)
 
     def on_stream_bytes(self, stream: StreamId, data: bytes, *, now: float) -> list[Event]:
         """Take what a connection has received, in any slices; ignored after its closing write."""
+        if self._lifelines is not None:
+            self._lifelines.on_bytes(stream, data, now=now)
         self._streams.on_bytes(stream, data, now=now)
         return self._finish_call(now=now)
 
+    def on_stream_ended(self, stream: StreamId, *, now: float) -> list[Event]:
+        """Take note of a FIN; do the `stream_writes` before closing the connection."""
+        if self._lifelines is not None:
+            self._lifelines.on_ended(stream, now=now)
+        return self.on_stream_closed(stream, now=now)
+
     def on_stream_closed(self, stream: StreamId, *, now: float) -> list[Event]:
-        """Take note that the peer closed, or that connecting, reading or writing failed."""
+        """Take note that a connection is gone, by an error or in an unknown way."""
+        if self._lifelines is not None:
+            self._lifelines.on_failed(stream, now=now)
         self._streams.on_closed(stream, now=now)
         return self._finish_call(now=now)
 
@@ -374,7 +411,7 @@ class Membership:
                 self._prober.on_tick(now=now)
             case TimerKind.TURN:
                 self._streams.on_turn(now=now)
-            case TimerKind.WATCH_VERDICT | TimerKind.HERALD:
+            case TimerKind.WATCH_VERDICT | TimerKind.HERALD | TimerKind.LIFELINE:
                 self._on_watch(timer, now=now, due=due)
             case _:
                 self._on_round(timer.kind, now=now)
@@ -382,6 +419,8 @@ class Membership:
     def _on_watch(self, timer: Timer, *, now: float, due: float) -> None:
         if timer.kind is TimerKind.HERALD:
             self._heralds.on_timeout(now=now)
+        elif self._lifelines is not None and timer.kind is TimerKind.LIFELINE:
+            self._lifelines.on_timer(timer, now=now)
         elif self._watch is not None:
             self._watch.on_verdict(timer.subject, now=now, due=due)
 
@@ -437,6 +476,8 @@ class Membership:
             self._end_leaving()
         if self._watch is not None:
             self._report_suspects(now=now)
+        if self._lifelines is not None:
+            self._lifelines.follow_members(now=now)
         return context.take_events()
 
     def _report_suspects(self, *, now: float) -> None:

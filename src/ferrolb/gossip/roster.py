@@ -82,6 +82,8 @@ class Roster:
         self._addresses: Counter[SocketAddress] = Counter()
         self._numbers = 0
         self._members: tuple[Member, ...] | None = None
+        self.revision = 0
+        """Grows with each change of a member."""
 
     def __len__(self) -> int:
         return len(self._nodes)
@@ -98,6 +100,11 @@ class Roster:
     def suspects(self) -> frozenset[NodeName]:
         """Names of the members that have to refute a suspicion."""
         return frozenset(self._suspects.values())
+
+    @property
+    def incarnation(self) -> int:
+        """This member's own."""
+        return self._nodes[self._context.name].incarnation
 
     @property
     def denial(self) -> bytes:
@@ -176,7 +183,7 @@ class Roster:
         if node is not None:
             node.meta = self._context.meta
             node.incarnation = min(node.incarnation + 1, INCARNATION_MAX)
-            self._members = None
+            self._note_change()
             self._broadcast_self(node)
 
     def reap(self, *, now: float) -> None:
@@ -323,7 +330,7 @@ class Roster:
         """Outbid what is said of this member."""
         above = max(node.incarnation, accused_incarnation) + 1
         node.incarnation = min(above, INCARNATION_MAX)
-        self._members = None
+        self._note_change()
         self._context.add_health(1)
         self._context.has_denied = True
         self._broadcast_self(node)
@@ -341,7 +348,7 @@ class Roster:
             node.has_answered = False
         node.address, node.meta, node.versions = alive.address, alive.meta, alive.versions
         node.incarnation = alive.incarnation
-        self._members = None
+        self._note_change()
         if node.state is not MemberState.ALIVE:
             self._change(node, MemberState.ALIVE, now=now)
         if was_gone:
@@ -379,8 +386,12 @@ class Roster:
         self._addresses[node.address] += 1
         place = self._context.random.randrange(len(self._order) + 1)
         self._order.insert(place, node)
-        self._members = None
+        self._note_change()
         return node
+
+    def _note_change(self) -> None:
+        self._members = None
+        self.revision += 1
 
     def _forget_address(self, address: SocketAddress) -> None:
         self._addresses[address] -= 1
@@ -389,7 +400,7 @@ class Roster:
 
     def _change(self, node: Node, state: MemberState, *, now: float) -> None:
         node.state, node.changed_at = state, now
-        self._members = None
+        self._note_change()
 
     def _begin_suspicion(self, node: Node, sender: str, *, now: float) -> None:
         settings, count = self._context.settings, len(self._nodes)

@@ -42,7 +42,7 @@ from ferrolb.gossip.values import (
 from ferrolb.wire import WireError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
 
     from ferrolb.gossip.context import Context
     from ferrolb.gossip.roster import Roster
@@ -85,6 +85,7 @@ class Streams:
         self._joining: set[SocketAddress] = set()
         # Peers to be joined later, in their order. None is in _joining.
         self._waiting: dict[SocketAddress, None] = {}
+        self._adopt: Callable[[StreamId, bytes, float], bool] = lambda *_: False
 
     def __len__(self) -> int:
         return len(self._streams)
@@ -98,6 +99,24 @@ class Streams:
         """Return what is to be written, and forget it."""
         writes, self._writes = self._writes, []
         return writes
+
+    def offer_user_streams(self, adopt: Callable[[StreamId, bytes, float], bool]) -> None:
+        """Offer each connection that brings a user message; `adopt` returns whether it takes it."""
+        self._adopt = adopt
+
+    def open_raw(self, peer: SocketAddress) -> StreamId:
+        """Request a connection that the caller reads, limits and closes."""
+        self._last_id += 1
+        self._requests.append(StreamRequest(StreamId(self._last_id), peer))
+        return StreamId(self._last_id)
+
+    def write_raw(self, write: StreamWrite) -> None:
+        """Write to a connection that the caller has opened or adopted."""
+        self._writes.append(write)
+
+    def write_message(self, stream_id: StreamId, message: StreamMessage) -> None:
+        """Write a message in memberlist's framing, and leave the connection open."""
+        self._write(stream_id, encode_stream_message(message), close=False)
 
     def join(self, peers: Iterable[SocketAddress], *, now: float) -> None:
         """Exchange state with peers, `JOIN_CONCURRENCY` at a time.
@@ -152,7 +171,7 @@ class Streams:
         if stream is None or stream.purpose is _Purpose.SERVE:
             return
         if stream.request is not None:
-            self._write(stream_id, encode_stream_message(stream.request), close=False)
+            self.write_message(stream_id, stream.request)
         else:
             is_join = stream.purpose is _Purpose.JOIN
             self._turns.begin(self._send_state(stream_id, is_join=is_join, close=False), now=now)
@@ -254,6 +273,9 @@ class Streams:
                 return
             case Ping():
                 self._drop(DropReason.WRONG_NODE)
+            case User() if self._adopt(stream_id, message.data, self._turns.now):
+                self._forget(stream_id)
+                return
             case User():
                 self._context.tell(UserMessage(stream.peer, message.data))
             case Ack() | RemoteError():

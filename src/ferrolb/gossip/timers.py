@@ -25,6 +25,7 @@ class TimerKind(IntEnum):
     WATCH_VERDICT = 10
     HERALD = 11
     TURN = 12
+    LIFELINE = 13
 
 
 class Timer(NamedTuple):

@@ -179,6 +179,20 @@ class MemberHeard:
     member: Member
 
 
+@dataclass(frozen=True, slots=True)
+class MemberCrashed:
+    """A member's lifeline has ended with a FIN and no goodbye; it is suspected now."""
+
+    member: Member
+
+
+@dataclass(frozen=True, slots=True)
+class CrashRefuted:
+    """A process that was reported as crashed is running: its FINs are ignored from now on."""
+
+    member: Member
+
+
 Event: TypeAlias = (
     MemberJoined
     | MemberLeft
@@ -191,4 +205,6 @@ Event: TypeAlias = (
     | SuspectsChanged
     | SuspicionDenied
     | MemberHeard
+    | MemberCrashed
+    | CrashRefuted
 )

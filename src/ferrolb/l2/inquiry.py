@@ -26,6 +26,13 @@ HEARD_SLOTS: Final = 64
 """The same, 320 ms, for an owner that was heard after the gossip suspected it. The silence that led
 to the suspicion has ended, so these rounds alone must outlast the pauses of a busy machine."""
 
+CRASH_SLOTS: Final = 3
+"""The same, 15 ms, if this node has seen the owner's kernel close its connection. These rounds only
+guard against a middlebox that imitates that."""
+
+CRASH_S: Final = 0.25
+"""How long a crash shortens inquiries: no restarted speaker has an address sooner."""
+
 QUESTIONS: Final = 3
 """Addresses of one owner asked for in a round, in turn."""
 
@@ -98,6 +105,8 @@ class Inquiry:
         self._not_before: dict[NodeName, float] = {}
         # owners with a sign of life that is newer than the last suspicion
         self._heard: set[NodeName] = set()
+        # owners that have crashed, and until when that counts
+        self._crashed: dict[NodeName, float] = {}
 
     @property
     def sought(self) -> frozenset[IPAddress]:
@@ -131,6 +140,11 @@ class Inquiry:
     def on_suspected(self, owner: NodeName) -> None:
         """The gossip has found a trusted speaker silent: a short inquiry is enough."""
         self._heard.discard(owner)
+
+    def on_crashed(self, owner: NodeName, *, now: float) -> None:
+        """The speaker's process has ended: ask only briefly, unless there is a sign of life."""
+        self._crashed = {name: until for name, until in self._crashed.items() if now < until}
+        self._crashed[owner] = now + CRASH_S
 
     def hasten(self, owner: NodeName) -> None:
         """There is a new reason to ask for its addresses: do not wait for the end of a pause."""
@@ -171,6 +185,7 @@ class Inquiry:
         owner = self._owners.get(ip)
         if owner is None:
             return
+        self._crashed.pop(owner, None)
         search = self._searches[owner]
         if search.is_paused:  # marked now, it would be left out of the whole next inquiry
             self._heard.add(owner)
@@ -208,7 +223,7 @@ class Inquiry:
 
     def _ask(self, owner: NodeName, search: _Search, due: Round, now: float) -> None:
         search.resume()
-        slots = HEARD_SLOTS if owner in self._heard else SLOTS
+        slots = self._slots(owner, now)
         waiting: list[IPAddress] = []
         for ip, since in search.since.items():
             if ip in search.answered:
@@ -228,6 +243,11 @@ class Inquiry:
             if not search.answered:
                 self._heard.discard(owner)
             self._pause(search, now)
+
+    def _slots(self, owner: NodeName, now: float) -> int:
+        if owner in self._heard:
+            return HEARD_SLOTS
+        return CRASH_SLOTS if now < self._crashed.get(owner, now) else SLOTS
 
     def _pause(self, search: _Search, now: float) -> None:
         search.pause(self._later(now, search.retry_s))

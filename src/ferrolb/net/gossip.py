@@ -158,6 +158,11 @@ class GossipDriver:
         """Hand what a connection has received to the machine."""
         self._follow_up(self._membership.on_stream_bytes(stream, data, now=monotonic()))
 
+    def on_ended(self, stream: StreamId) -> None:
+        """Report a FIN, after the waiting datagrams: read later, they would be signs of life."""
+        events = self._take_in(DATAGRAMS_PER_WAKE_UP, lasting_s=WAKE_UP_S)
+        self._follow_up(events + self._membership.on_stream_ended(stream, now=monotonic()))
+
     def on_closed(self, stream: StreamId) -> None:
         """Notify the machine that a connection is gone."""
         self._follow_up(self._membership.on_stream_closed(stream, now=monotonic()))

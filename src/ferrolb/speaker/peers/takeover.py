@@ -149,6 +149,10 @@ class Takeover:
         self._hasten(now)
         self._do.wake(None)
 
+    def on_crashed(self, name: NodeName, *, now: float) -> None:
+        """This node has seen a speaker's process end; `on_doubts` brings the suspicion."""
+        self._succession.inquiry.on_crashed(name, now=now)
+
     def on_heard(self, name: NodeName, *, now: float) -> None:
         """A speaker in doubt has answered a ping: it may have its addresses too."""
         self._succession.inquiry.on_heard(name, now=now)

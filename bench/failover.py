@@ -54,12 +54,16 @@ class Run:
     is_simulated: bool = False
 
 
-def _crash(nodes: int, times: int, *, is_busy: bool) -> Run:
+_FAILURES: Final = {"kill": "speaker killed", "crash": "node dead"}
+"""The kernel reports a killed speaker. A dead node loses its cable first, and reports nothing."""
+
+
+def _failure(fault: str, nodes: int, times: int, *, is_busy: bool) -> Run:
     return Run(
-        name=f"crash-{nodes}-{'busy' if is_busy else 'idle'}",
-        title=f"crash, {nodes} nodes{', CPUs busy' if is_busy else ''}",
+        name=f"{fault}-{nodes}-{'busy' if is_busy else 'idle'}",
+        title=f"{_FAILURES[fault]}, {nodes} nodes{', CPUs busy' if is_busy else ''}",
         what=Measured.FAILOVER,
-        fault="crash",
+        fault=fault,
         nodes=nodes,
         samples=20,
         times=times,
@@ -80,10 +84,12 @@ def _steady(fault: str, title: str, samples: int, *, is_busy: bool = False) -> R
 
 
 RUNS: Final = (
-    _crash(3, 5, is_busy=False),
-    _crash(3, 5, is_busy=True),
-    _crash(10, 1, is_busy=False),
-    _crash(10, 1, is_busy=True),
+    *(
+        _failure(fault, nodes, times, is_busy=is_busy)
+        for fault in _FAILURES
+        for nodes, times in ((3, 5), (10, 1))
+        for is_busy in (False, True)
+    ),
     _steady("loss", "30 minutes with 20 % loss at each port", 1_800),
     _steady("bursts", "30 minutes with 5 % loss, ten frames in a row", 1_800),
     _steady("freeze", "500 freezes of the owner of up to 280 ms", 500),
@@ -224,7 +230,7 @@ def section(found: Results) -> Iterator[str]:
             figures = " | ".join(f"{percentile(times, share):.0f}" for share in (0.5, 0.99, 1))
             yield f"| {run.title} | {name} | {len(times)} | {figures} |"
     if any(run.what is Measured.FAILOVER for run, _ in measured):
-        yield from ("", f"![Crash to the first frame of the next owner]({PLOT})")
+        yield from ("", f"![Failure to the first frame of the next owner]({PLOT})")
     yield from (
         "",
         f"| | {' | '.join(_COUNTED.values())} | invariants broken |",

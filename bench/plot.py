@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 from xml.sax.saxutils import escape
 
-_LEFT, _WIDTH, _ROW, _TOP = 230, 480, 26, 30
-_FROM_MS, _TO_MS = 100, 10_000
-_TICKS: Final = (100, 200, 350, 1_000, 2_000, 5_000, 10_000)
+_LEFT, _WIDTH, _ROW, _TOP = 250, 480, 26, 30
+_FROM_MS, _TO_MS = 10, 10_000
+_TICKS: Final = (10, 30, 60, 150, 350, 1_000, 2_000, 5_000, 10_000)
 _METALLB: Final = (5_150, 5_910, 7_860)
 """Smallest, median and largest of ten."""
 

@@ -178,8 +178,7 @@ def _judge_turns(world: FailoverWorld, ip: "IPAddress", *, since: float) -> None
 def _strike(world: FailoverWorld, random: Random, count: int, fault: str) -> None:
     struck = random.randrange(1, count + 1)
     others = [number for number in range(1, count + 2) if number != struck]
-    length = random.choice([(0.05, 0.3), (0.3, 1.5), (1.5, 8.0)])
-    lasts_s = random.uniform(*length)
+    lasts_s = random.uniform(*random.choice([(0.05, 0.3), (0.3, 1.5), (1.5, 8.0)]))
     world.run(random.uniform(0, 0.05))
     began = world.now
     match fault:

@@ -450,9 +450,10 @@ def test_the_demo_shows_the_chapter_traffic_and_a_failover(kept):
     for address, pods in (("192.168.100.5", "service"), ("172.31.249.7", "web")):
         answered = rf'curl http://{re.escape(address)}/ .*\n{{"pod": "{pods}-[ab]"'
         assert re.search(answered, kept.shown)
-    gap = re.search(r"nobody did for (\d+\.\d+) s", kept.shown)
-    assert gap
-    assert 0 < float(gap[1]) < 10
+    for failure in (r"The speaker of n\d is killed", r"n\d dies"):
+        took = re.search(rf"== {failure}[^=]+ announced 192.168.100.5 after (\d+) ms", kept.shown)
+        assert took
+        assert 0 < int(took[1]) < 10_000
 
 
 @pytest.mark.tools

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from typing import TYPE_CHECKING, Final, Protocol
 
 from typing_extensions import override
 
 from ferrolb.net.address import socket_address
+from ferrolb.net.keepalive import close_first_at_exit, keep_alive
 
 if TYPE_CHECKING:
     import socket
@@ -38,6 +40,9 @@ class StreamInputs(Protocol):
 
     def on_bytes(self, stream: StreamId, data: bytes) -> None:
         """Something has been received."""
+
+    def on_ended(self, stream: StreamId) -> None:
+        """The peer has sent a FIN. What is written during this call is still sent."""
 
     def on_closed(self, stream: StreamId) -> None:
         """The peer has closed, or the connection failed; not called after `StreamWrite.close`."""
@@ -129,6 +134,11 @@ class Streams:
         if stream in self._open:
             self._inputs.on_bytes(stream, data)
 
+    def ended(self, stream: StreamId) -> None:
+        """Report a FIN, unless the connection is done."""
+        if stream in self._open:
+            self._inputs.on_ended(stream)
+
     def lost(self, stream: StreamId | None, transport: asyncio.Transport) -> None:
         """Forget a connection, and report it if it was not done."""
         timer = self._lingering.pop(transport, None)
@@ -170,6 +180,7 @@ class _Connection(asyncio.Protocol):
         self._streams = streams
         self._stream = stream
         self._transport: asyncio.Transport | None = None
+        self._duplicate: int | None = None
 
     @override
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -180,6 +191,10 @@ class _Connection(asyncio.Protocol):
             self._stream = self._streams.accept(transport)
         else:
             self._streams.opened(self._stream, transport)
+        if not transport.is_closing():  # any of them may become a lifeline
+            sock = transport.get_extra_info("socket")
+            keep_alive(sock)
+            self._duplicate = close_first_at_exit(sock)
 
     @override
     def data_received(self, data: bytes) -> None:
@@ -187,6 +202,13 @@ class _Connection(asyncio.Protocol):
             self._streams.received(self._stream, data)
 
     @override
+    def eof_received(self) -> None:
+        if self._stream is not None:
+            self._streams.ended(self._stream)
+
+    @override
     def connection_lost(self, exc: Exception | None) -> None:
+        if self._duplicate is not None:
+            os.close(self._duplicate)
         if self._transport is not None:
             self._streams.lost(self._stream, self._transport)

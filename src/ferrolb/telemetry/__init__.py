@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from ferrolb.telemetry.bfd_metrics import follow_bfd
 from ferrolb.telemetry.bgp_metrics import follow_bgp
+from ferrolb.telemetry.crash_metrics import CrashMetrics
 from ferrolb.telemetry.log import LOG_LEVELS, Logger, LogLevelError, configure_logging, get_logger
 from ferrolb.telemetry.metrics import (
     ClientMetrics,
@@ -26,6 +27,7 @@ __all__ = [
     "LOG_LEVELS",
     "ClientMetrics",
     "ControllerMetrics",
+    "CrashMetrics",
     "LogLevelError",
     "Logger",
     "PoolSample",

@@ -13,8 +13,8 @@ if TYPE_CHECKING:
 
     from ferrolb.telemetry.metrics import Registry
 
-FAILOVER_BUCKETS_S: Final = (0.25, 0.3, 0.4, 0.5, 0.75, 1, 2, 4, 6, 8, 15, 30, 60, 300)
-"""Narrow around the usual times: 0.35 s, and 5 to 8 s with MetalLB's timing."""
+FAILOVER_BUCKETS_S: Final = (0.06, 0.25, 0.3, 0.4, 0.5, 0.75, 1, 2, 4, 6, 8, 15, 30, 60, 300)
+"""Narrow around the usual times: 0.06 s, 0.35 s, and 5 to 8 s with MetalLB's timing."""
 
 
 class SilentServices:
@@ -48,7 +48,7 @@ def failover_histogram(registry: Registry) -> Histogram:
     """Add the histogram of failover times to a speaker's registry, and return it."""
     return Histogram(
         "ferrolb_layer2_failover_seconds",
-        "Time from a failed speaker's first missed ping until this node took over an address",
+        "Time from a speaker's crash or first missed ping until this node took over an address",
         buckets=FAILOVER_BUCKETS_S,
         registry=registry,
     )

@@ -37,7 +37,7 @@ def measure(tmp_path, monkeypatch):
 def test_what_was_measured_is_not_measured_again(measure, tmp_path):
     status, asked, page = measure("--only", "crash-3-idle")
     assert (status, asked) == (0, [(Measured.FAILOVER, "crash")] * 5)
-    assert "| crash, 3 nodes | frame, IPv4 | 10 | 310 | 330 | 330 |" in page
+    assert "| node dead, 3 nodes | frame, IPv4 | 10 | 310 | 330 | 330 |" in page
     assert page.startswith("before\n")
     assert page.endswith("\nafter\n")
     assert (tmp_path / "failover.svg").read_text().count("<circle") == 10 + 3
@@ -45,6 +45,7 @@ def test_what_was_measured_is_not_measured_again(measure, tmp_path):
     status, asked, page = measure()
     assert status == 0
     assert len(asked) == sum(run.times for run in failover.RUNS) - 5
+    assert "| speaker killed, 3 nodes | frame, IPv4 | 10 |" in page
     assert "| 50 speakers at rest | 0.4 | 120.0 |" in page
     assert "| 500 speakers at rest, simulated | 0.4 | 120.0 |" in page
 

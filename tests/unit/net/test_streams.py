@@ -24,6 +24,7 @@ class Inputs:
         self._names = count(1)
         self.accepted: list[StreamId] = []
         self.closed: list[StreamId] = []
+        self.ended: list[StreamId] = []
         self.opened: list[StreamId] = []
         self.received: list[bytes] = []
 
@@ -36,6 +37,9 @@ class Inputs:
 
     def on_bytes(self, stream: StreamId, data: bytes) -> None:
         self.received.append(data)
+
+    def on_ended(self, stream: StreamId) -> None:
+        self.ended.append(stream)
 
     def on_closed(self, stream: StreamId) -> None:
         self.closed.append(stream)

@@ -13,3 +13,10 @@ FOUND = (225775685, 295778470)
 def test_random_faults_make_neither_two_owners_nor_a_silence(seed: int) -> None:
     breaches, trace = failover_soak.run(seed)
     assert breaches == [], "\n".join(trace)
+
+
+@pytest.mark.rule("L1", "L2", "L3")
+@pytest.mark.parametrize("seed", range(1, 50 if IS_LONG else 3))
+def test_nor_do_killed_speakers_and_misleading_firewalls(seed: int) -> None:
+    breaches, trace = failover_soak.run_with_kills(seed)
+    assert breaches == [], "\n".join(trace)

@@ -8,11 +8,10 @@ from ipaddress import ip_address
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.sandbox.demo.cluster import Cluster, DemoError
-from ferrolb.sandbox.lab import Judge, Lab, Witness, silences
+from ferrolb.sandbox.lab import Judge, Lab, Witness
 
 if TYPE_CHECKING:
     from ferrolb.model import IPAddress
-    from ferrolb.sandbox.lab import Span
 
 CLIENT: Final = "client"
 REACHABLE: Final = (("named-pool", "192.168.100.5"), ("service-http", "172.31.249.7"))
@@ -25,9 +24,19 @@ _RETURN_S: Final = 15.0
 """Until the node that was dead answers again; its speaker has to start, and to find the others."""
 
 _LOOK_BACK_S: Final = 0.5
-"""The silence begins with the last answer before the fault."""
+"""Answers that are older do not show the present owner."""
 
 _POLL_S: Final = 0.05
+
+_FAILURES: Final = (
+    (("kill",), "The speaker of {} is killed", "The speaker of {} is started again"),
+    (
+        ("port-down", "kill"),
+        "{} dies: it loses cable and power",
+        "{} comes back: its cable is reconnected, its speaker started",
+    ),
+)
+"""Faults in their order, and the headings for making and clearing them."""
 
 Say = Callable[[str], None]
 
@@ -109,30 +118,30 @@ def _curl(lab: Lab, address: str) -> str:
 
 
 def show_failover(lab: Lab, judge: Judge, say: Say) -> None:
-    """Kill the owner's speaker, cut its port, and say how long no node answered.
+    """Kill the owner's speaker, then let its whole node die, and say how long each takeover took.
 
     Raises:
         DemoError: no other node has taken over in time.
     """
     service, address = REACHABLE[0]
     ip = ip_address(address)
-    owner = await_owner(judge.witness, ip)
-    say(f"\n== {owner} dies: its speaker is killed, and its cable cut\n\n")
-    for fault in ("kill", "port-down"):
-        say(f"$ {lab_command(lab, 'fault', f'{fault} {owner}')}\n")
-        effect = judge.fault(fault, owner)
-    successor, spans = _await_successor(judge.witness, ip, owner, since=effect.at - _LOOK_BACK_S)
-    gap_s = max((end - begin for begin, end in silences(spans)), default=0.0)
-    say(f"\n{successor} answers for {address} now; nobody did for {gap_s:.2f} s.\n")
-    _show_curl(lab, address, f"{service}, announced by {successor}", say)
-    _show_return(lab, judge, owner, say)
+    for faults, failure, recovery in _FAILURES:
+        owner = await_owner(judge.witness, ip)
+        say(f"\n== {failure.format(owner)}\n\n")
+        for fault in faults:
+            say(f"$ {lab_command(lab, 'fault', f'{fault} {owner}')}\n")
+        since, *_ = [judge.fault(fault, owner).at for fault in faults]
+        successor, at = _await_successor(judge.witness, ip, owner, since=since)
+        say(f"\n{successor} announced {address} after {(at - since) * 1000:.0f} ms.\n")
+        _show_curl(lab, address, f"{service}, announced by {successor}", say)
+        say(f"\n== {recovery.format(owner)}\n\n")
+        _show_return(lab, judge, owner, faults, say)
     _judge(judge, say)
 
 
-def _show_return(lab: Lab, judge: Judge, node: str, say: Say) -> None:
-    """Bring a dead node back, and say which node answers then."""
-    say(f"\n== {node} comes back: its cable is reconnected, its speaker started\n\n")
-    for fault in ("port-down", "kill"):
+def _show_return(lab: Lab, judge: Judge, node: str, faults: tuple[str, ...], say: Say) -> None:
+    """Clear a node's faults, and say which node answers then."""
+    for fault in faults:
         say(f"$ {lab_command(lab, 'fault', f'{fault} {node} --clear')}\n")
         judge.heal(fault, node)
     _, address = REACHABLE[0]
@@ -160,12 +169,14 @@ def _judge(judge: Judge, say: Say) -> None:
 
 def _await_successor(
     witness: Witness, ip: IPAddress, owner: str, *, since: float
-) -> tuple[str, tuple[Span, ...]]:
+) -> tuple[str, float]:
+    """Wait until another node answers; return it, and the time of its first announcement."""
     deadline = time.monotonic() + _FAILOVER_S
     while time.monotonic() < deadline:
         spans = witness.timeline(since).get(ip, ())
         others = {node for span in spans for node in span.nodes} - {owner}
-        if others:
-            return min(others), spans
+        for claim in witness.claims(since, ip):
+            if claim.kind.is_claim and claim.node in others:
+                return claim.node, claim.t
         time.sleep(_POLL_S)
     raise DemoError(f"no other node has answered for {ip} within {_FAILOVER_S:.0f} s")

@@ -9,7 +9,7 @@ from ferrolb.net import addresses_of
 from ferrolb.speaker.peers.failover import Failover
 from ferrolb.speaker.peers.membership import MemberCallbacks, Members
 from ferrolb.speaker.peers.reunion import Reunion
-from ferrolb.telemetry import failover_histogram, get_logger
+from ferrolb.telemetry import CrashMetrics, failover_histogram, get_logger
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -47,6 +47,7 @@ class Peers:
         self._announcer = wire.announcer
         self._outages = None if self.members is None else Outages(self.members.silent_since)
         self._failover_times = failover_histogram(shared.registry)
+        self._crashes = CrashMetrics(shared.registry, lifelines=self._count_lifelines)
         self.failover: Failover | None = None
         if self.members is not None and self.members.is_watching:
             self.failover = Failover(
@@ -68,6 +69,7 @@ class Peers:
             merged=self.reunion.on_merged,
             revived=self.reunion.on_revived,
             heard=self._on_heard,
+            crashed=self._on_crashed,
             doubted=self._on_doubted,
         )
         members = Members(shared.client, shared.options, shared.options.gossip, callbacks)
@@ -166,6 +168,14 @@ class Peers:
         self._changed(self.members)
         if self.failover is not None:
             self.failover.on_doubts()
+
+    def _count_lifelines(self) -> int:
+        return 0 if self.members is None else self.members.count_lifelines()
+
+    def _on_crashed(self, name: NodeName) -> None:
+        self._crashes.on_crash()
+        if self.failover is not None:
+            self.failover.on_crashed(name)
 
     def _on_heard(self, name: NodeName) -> None:
         if self.failover is not None:

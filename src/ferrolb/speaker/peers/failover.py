@@ -71,6 +71,10 @@ class Failover:
         )
         self._set_timer()
 
+    def on_crashed(self, name: NodeName) -> None:
+        """A speaker's process has ended."""
+        self._takeover.on_crashed(name, now=_now())
+
     def on_heard(self, name: NodeName) -> None:
         """A speaker in doubt has answered."""
         self._takeover.on_heard(name, now=_now())

@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.announce import Rival
 from ferrolb.election import (
     DRAINS,
+    LIFELINES,
     MARK,
     MARK_WATCHING,
     is_watching,
+    keeps_lifelines,
     knows_draining,
     knows_preferences,
     lost_interfaces,
@@ -27,10 +29,12 @@ from ferrolb.gossip import (
     LAN,
     OLD_KEY_BYTES,
     WAN,
+    CrashRefuted,
     DeathDenied,
     JoinFailed,
     JoinSucceeded,
     Keyring,
+    MemberCrashed,
     MemberHeard,
     MemberJoined,
     MemberLeft,
@@ -96,6 +100,11 @@ MAX_DEAD: Final = 5_000
 
 _NONCE_BYTES: Final = 12
 
+_FALSE_FIN: Final = (
+    "a proxy or firewall closed the connection to a running speaker: "
+    "its crash will be detected by missed pings only"
+)
+
 _NO_ADDRESS: Final = "the own pod has no address yet to advertise to the other speakers"
 
 
@@ -111,6 +120,8 @@ class MemberCallbacks:
     """This node counted as dead: others may have announced its addresses."""
     heard: Callable[[NodeName], None]
     """A member that is suspected, or counts as dead, has answered."""
+    crashed: Callable[[NodeName], None]
+    """A member's process has ended; `changed` follows."""
     doubted: Callable[[], None]
     """This node was suspected, and has refuted it."""
 
@@ -139,7 +150,7 @@ class Members:
         settings = _settings(gossip)
         self.is_watching = _is_watching(gossip, settings)
         """Whether the members watch each other many times a second."""
-        self._mark = (MARK_WATCHING if self.is_watching else MARK) + DRAINS
+        self._mark = (MARK_WATCHING + LIFELINES if self.is_watching else MARK) + DRAINS
         self._lost = self._sessions = frozenset[str]()
         keyring = _keyring(gossip)
         self.is_encrypted = keyring is not None
@@ -169,6 +180,7 @@ class Members:
         )
         if self.is_watching:
             membership.watch(is_watching)
+            membership.keep_lifelines(keeps_lifelines)
         return membership
 
     @property
@@ -240,7 +252,7 @@ class Members:
         return self.dead.union(self._nodes.values()) - self.names
 
     def silent_since(self, name: NodeName) -> float | None:
-        """Return when a suspect or dead speaker missed its first ping; None for any other."""
+        """Return when a suspect or dead speaker crashed or missed its first ping; else None."""
         return self._failed_at.get(name) or self._membership.silent_since(name)
 
     def was_watching(self, name: NodeName) -> bool:
@@ -285,6 +297,10 @@ class Members:
     def count(self) -> int:
         """Return how many members there are."""
         return len(self._membership.members)
+
+    def count_lifelines(self) -> int:
+        """Return the number of members whose crash would be detected at once."""
+        return len(self._membership.lifelines)
 
     def drops(self) -> Mapping[str, int]:
         """Return how much of what came in was dropped, by reason."""
@@ -423,13 +439,18 @@ class Members:
             case JoinFailed(peer=peer, reason=reason):
                 self._log.warning("partial join", peer=str(peer), error=reason.value)
             case _:
-                self._on_sign_of_life(event)
+                self._on_evidence(event)
 
-    def _on_sign_of_life(self, event: Event) -> None:
+    def _on_evidence(self, event: Event) -> None:
         if isinstance(event, MemberHeard):
             self._on.heard(event.member.name)
         elif isinstance(event, SuspicionDenied):
             self._on.doubted()
+        elif isinstance(event, MemberCrashed):
+            self._log.info("a speaker's connection ended without goodbye", node=event.member.name)
+            self._on.crashed(event.member.name)
+        elif isinstance(event, CrashRefuted):
+            self._log.warning(_FALSE_FIN, node=event.member.name)
 
 
 def _peers(pods: Iterable[PodObject], port: int) -> Iterator[SocketAddress]:

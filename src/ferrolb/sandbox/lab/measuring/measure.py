@@ -55,7 +55,7 @@ FAULTS: Final[dict[Measured, dict[str, tuple[str, ...]]]] = {
     Measured.FAILOVER: {
         "kill": ("kill",),
         "port-down": ("port-down",),
-        "crash": ("kill", "port-down"),
+        "crash": ("port-down", "kill"),  # in this order: a node without power sends no FIN
     },
     Measured.DRAIN: dict.fromkeys(DRAINS, ()),
     Measured.STEADINESS: dict.fromkeys(TROUBLES, ()),
@@ -223,7 +223,7 @@ def failover(stage: Stage, fault: str, samples: int) -> JsonObject:
         if kinds == ("port-down",):
             # what is back within a second was a bad cable, and others are patient with it later
             stage.owner(IPV4, but=owner)
-        for kind in reversed(kinds):
+        for kind in kinds:
             stage.judge.heal(kind, owner)
         # else the heir would be struck while the owner is still starting
         stage.owner(IPV4, but=heir)

@@ -243,6 +243,8 @@ def _with_value(name: str) -> str:
 
 def _effect(fault: Fault, began: float, *, is_active: bool) -> FaultEffect:
     now = time.monotonic()
+    # SIGKILL works at once; until the process is reaped, another speaker may have taken over
+    at = began if is_active and fault.kind.name == "kill" else now
     return FaultEffect(
-        kind=fault.word, target=fault.target, is_active=is_active, at=now, took_s=now - began
+        kind=fault.word, target=fault.target, is_active=is_active, at=at, took_s=now - began
     )

@@ -1,5 +1,6 @@
 """Speakers that take over within a third of a second: what the wire shows."""
 
+import re
 import time
 from ipaddress import ip_address
 
@@ -18,6 +19,7 @@ HANDOVER_S = 0.05
 SETTLED_S = 1.0
 """Two that both announce, and see no more of each other than frames, agree within this time."""
 
+NODES = frozenset({"n1", "n2", "n3"})
 IP = "192.168.100.1"
 
 
@@ -59,18 +61,41 @@ def gaps_and_doubles(judge, began):
     return [b - a for a, b in silences(spans)], list(doubles(spans))
 
 
+def total(cluster, name, nodes):
+    """Return the sum of a gossip metric."""
+    line = re.compile(rf"^ferrolb_gossip_{name} (\S+)$", re.MULTILINE)
+    return sum(float(line.search(cluster.metrics(node))[1]) for node in nodes)
+
+
+def wait_lifelines(cluster):
+    """Wait until all have lasted: a speaker's first news about itself replaces them."""
+    incomplete_at = time.monotonic()
+
+    def have_lasted():
+        nonlocal incomplete_at
+        if total(cluster, "lifelines", NODES) < 2 * len(NODES):
+            incomplete_at = time.monotonic()
+        return time.monotonic() - incomplete_at > SETTLED_S
+
+    wait_until("all speakers keep lifelines", have_lasted)
+
+
 @pytest.mark.rule("L1", "L2", "C-6", "C-22")
 @pytest.mark.parametrize("fault", ["kill", "freeze"])
 @pytest.mark.alone
 def test_an_owner_is_replaced_at_once_and_gets_its_address_back(cluster, judge, fault):
     owner = cluster.wait_owner(IP)
     wait_until("the witness sees it", lambda: answering(judge) == {owner})
+    wait_lifelines(cluster)
+    crashes = total(cluster, "crashes_total", NODES - {owner})
     began = time.monotonic()
     judge.fault(fault, owner)
     try:
         wait_until("another node answers", lambda: answering(judge) - {owner})
         gaps, _ = gaps_and_doubles(judge, began)
-        assert max(gaps) < FAILOVER_S
+        assert max(gaps, default=0.0) < FAILOVER_S
+        is_counted = total(cluster, "crashes_total", NODES - {owner}) > crashes
+        assert is_counted == (fault == "kill")
     finally:
         judge.heal(fault, owner)
     healed = time.monotonic()

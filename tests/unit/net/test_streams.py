@@ -1,13 +1,19 @@
 """Connections that are done, to peers that do not read: on real sockets, without a machine."""
 
 import asyncio
+import os
 import socket
+import struct
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from ipaddress import ip_address
 from itertools import count
+from pathlib import Path
+
+import pytest
 
 from ferrolb.gossip import SocketAddress, StreamId, StreamRequest, StreamWrite
+from ferrolb.net.keepalive import HIGH_DESCRIPTOR
 from ferrolb.net.streams import LINGERING_MAX, Streams
 
 LOCAL = SocketAddress(ip_address("127.0.0.1"), 0)
@@ -185,5 +191,32 @@ def test_opened_connection_comes_from_the_local_address() -> None:
             await turns()
             assert inputs.closed == [StreamId(1)]
             assert streams.count == 0
+
+    asyncio.run(scene())
+
+
+@pytest.mark.parametrize("is_reset", [False, True], ids=["FIN", "reset"])
+def test_only_a_fin_is_reported_as_one_and_no_descriptor_is_left(is_reset: bool) -> None:
+    def high_descriptors() -> set[int]:
+        numbers = (int(path.name) for path in Path("/proc/self/fd").iterdir())
+        return {number for number in numbers if number >= HIGH_DESCRIPTOR}
+
+    async def scene() -> None:
+        before = high_descriptors()
+        async with serving() as (_, inputs, where), asyncio.timeout(30):
+            with await deaf_client(where) as client:
+                while not inputs.accepted:
+                    await turns()
+                duplicate = max(high_descriptors() - before)
+                assert not os.get_inheritable(duplicate)
+                with socket.socket(fileno=os.dup(duplicate)) as accepted:
+                    assert accepted.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE)
+                client.setsockopt(
+                    socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", is_reset, 0)
+                )
+            while not inputs.closed:
+                await turns()
+            assert inputs.ended == ([] if is_reset else inputs.accepted)
+            assert duplicate not in high_descriptors()
 
     asyncio.run(scene())

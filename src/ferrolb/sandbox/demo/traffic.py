@@ -8,10 +8,10 @@ from ipaddress import ip_address
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.sandbox.demo.cluster import Cluster, DemoError
-from ferrolb.sandbox.lab import Judge, Lab, Witness
 
 if TYPE_CHECKING:
     from ferrolb.model import IPAddress
+    from ferrolb.sandbox.lab import Judge, Lab, Witness
 
 CLIENT: Final = "client"
 REACHABLE: Final = (("named-pool", "192.168.100.5"), ("service-http", "172.31.249.7"))

@@ -63,14 +63,15 @@ class _Line:
     node: Node
     is_outgoing: bool
     challenge: bytes
+    incarnation: int
+    """The peer's: as known here at first, then as in its proof."""
     received: bytes = b""
     peer: Proof | None = None
     """Set when the handshake is complete."""
 
     @property
     def is_outdated(self) -> bool:
-        is_older = self.peer is not None and self.peer.incarnation < self.node.incarnation
-        return is_older or self.node.state.is_gone
+        return self.incarnation < self.node.incarnation or self.node.state.is_gone
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,10 +132,14 @@ class Lifelines:
         return node.suspected_at if crash.at - node.suspected_at <= SAME_FAILURE_S else None
 
     def follow_members(self, *, now: float) -> None:
-        """Schedule a review if the members have changed."""
-        if self._roster.revision != self._revision:
-            self._revision = self._roster.revision
-            self._review_soon(now)
+        """If the members have changed, replace outdated lifelines and schedule a review."""
+        if self._roster.revision == self._revision:
+            return
+        self._revision = self._roster.revision
+        self._review_soon(now)
+        for stream, line in tuple(self._lines.items()):
+            if line.is_outdated:
+                self._replace(stream, now)
 
     def stop(self, *, now: float) -> None:
         """Say goodbye on all lifelines, because this member leaves."""
@@ -181,7 +186,7 @@ class Lifelines:
         if proof is not None and _answers(proof, line):
             self._establish(stream, proof, now)
         else:
-            self._close(stream, now)
+            self._replace(stream, now)
 
     def on_ended(self, stream: StreamId, *, now: float) -> None:
         """Handle a FIN."""
@@ -207,7 +212,7 @@ class Lifelines:
 
     def _is_trusted(self, line: _Line) -> bool:
         """Return whether a FIN would mean a crash; not if the process has survived one."""
-        if line.peer is None or line.is_outdated:
+        if line.peer is None:
             return False
         crash = self._crashes.get(line.node)
         return crash is None or crash.peer.process != line.peer.process
@@ -221,7 +226,7 @@ class Lifelines:
 
     def _establish(self, stream: StreamId, peer: Proof, now: float) -> None:
         line = self._lines[stream]
-        line.peer = peer
+        line.peer, line.incarnation = peer, peer.incarnation
         self._context.timers.discard(Timer(TimerKind.LIFELINE, stream))
         if line.is_outgoing:
             self._prove(stream, peer.challenge)
@@ -238,7 +243,7 @@ class Lifelines:
     def _review(self, now: float) -> None:
         wanted, find = self._wanted(), self._roster.find
         for stream, line in tuple(self._lines.items()):
-            if line.is_outdated or (line.is_outgoing and line.node not in wanted):
+            if line.is_outgoing and line.node not in wanted:
                 self._close(stream, now)
         self._attempts = {node: one for node, one in self._attempts.items() if node in wanted}
         self._crashes = {node: c for node, c in self._crashes.items() if find(node.name) is node}
@@ -274,7 +279,12 @@ class Lifelines:
         return now + pause_s
 
     def _add(self, stream: StreamId, node: Node, *, is_outgoing: bool, now: float) -> None:
-        self._lines[stream] = _Line(node=node, is_outgoing=is_outgoing, challenge=self._token())
+        self._lines[stream] = _Line(
+            node=node,
+            is_outgoing=is_outgoing,
+            challenge=self._token(),
+            incarnation=node.incarnation,
+        )
         deadline = now + self._context.settings.tcp_timeout_s
         self._context.set_timer(Timer(TimerKind.LIFELINE, stream), deadline)
 
@@ -283,6 +293,14 @@ class Lifelines:
         proof = Proof(response, line.challenge, self._process, self._roster.incarnation)
         data = encode_proof(proof, context.keyring, sender=context.name, receiver=line.node.name)
         self._streams.write_raw(StreamWrite(stream, data, close=False))
+
+    def _replace(self, stream: StreamId, now: float) -> None:
+        """Close a lifeline, and connect again without waiting for the review."""
+        line = self._lines[stream]
+        self._close(stream, now)
+        is_wanted = line.node.state is MemberState.ALIVE and self._is_supported(line.node.meta)
+        if line.is_outgoing and is_wanted:
+            self._connect(line.node, now)
 
     def _close(self, stream: StreamId, now: float) -> None:
         """Say goodbye, also during the handshake: the peer may have completed it."""

@@ -145,6 +145,7 @@ class Inquiry:
         """The speaker's process has ended: ask only briefly, unless there is a sign of life."""
         self._crashed = {name: until for name, until in self._crashed.items() if now < until}
         self._crashed[owner] = now + CRASH_S
+        self._not_before.pop(owner, None)
 
     def hasten(self, owner: NodeName) -> None:
         """There is a new reason to ask for its addresses: do not wait for the end of a pause."""

@@ -78,6 +78,16 @@ def test_other_speakers_get_no_connection(mark):
     assert (other.sockets, events_of(other, UserMessage)) == ({}, [])
 
 
+@pytest.mark.parametrize("number", [0, 1])
+def test_news_about_a_member_interrupts_its_lifeline_for_one_handshake(number):
+    network = Network()
+    hosts = network.cluster(2)
+    hosts[number].membership.describe(MARK_WATCHING + LIFELINES + b" -eth1", now=network.now)
+    other = hosts[1 - number].membership
+    assert network.run(1, until=lambda: not other.lifelines)
+    assert network.run(0.01, until=lambda: bool(other.lifelines))
+
+
 def test_a_replayed_handshake_neither_accuses_nor_displaces_a_member():
     network = Network()
     member = network.cluster(2)[1].membership

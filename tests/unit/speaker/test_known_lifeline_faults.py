@@ -171,7 +171,7 @@ FAULTS = {
 }
 
 
-@pytest.mark.rule("W-1")
+@pytest.mark.rule("W-40")
 @pytest.mark.parametrize("name", FAULTS)
 def test_a_fault_that_is_put_back_is_seen(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     scenario, *patch = FAULTS[name]

@@ -38,7 +38,9 @@ def breaches(world: FailoverWorld, began: float, *, may_move: bool = True) -> li
 
 
 def crash(nodes: int = 3, **settings) -> list[str]:
-    world, owner = settled(nodes, nodes, **settings)
+    """Let the node with the most addresses die: one heir alone may hear of it early by chance."""
+    world, _ = settled(nodes, nodes, **settings)
+    owner = max(world.speakers.values(), key=lambda one: len(one.announcer.addresses)).number
     began = world.now
     world.crash(owner)
     world.run(1.5)

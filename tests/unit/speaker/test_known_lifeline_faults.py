@@ -3,7 +3,6 @@
 Each scenario is clean without its fault.
 """
 
-
 import pytest
 from tests.failover_soak import KILLED_S
 from tests.failover_world import FailoverWorld

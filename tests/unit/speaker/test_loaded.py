@@ -10,6 +10,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 from ferrolb.cli.deferred import DEFERRED
 
 RUN = """
@@ -60,6 +62,7 @@ WHERE_INSTALLED = {"h2", "hpack", "hyperframe", "sniffio"}
 """httpcore2 takes them along; they come with a client that only the benchmarks use."""
 
 
+@pytest.mark.rule("MEM-1")
 def test_a_speaker_loads_no_more_than_it_uses():
     done = subprocess.run([sys.executable, "-c", RUN], capture_output=True, text=True, check=True)
     loaded = set(json.loads(done.stdout.splitlines()[-1]))

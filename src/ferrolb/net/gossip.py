@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.gossip import LeaveDone, SocketAddress, StreamId
 from ferrolb.net.address import destination, socket_address
+from ferrolb.net.answering import AnsweringLoop
 from ferrolb.net.errors import NetError
 from ferrolb.net.streams import Streams
 from ferrolb.telemetry import get_logger
@@ -80,7 +81,7 @@ class GossipDriver:
         self._bind = bind
         self._on_event = on_event
         self._streams = Streams(self, local=bind or membership.address)
-        self._buffer = bytearray(DATAGRAM_MAX_BYTES)
+        self._buffer = memoryview(bytearray(DATAGRAM_MAX_BYTES))
         self._loop: asyncio.AbstractEventLoop | None = None
         self._udp: socket.socket | None = None
         self._is_ipv6 = False
@@ -110,7 +111,10 @@ class GossipDriver:
         try:
             await self._streams.listen(listener)
             self._membership.start(now=monotonic())
-            self._loop.add_reader(self._udp, self._on_readable)
+            if isinstance(self._loop, AnsweringLoop):
+                self._loop.answer(self._udp, self._answer)
+            else:
+                self._loop.add_reader(self._udp, self._on_readable)
             self._follow_up([])
             self.listening.set()
             get_logger().info(
@@ -167,6 +171,29 @@ class GossipDriver:
         """Notify the machine that a connection is gone."""
         self._follow_up(self._membership.on_stream_closed(stream, now=monotonic()))
 
+    def _answer(self) -> bool:
+        """Handle a routine datagram without a turn of the loop; return True for any other."""
+        if self._udp is None or self._loop is None:
+            return False
+        try:
+            size, source = self._udp.recvfrom_into(self._buffer)
+        except OSError:
+            return False
+        data = self._buffer[:size].tobytes()
+        if self._membership.on_routine_datagram(data, now=monotonic()):
+            self._send()
+            return False
+        self._loop.call_soon(self._on_datagram, data, socket_address(source))
+        return True
+
+    def _on_datagram(self, data: bytes, source: SocketAddress) -> None:
+        """Take in a datagram that `_answer` has read, and those that wait behind it."""
+        if self._loop is not None:
+            now = monotonic()
+            events = self._membership.on_datagram(data, source, now=now)
+            left_s = now + WAKE_UP_S - monotonic()
+            self._follow_up(events + self._take_in(DATAGRAMS_PER_WAKE_UP - 1, lasting_s=left_s))
+
     def _on_readable(self) -> None:
         self._follow_up(self._take_in(DATAGRAMS_PER_WAKE_UP, lasting_s=WAKE_UP_S))
 
@@ -187,7 +214,7 @@ class GossipDriver:
             return events
         now = monotonic()
         end = now + lasting_s
-        view = memoryview(self._buffer)
+        view = self._buffer
         for _ in range(limit):
             if now > end:
                 break
@@ -240,7 +267,11 @@ class GossipDriver:
             self._timer.cancel()
         self._streams.close()
         if self._udp is not None:
-            loop.remove_reader(self._udp)
+            if isinstance(loop, AnsweringLoop):
+                with suppress(KeyError):  # cancelled before it listened
+                    loop.ignore(self._udp)
+            else:
+                loop.remove_reader(self._udp)
             self._udp.close()
             self._udp = None
 

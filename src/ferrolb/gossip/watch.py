@@ -68,8 +68,7 @@ _PROCESS_BYTES: Final = 4
 ignores it."""
 
 BEAT: Final = Timer(TimerKind.WATCH)
-"""When all are pinged: it costs less to wake up once. Each member has a beat of its own, so one is
-pinged by its watchers at different times."""
+"""When all are pinged: it costs less to wake up once. Each member has a beat of its own."""
 
 _CALL: Final = -1
 

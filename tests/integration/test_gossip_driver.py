@@ -151,7 +151,8 @@ def test_two_members_join_and_one_leaves(host: str, secret: bytes) -> None:
         ):
             b.driver.join([a.address])
             await until("both know both", lambda: a.names == b.names == {"a", "b"})
-            assert b.has(JoinSucceeded)
+            # gossip may arrive before the answer to the join
+            await until("the join is answered", lambda: b.has(JoinSucceeded))
             assert a.has(MemberJoined)
 
             await b.driver.leave()

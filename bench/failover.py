@@ -125,16 +125,6 @@ RUNS: Final = (
             ("rollout", "rollout of all speakers"),
         )
     ),
-    *(
-        Run(
-            name=f"rest-{nodes}",
-            title=f"{nodes} speakers at rest",
-            what=Measured.REST,
-            nodes=nodes,
-            samples=60,
-        )
-        for nodes in (3, 10, 50)
-    ),
     Run(
         name="rest-500",
         title="500 speakers at rest, simulated",

@@ -1,7 +1,7 @@
 """The report as `docs/benchmarks.md`: the template `page.md`, its places filled.
 
-A place is a line `{circumstances}`, `{goals}`, `{failover}`, `{bfd}` or `{figures CASE ...}`,
-which is one table.
+A place is a line `{circumstances}`, `{goals}`, `{failover}`, `{rest}`, `{bfd}` or
+`{figures CASE ...}`, which is one table.
 """
 
 import re
@@ -15,6 +15,7 @@ from bench.failover import current_section
 from bench.figures import Case, Judgement
 from bench.layout import TITLES, number, size
 from bench.report import Report
+from bench.rest import published_table
 from bench.servers import Server
 
 TEMPLATE: Final = Path(__file__).with_name("page.md")
@@ -31,6 +32,8 @@ def to_markdown(report: Report) -> str:
             return "\n".join(goal_rows(report.goals))
         if place[1] == "failover":
             return current_section()
+        if place[1] == "rest":
+            return published_table()
         if place[1] == "bfd":
             return current_table()
         cases = [Case(name) for name in place[2].split()]

@@ -46,7 +46,6 @@ def test_what_was_measured_is_not_measured_again(measure, tmp_path):
     assert status == 0
     assert len(asked) == sum(run.times for run in failover.RUNS) - 5
     assert "| speaker killed, 3 nodes | frame, IPv4 | 10 |" in page
-    assert "| 50 speakers at rest | 0.4 | 120.0 |" in page
     assert "| 500 speakers at rest, simulated | 0.4 | 120.0 |" in page
 
 

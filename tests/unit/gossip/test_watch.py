@@ -53,6 +53,7 @@ def test_all_members_suspect_a_dead_one_within_a_third_of_a_second(count):
 @pytest.mark.parametrize(
     ("count", "neighbours"), [(2, 1), (3, 2), (5, 2), (8, 2), (40 if IS_LONG else 16, 2)]
 )
+@pytest.mark.rule("W-45")
 def test_a_member_sends_one_datagram_a_beat_to_each_of_two_neighbours(count, neighbours):
     """To one of them a ping, to the other an answer, in a cluster of any size."""
     network = WatchingNetwork()
@@ -75,6 +76,7 @@ def test_a_member_that_only_hears_or_only_speaks_is_suspected(count):
 
 
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.rule("W-45")
 def test_four_members_that_die_together_are_all_suspected_soon(seed):
     """Two of them have lost both of their nearest neighbours."""
     network = WatchingNetwork(seed)

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 T = TypeVar("T", bound=kube.ApiObject)
 V = TypeVar("V")
 
+_OUTDATED: Final = "a watch is down: the API server is unreachable or refuses it; see the log"
+
 _DISPENSABLE: Final = (
     kube.ADDRESS_POOLS,
     kube.CONFIGURATION_STATES,
@@ -83,7 +85,7 @@ class Cluster:
     def next_snapshot(self, outdated: Collection[kube.Resource]) -> Snapshot | None:
         """Return None if nothing that matters has changed since the last call."""
         absent = [one.resource for one in self.watches.values() if one.cache.is_absent]
-        unread = {one.kind: f"{one.plural} cannot be watched" for one in outdated} | {
+        unread = {one.kind: _OUTDATED for one in outdated} | {
             one.kind: f"{one.plural} are not defined, or the observer may not list them"
             for one in absent
             if one not in _DISPENSABLE

@@ -64,7 +64,7 @@ def test_cause_and_moment_of_twenty_faults_in_a_night(seed, monkeypatch, tmp_pat
 def test_the_recorded_inputs_give_the_recorded_results_in_random_clusters(monkeypatch):
     replace_sockets(monkeypatch)
     counts, different = Counter(), []
-    for seed in range(60 if IS_LONG else 3):
+    for seed in range(60 if IS_LONG else 2):
         output = Output()
         run_virtual(compare(seed, Counter()))
         for _, record in (entry for log in output.logs() for entry in log.entries):

@@ -108,6 +108,7 @@ class _Controller:
 
     async def run(self) -> None:
         """Serve, and be a standby and the leader in turn."""
+        self._decisions.add("controller", state="standby")  # its log lacks nothing
         with hold_identity(self._options.pod_name) as identity, closing(self._decisions):
             leadership = Leadership(
                 self._client,

@@ -52,6 +52,8 @@ class Log:
         self.entries: Final[deque[Entry]] = deque(maxlen=limit)
         self.first: datetime | None = None
         self.last: datetime | None = None
+        self.has_start = False
+        """Whether it has the first line of a process, so that nothing was rotated away."""
         self._parts: dict[str, str] = {}
         self._damaged = self._newer = 0
         self._is_metallb = self._has_info = self._has_gap = False
@@ -64,6 +66,7 @@ class Log:
         if program and at:
             self.first, self.last = min(self.first or at, at), max(self.last or at, at)
             self._is_metallb = program[1] == "go"
+            self.has_start |= '"starting"' in line
             self._has_info |= '"info"' in line
             self._has_gap |= '"log lines were dropped' in line
         if not _RECORD.search(line):
@@ -91,7 +94,9 @@ class Log:
         if self._is_metallb:
             return ["is MetalLB's, which records no decisions"]
         if self._has_info:
-            return ["has no decisions (a standby, a rotated log, or FerroLB 0.3 or older)"]
+            return [
+                "has no decisions (just rotated or started, or FerroLB 0.3 or older)"
+            ]
         return ["has no decisions (they need --log-level=info)"]
 
     def _keep(self, record: Record, written: datetime) -> None:

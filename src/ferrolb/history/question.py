@@ -55,8 +55,9 @@ def explain_past(
 ) -> Answer:
     """Return what happened to the subject at that moment, or last before it."""
     entries, unknown = merge(logs), (*unknown, *problems_of(logs))
-    starts = {one.name: one.first for one in logs if one.first and one.entries}
-    if not starts:
+    firsts = ((one.name, one.first) for one in logs if one.first)
+    starts = dict(sorted(firsts, reverse=True))  # the earliest of each name
+    if not entries:
         why = "; ".join(unknown) or "there is no log of a controller or speaker"
         return _unknown("noRecords", f"The past is not known: {why}.")
     kinds = ("service", "pool", "node", "peer") if subject.name and not subject.kind else ()

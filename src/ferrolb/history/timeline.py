@@ -162,7 +162,7 @@ class _Timeline:
             self._on_speaker(change)
         elif record.kind == "session" and record.state in _SESSION_STATES:
             self._on_session(change)
-        elif record.kind == "controller":
+        elif record.kind == "controller" and record.state == "started":
             self.changes.append(replace(change, what="a controller became the leader"))
         elif record.kind == "pool":
             what = f"pool {quote_short(record.name)} was {record.state}"

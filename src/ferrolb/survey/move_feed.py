@@ -105,6 +105,8 @@ class MoveFeed:
         log = self._logs.get(pod.name) or Log(pod.name, limit=_RECORDS)
         if log.first is None:
             await read_previous(self._client, pod, log)
+        if log.entries:
+            self._logs[pod.name] = log
         attempts = 0
         while True:
             last, is_final = log.last, not pod.is_running
@@ -120,7 +122,6 @@ class MoveFeed:
             await asyncio.sleep(_RETRY.delay_s(attempts, half_to_full))
 
     async def _stream(self, pod: ProgramPod, log: Log) -> None:
-        self._logs[pod.name] = log
         params = {"follow": "true"}
         if log.last is not None:
             params["sinceTime"] = f"{log.last:%Y-%m-%dT%H:%M:%SZ}"
@@ -129,8 +130,9 @@ class MoveFeed:
                 log_lines(self._client, pod, params, silence_s=_SILENCE_S)
             ) as lines:
                 async for line in lines:
+                    self._logs[pod.name] = log
                     had_failed = self._failures.pop(pod.name, "")
-                    if log.add(line) or had_failed or not log.entries:
+                    if log.add(line) or had_failed or (not log.entries and log.first == log.last):
                         self._touch()
 
     def _touch(self) -> None:

@@ -21,10 +21,13 @@ if TYPE_CHECKING:
 _SILENCE_S: Final = 5.0
 """How long a log may deliver nothing. The API server waits 30 s for a dead node."""
 
+_NO_ANSWER: Final = f"no answer from the node in {_SILENCE_S:g} s"
+
 _TOTAL_S: Final = 60.0
 """For all logs together; what was read until then is used."""
 
 _AT_ONCE: Final = 32
+"""Logs that are read side by side; each takes a connection from the API server to a kubelet."""
 
 _NO_PREVIOUS: Final = 400
 """The kubelet's status when it has removed the previous container."""
@@ -35,15 +38,19 @@ async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], l
     pods = await survey.read_programs()
     logs = {pod.name: Log(pod.name) for pod in pods}
     failures = dict.fromkeys(logs, f"not finished in {_TOTAL_S:g} s")
+    previous: list[Log] = []
     turn = asyncio.Semaphore(_AT_ONCE)
 
     async def read(pod: ProgramPod) -> None:
         async with turn:
             log = logs[pod.name]
-            found = await asyncio.gather(
-                read_log(client, pod, log), read_previous(client, pod, log)
-            )
-            failures[pod.name] = found[0] or found[1]
+            failure = await read_log(client, pod, log)
+            if failure != _NO_ANSWER:
+                # after a rotation there is a gap between the two, which the answer must show
+                earlier = Log(pod.name if log.has_start else f"{pod.name} (previous)")
+                previous.append(earlier)
+                failure = await read_previous(client, pod, earlier) or failure
+            failures[pod.name] = failure
 
     try:
         async with asyncio.timeout(_TOTAL_S):
@@ -56,7 +63,8 @@ async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], l
         if not await read_log(client, pod, log) and log.entries:
             logs[log.name], absent = log, []
     unknown = describe_failures(failures) + [f"no Pod of a {one} was found" for one in absent]
-    return [one for one in logs.values() if one.entries or not failures[one.name]], unknown
+    current = [one for one in logs.values() if one.entries or not failures[one.name]]
+    return [*current, *(one for one in previous if one.entries)], unknown
 
 
 async def read_previous(client: ApiClient, pod: ProgramPod, log: Log) -> str:
@@ -75,7 +83,7 @@ async def read_log(client: ApiClient, pod: ProgramPod, log: Log, **params: str) 
                 waiting.reschedule(None)
                 log.add(line)
     except TimeoutError:
-        return f"no answer from the node in {_SILENCE_S:g} s"
+        return _NO_ANSWER
     except ApiError as error:
         return "" if params and error.code == _NO_PREVIOUS else failure_of(error, pod)
     return ""
@@ -84,10 +92,11 @@ async def read_log(client: ApiClient, pod: ProgramPod, log: Log, **params: str) 
 async def log_lines(
     client: ApiClient, pod: ProgramPod, params: Mapping[str, str], *, silence_s: float
 ) -> AsyncGenerator[str, None]:
-    """Yield the lines of the program's container; raise `ApiError`."""
+    """Yield an empty line once the log is open, then its lines; raise `ApiError`."""
     path = PODS.path(pod.namespace, pod.name, "log")
     query = {"container": pod.container, **params}
     async with client.stream_lines(path, query, silence_s=silence_s) as lines:
+        yield ""
         async for line in lines:
             yield line.decode(errors="replace")
 
@@ -97,7 +106,7 @@ def failure_of(error: ApiError, pod: ProgramPod) -> str:
     if isinstance(error, ForbiddenError):
         return f"you may not get pods/log in {pod.namespace}"
     # the API server puts the kubelet's URL before the cause
-    return error.message.rpartition('": ')[2][:200]
+    return error.message.rpartition('": ')[2].replace("the watch", "the log")[:200]
 
 
 def describe_failures(failures: Mapping[str, str]) -> list[str]:

@@ -8,7 +8,7 @@ from tests.fakes.memory_api import MemoryApi
 from tests.fakes.virtual_time import run_virtual
 from tests.night import FAILOVER, line
 
-from ferrolb.history import find_moves
+from ferrolb.history import Subject, explain_past, find_moves, parse_moment
 from ferrolb.kube import ForbiddenError
 from ferrolb.survey import ApiSource, MoveFeed, Survey, read_pod_logs
 
@@ -41,6 +41,8 @@ class Api(MemoryApi):
         async def lines():
             if "previous" in params:
                 yield line("03:14:07", **FAILOVER).encode()
+            else:
+                yield line("05:00:00", kind="speaker", name="n1", state="stopped").encode()
             while "follow" in params:
                 yield await self.written.get()
 
@@ -60,6 +62,14 @@ def test_unreadable_logs_are_named_after_five_seconds_and_the_others_are_used():
         "the log of forbidden cannot be read: you may not get pods/log in lb",
         "no Pod of a controller was found",
     )
+
+
+def test_the_gap_between_a_previous_container_and_a_rotated_log_is_shown():
+    api = Api("restarted")
+    logs, _ = run_virtual(read_pod_logs(Survey(ApiSource(api)), api))
+    moment = parse_moment("2025-01-15 04:00Z", now=logs[0].last, find_zone={}.get)
+    footer = explain_past(logs, Subject(), moment).footer
+    assert footer.endswith("03:14:07 UTC, but that of restarted only to 2025-01-15 05:00:00 UTC.")
 
 
 def test_the_feed_follows_without_polling_and_keeps_the_moves_of_a_deleted_pod():

@@ -174,6 +174,7 @@ class Peers:
 
     def _on_crashed(self, name: NodeName) -> None:
         self._crashes.on_crash()
+        self._shared.recording.on_crashed(name)
         if self.failover is not None:
             self.failover.on_crashed(name)
 

@@ -54,9 +54,11 @@ def find_rule(
         return Rule.MISSING_POOL
     if not theirs and held and not pool_mark(service) and ours.pool is None:
         return Rule.FOREIGN_STATUS
-    if any(ip.is_unspecified or ip.is_loopback or ip.is_multicast for ip in theirs):
-        return Rule.SPECIAL_ADDRESS
-    if _BROADCAST in theirs:
+    if not theirs and ours.reason is Reason.BAD_REQUEST and wanted not in ("", ours.pool):
+        return Rule.BAD_REQUEST
+    if any(
+        ip.is_unspecified or ip.is_loopback or ip.is_multicast or ip == _BROADCAST for ip in theirs
+    ):
         return Rule.SPECIAL_ADDRESS
     if _selects_no_namespace(state, pool_of(state, theirs)):
         return Rule.NO_NAMESPACE

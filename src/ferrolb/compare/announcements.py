@@ -10,7 +10,7 @@ from ferrolb.compare.configuration import compare_configuration, find_obstacle
 from ferrolb.compare.layer2 import Layer2
 from ferrolb.compare.routes import Routes
 from ferrolb.compare.rules import Rule
-from ferrolb.compare.values import SILENT_S, Result, Subject, not_comparable
+from ferrolb.compare.values import SILENT_S, TRANSITION_S, Result, Subject, not_comparable
 from ferrolb.snapshot import Decisions, Snapshot
 
 if TYPE_CHECKING:
@@ -26,6 +26,9 @@ _STATUSES: Final = {
 }
 """From these versions on, a missing object means that nothing is announced. With an older or
 unknown version it means that only after one object of the kind has been seen."""
+
+_CONNECT_S: Final = 10.0
+"""MetalLB's native BGP holds a lock while it waits so long for a router; layer 2 waits too."""
 
 _VERSION: Final = re.compile(r":v?(0)\.(\d{1,4})\.(\d{1,4})")
 
@@ -174,7 +177,7 @@ class AnnouncementComparer:
         return [not_comparable(subject, f"no {kind} is readable; older MetalLBs write none")]
 
     def _classify(self, name: str, found: list[Comparison], now: float) -> Compared:
-        """Allow for speakers that have an old configuration, or whose node may have failed."""
+        """Allow for speakers that have an old configuration, or may be blocked or have failed."""
         before = {one: self._differing.pop((name, one), now) for one in self.subjects}
         classified = list(found)
         for index, one in enumerate(found):
@@ -185,12 +188,18 @@ class AnnouncementComparer:
                 classified[index] = replace(one, rule=Rule.INVALID_OBJECT)
             elif self._may_have_failed(one.nodes, since):
                 classified[index] = replace(one, patience_s=SILENT_S)
+            elif self._has_native_sessions(one.nodes):
+                classified[index] = replace(one, patience_s=TRANSITION_S + _CONNECT_S)
         return name, classified
 
     def _is_stale(self, found: Comparison) -> bool:
         if found.subject is Subject.NODE:
             return bool(self._stale)
         return found.subject is not Subject.CONFIGURATION and found.nodes <= self._stale
+
+    def _has_native_sessions(self, nodes: frozenset[NodeName]) -> bool:
+        is_native = self._state.snapshot.installation.bgp_type in ("", "native")
+        return is_native and any(self._state.bgp(node).peers for node in nodes)
 
     def _may_have_failed(self, nodes: frozenset[NodeName], since: float) -> bool:
         return nodes < self._state.running_speakers and not any(

@@ -80,7 +80,8 @@ class Layer2:
             self._usable.add((node, ours))
             return same(Subject.INTERFACES)
         # MetalLB keeps the former announcement if the node has none of the new interfaces
-        if ours and ours.isdisjoint(shown) and (node, ours) not in self._usable:
+        keeps_all = bool(shown) and ours.issuperset(shown)
+        if ours and not keeps_all and (node, ours) not in self._usable:
             return not_comparable(Subject.INTERFACES, _NO_INTERFACE)
         return different(
             Subject.INTERFACES, metallb=shown or ["all"], ferrolb=ours or ["all"], nodes=[node]

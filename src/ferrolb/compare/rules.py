@@ -22,6 +22,7 @@ class Rule(Enum):
     NO_NAMESPACE = _ADDRESSES, "`namespaceSelectors` that match nothing admit every namespace"
     SINGLE_STACK = _ADDRESSES, "a Service that becomes single-stack is assigned anew"
     SECOND_FAMILY = _ADDRESSES, "`PreferDualStack` with one cluster IP can get two addresses"
+    BAD_REQUEST = _ADDRESSES, "a Service that requests another pool and an invalid address"
     INVALID_OBJECT = "configuration", "one invalid object stops the whole configuration"
     NEWER_ELECTION = "announcing", "up to 0.16.1 `preferredNodeSelectors` mean nothing"
     HINDERED_NODE = "announcing", "ignores `ferrolb.io/maintenance`"

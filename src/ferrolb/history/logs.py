@@ -94,9 +94,7 @@ class Log:
         if self._is_metallb:
             return ["is MetalLB's, which records no decisions"]
         if self._has_info:
-            return [
-                "has no decisions (just rotated or started, or FerroLB 0.3 or older)"
-            ]
+            return ["has no decisions (just rotated or started, or FerroLB 0.3 or older)"]
         return ["has no decisions (they need --log-level=info)"]
 
     def _keep(self, record: Record, written: datetime) -> None:

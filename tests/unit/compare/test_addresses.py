@@ -147,6 +147,14 @@ def test_a_change_of_addresses_is_judged(before, after, expected):
     assert world.wait() == [expected]
 
 
+@pytest.mark.parametrize(("name", "expected"), [("b", "BAD_REQUEST"), ("a", "refusal")])
+def test_an_invalid_request_costs_the_address_only_with_another_pool(name, expected):
+    asks = {"address-pool": name, "loadBalancerIPs": "typo"}
+    world = Observed("controller", A, b(), served("x", "10.0.0.1"))
+    world.put(served("x", "10.0.0.1", asks=asks), served("x", asks=asks))
+    assert world.wait() == [expected]
+
+
 def test_a_busy_cluster_does_not_keep_a_refusal_in_transition():
     world = Observed("controller", pool("a", "10.0.0.0/24"))
     world.put(served("web"))

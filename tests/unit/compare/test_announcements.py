@@ -65,6 +65,7 @@ BGP = [*WEB, peer("r", "10.1.0.1"), by_bgp(), *(routed("web", name, "r") for nam
         ([announced("web", FIRST, "eth0")], ["interfaces"]),
         ([advertisement(interfaces=["a", "b"]), announced("web", FIRST, "b", "a")], []),
         ([advertisement(interfaces=["a", "b"]), announced("web", FIRST, "a")], ["interfaces"]),
+        ([advertisement(interfaces=["missing"]), announced("web", FIRST, "a", "missing")], []),
         (ENDING, ["TERMINATING"]),
         ([RESTING], ["HINDERED_NODE"]),
         ([PREFERRED], ["NEWER_ELECTION"]),
@@ -129,7 +130,12 @@ def test_an_observer_for_one_node_ignores_the_others(name, expected):
     ],
 )
 def test_the_peers_of_each_node_are_compared(objects, expected):
-    assert Observed("speaker", *BGP, *objects).wait(10) == expected
+    assert Observed("speaker", *BGP, *objects).wait(20) == expected
+
+
+@pytest.mark.parametrize(("mode", "expected"), [("native", []), ("frr", ["routes"])])
+def test_a_native_speaker_may_be_blocked_by_a_silent_router(mode, expected):
+    assert Observed("speaker", *BGP, *speakers(bgp=mode), EXCLUDED).wait(19) == expected
 
 
 @pytest.mark.parametrize(("ip", "expected"), [(IP, "SHARED_PREFIX"), ("10.0.0.2", "routes")])

@@ -14,7 +14,7 @@ PYTHON ?= python3
 OLDEST := 1.34.3
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
 
-.PHONY: help can-run-nodes setup run test test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-oldest envtest envtest-build cluster check soak bench bench-failover image push release hooks schemas deploy docs lock clean
+.PHONY: help can-run-nodes setup run test test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-observer test-oldest envtest envtest-build cluster check soak bench bench-failover image push release hooks schemas deploy docs lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -71,6 +71,11 @@ test-kubernetes: can-run-nodes envtest-build $(IMAGE) ## Kubernetes' own tests o
 
 test-upgrades: can-run-nodes envtest-build $(IMAGE) ## from each earlier release to this one and back, under traffic (as root, long)
 	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_upgrades.py $(ARGS)
+
+test-observer: can-run-nodes envtest-build $(IMAGE) ## the observers beside MetalLB from FERROLB_METALLB_DIR (as root); MINUTES=60 SEED=1 BGP=native
+	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
+	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
+	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
 
 test-oldest: ## envtest, test-nodes and test-kubernetes on the oldest supported Kubernetes (as root, long, needs micromamba)
 	FERROLB_KUBERNETES=$(OLDEST) FERROLB_ENVTEST_DIR=$(HOME)/.cache/ferrolb/envtest-$(OLDEST) \

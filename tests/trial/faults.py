@@ -1,0 +1,139 @@
+"""Faults in FerroLB's decision rules. Each is one edit to the source of a function."""
+
+import inspect
+import textwrap
+from contextlib import contextmanager
+from pkgutil import resolve_name
+from types import CodeType
+
+FAULTS = {
+    "controller": {
+        "the highest priority number wins": (
+            "ipam.pools:_rank",
+            "False, priority",
+            "False, -priority",
+        ),
+        "autoAssign is ignored": (
+            "ipam.allocator:Allocator.allocate",
+            "state.pool.auto_assign and ",
+            "",
+        ),
+        "avoidBuggyIPs is ignored": (
+            "ipam.pools:PoolState.__init__",
+            "pool.avoid_buggy_ips",
+            "False",
+        ),
+        "a pool's namespaces are ignored": ("ipam.pools:is_compatible", "return False", "pass"),
+        "a pool's serviceSelectors are ignored": (
+            "ipam.pools:is_compatible",
+            "selector.matches(claim.labels)",
+            "True",
+        ),
+        "two Services share a port": ("ipam.claim:claim_of", "service.ports", "()"),
+        "Local shares with Cluster": ("ipam.claim:claim_of", "service.is_local", "False"),
+        "RequireDualStack accepts one family": ("ipam.choice:pick", " if has_both else []", ""),
+        "spec.loadBalancerIP is ignored": (
+            "converge.wish:wish_of",
+            "service.load_balancer_ip",
+            "''",
+        ),
+        "a request for another pool is ignored": (
+            "converge.judgement:Judge.judge",
+            "is_elsewhere or ",
+            "",
+        ),
+        "a range lacks its last address": (
+            "config.addresses:_parse_range",
+            "(start, end)",
+            "(start, end - 1)",
+        ),
+        "the old annotation prefix is ignored": (
+            "model.service:Service.annotation",
+            "name.legacy",
+            "name.stable",
+        ),
+    },
+    "speaker": {
+        "the election hashes another text": (
+            "election.order:digest",
+            "{node}#{address}",
+            "{address}#{node}",
+        ),
+        "layer 2 ignores Local": ("announce.decision:_elect", "if service.is_local:", "if False:"),
+        "layer 2 needs no endpoint": (
+            "announce.decision:_judge",
+            "not endpoints.has_usable",
+            "False",
+        ),
+        "layer 2 ignores the exclude label": (
+            "announce.view:View.excluding_rule",
+            "found.is_excluded",
+            "False",
+        ),
+        "layer 2 ignores NetworkUnavailable": (
+            "announce.view:View.excluding_rule",
+            "found.is_network_unavailable",
+            "False",
+        ),
+        "layer 2 ignores nodeSelectors": ("announce.view:View._stand", "node in listed", "True"),
+        "layer 2 ignores serviceSelectors": (
+            "announce.view:View.advertisements_of",
+            "selector.matches(labels)",
+            "True",
+        ),
+        "layer 2 uses all interfaces": (
+            "announce.view:interfaces_of",
+            "not one.interfaces",
+            "True",
+        ),
+        "BGP ignores Local": ("announce.routes:_endpoint_reason", "service.is_local", "False"),
+        "BGP ignores the exclude label": (
+            "announce.routes:_node_reason",
+            "found.is_excluded",
+            "False",
+        ),
+        "BGP ignores an advertisement's peers": (
+            "announce.routes:_by_peer",
+            "one.allows(peer.name)",
+            "True",
+        ),
+        "BGP ignores a peer's nodeSelectors": (
+            "model.bgp:BgpPeer.is_at",
+            "self.node_selectors",
+            "()",
+        ),
+    },
+}
+"""By the observer that must report them."""
+
+PREFIX_FAULTS = {
+    "aggregationLength is ignored": (
+        "announce.routes:_routes",
+        "one.length(address.version)",
+        "address.max_prefixlen",
+    ),
+    "communities are dropped": ("announce.routes:_routes", "one.communities", "frozenset()"),
+}
+"""MetalLB publishes prefixes and their attributes only in the mode frr-k8s."""
+
+
+def faults_of(mode):
+    """Return the observer and the edit of each fault that can be seen in this mode, by name."""
+    groups = [*FAULTS.items(), ("speaker", PREFIX_FAULTS if mode == "frr-k8s" else {})]
+    return {name: (component, edit) for component, some in groups for name, edit in some.items()}
+
+
+@contextmanager
+def edited(name, old, new):
+    """Replace the code of a function, so that every reference to it has the fault."""
+    function = resolve_name(f"ferrolb.{name}")
+    source, original = textwrap.dedent(inspect.getsource(function)), function.__code__
+    assert source.count(old) == 1, f"{name} has changed: update its fault"
+    constants = compile(source.replace(old, new), f"<{name}>", "exec").co_consts
+    [function.__code__] = (
+        one for one in constants if isinstance(one, CodeType) and one.co_name == original.co_name
+    )
+    try:
+        yield
+    finally:
+        function.__code__ = original

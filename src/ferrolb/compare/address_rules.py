@@ -66,7 +66,8 @@ def find_rule(
         return None
     if len(theirs) == 2 and service.ip_family_policy is IPFamilyPolicy.PREFER_DUAL_STACK:
         return Rule.SECOND_FAMILY
-    keeps_one = len(held) == 2 and len(ours.addresses) == 1 and ours.reason is Reason.KEPT
+    is_kept = ours.reason in (Reason.KEPT, Reason.BAD_REQUEST)
+    keeps_one = len(held) == 2 and len(ours.addresses) == 1 and is_kept
     return Rule.SINGLE_STACK if keeps_one and len(theirs) < 2 else None
 
 

@@ -130,6 +130,11 @@ def test_metallb_retries_after_a_deletion_but_not_after_a_move():
         (served("x", "10.0.0.5"), served("x", "10.0.0.1"), "address"),
         (served("x", "10.0.0.5", "fd00::5"), served("x", "10.0.0.1"), "SINGLE_STACK"),
         (
+            served("x", "10.0.0.5", "fd00::5", loadBalancerIP="typo"),
+            served("x", loadBalancerIP="typo"),
+            "SINGLE_STACK",
+        ),
+        (
             served("x", "10.0.0.1", ipFamilyPolicy="PreferDualStack"),
             served("x", "10.0.0.1", "fd00::1", ipFamilyPolicy="PreferDualStack"),
             "SECOND_FAMILY",

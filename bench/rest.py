@@ -28,6 +28,12 @@ _HEAD: Final = (
 _ADD_PROBER: Final = f"ip neighbour add {SEGMENT[1][250]} lladdr 02:fe:00:00:00:fa dev {INTERFACE}"
 """MetalLB answers NDP through the kernel, which cannot resolve the lab's probing address."""
 
+_START_S: Final = 180
+_AWAIT_READY: Final = (
+    f"curl -sf --retry {_START_S} --retry-delay 1 --retry-all-errors http://127.0.0.1:17472/readyz"
+)
+"""Fifty speakers that share two cores may start more slowly than a `Stage` waits."""
+
 _SETTLE_S: Final = 5.0
 _SETTLE_PER_NODE_S: Final = 0.3
 """After the last speaker is ready, until the gossip has no more news."""
@@ -83,10 +89,10 @@ def measure(command: tuple[str, ...], nodes: int, *, seconds: int, kills: int) -
         names = [NodeName(node.name) for node in lab.status().nodes]
         for name in names:
             lab.exec(name, _ADD_PROBER.split())
+            if lab.exec(name, _AWAIT_READY.split(), timeout_s=2 * _START_S).returncode:
+                raise BenchError(f"the speaker of {name} is not ready after {_START_S} s")
         stage = Stage.of(lab)
         stage.witness.probe(())  # each question would wake every speaker
-        for name in names:
-            stage.await_ready(name)
         time.sleep(_SETTLE_S + _SETTLE_PER_NODE_S * nodes)
         rest = resting(stage, seconds)
         usages = [usage_of(lab, name, stage.speaker_pid(name)) for name in names]

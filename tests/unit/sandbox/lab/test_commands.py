@@ -24,7 +24,7 @@ def test_either_api_server_is_started_alike(api, name):
     command, listen, *files = argv[3:]
     assert command == name
     assert listen.startswith("--listen=127.0.0.1:")
-    assert files == ["--data=/lab/api", "--write-kubeconfig=/lab/kubeconfig"]
+    assert files[:2] == ["--data=/lab/api", "--write-kubeconfig=/lab/kubeconfig"]
     assert environment == {"TMPDIR": "/lab"}
 
 

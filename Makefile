@@ -14,7 +14,7 @@ PYTHON ?= python3
 OLDEST := 1.34.3
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
 
-.PHONY: help can-run-nodes setup run test test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-observer test-oldest envtest envtest-build cluster check soak bench bench-failover image push release hooks schemas deploy docs lock clean
+.PHONY: help can-run-nodes setup run test test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-observer test-switch test-oldest envtest envtest-build cluster check soak bench bench-failover image push release hooks schemas deploy docs lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -77,6 +77,10 @@ test-observer: can-run-nodes envtest-build $(IMAGE) ## the observers beside Meta
 	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
 	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
 
+test-switch: can-run-nodes envtest-build $(IMAGE) ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
+	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
+	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_switch.py $(ARGS)
+
 test-oldest: ## envtest, test-nodes and test-kubernetes on the oldest supported Kubernetes (as root, long, needs micromamba)
 	FERROLB_KUBERNETES=$(OLDEST) FERROLB_ENVTEST_DIR=$(HOME)/.cache/ferrolb/envtest-$(OLDEST) \
 	  $(MAKE) envtest test-nodes test-kubernetes
@@ -106,7 +110,7 @@ image: $(STAMP) ## write the container image, its manifest and its chart into di
 	$(BIN)/python scripts/image.py $(if $(ARCH),--arch $(ARCH)) $(ARGS)
 
 # For targets that need an image: built when what is in it has changed, not for Debian's updates.
-$(IMAGE): $(STAMP) requirements/run.txt deploy/ferrolb.yaml scripts/version.py \
+$(IMAGE): $(STAMP) requirements/run.txt deploy/ferrolb.yaml deploy/ferrolb-observer.yaml scripts/version.py \
   $(shell find src/ferrolb charts scripts/image* -type f -not -name '*.pyc')
 	$(BIN)/python scripts/image.py --out $@
 

@@ -158,3 +158,14 @@ def test_changes_need_no_list_and_an_outage_hides_the_old_state(cluster, tmp_pat
             assert "default/new" not in ui.wait_text(path, "No API server answers")
         cluster.restart_server()
         ui.wait_text("services", "default/new")
+
+
+@pytest.mark.rule("UI-3")
+def test_a_hung_api_server_is_reported(cluster, tmp_path):
+    with running_ui(tmp_path, f"--kubeconfig={cluster.kubeconfig}") as ui:
+        cluster.apply(service("last"))  # without a change, the next reading may be a minute away
+        cluster.server.popen.send_signal(signal.SIGSTOP)
+        try:
+            wait_until("it is reported", lambda: re.search("Not current|No API server", ui.text()))
+        finally:
+            cluster.server.popen.send_signal(signal.SIGCONT)

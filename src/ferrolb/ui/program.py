@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import multiprocessing
+import os
 import signal
 import threading
 import traceback
@@ -28,6 +29,9 @@ if TYPE_CHECKING:
 
 _HOST: Final = "127.0.0.1"
 _SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
+
+_NICENESS: Final = 5
+"""On a machine with few cores, server and browser run before the next reading."""
 
 _DEFECT: Final = Answer(
     severity=Severity.UNKNOWN,
@@ -91,6 +95,7 @@ async def _read(reader: Reader, sentinel: int, ready: Callable[[], None]) -> Non
         for number in _SIGNALS:
             loop.add_signal_handler(number, stop)
         ready()
+        os.nice(_NICENESS)  # only now, or the browser would inherit it
 
     loop.add_reader(sentinel, stop)
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # a handler would wait until all files are parsed

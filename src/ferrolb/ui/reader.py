@@ -6,15 +6,19 @@ import asyncio
 from contextlib import aclosing
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from msgspec.structs import replace
 
 from ferrolb.answer import Answer, Severity, advice, escape
 from ferrolb.history import Moves
+from ferrolb.kube import SERVICES
 from ferrolb.survey import (
+    ApiSource,
     FileSource,
     MoveFeed,
+    Query,
     Survey,
     SurveyError,
     follow_answers,
@@ -33,8 +37,11 @@ if TYPE_CHECKING:
     from ferrolb.kube import ApiClient
     from ferrolb.ui.messages import Question
 
-_LATE_S: Final = 5.0
+_LATE_S: Final = 3.0
 """A reading that takes this much longer than the last is reported, well before its time-out."""
+
+_PROBE: Final = Query(namespace="default", name="kubernetes")
+"""Requested before each reading: the watches of a hung server look like those of a quiet one."""
 
 _MOVES_S: Final = 0.5
 """Between updates for new moves: a failover brings thousands at once."""
@@ -89,7 +96,8 @@ class Reader:
         self._update = Update(source=escape(client.server))
         namespace, moved = self._origin.lb_namespace, asyncio.Event()
         feed = MoveFeed(client, lb_namespace=namespace, changed=moved.set)
-        async with aclosing(follow_answers(client, self._read, lb_namespace=namespace)) as readings:
+        read = partial(self._read, client)
+        async with aclosing(follow_answers(client, read, lb_namespace=namespace)) as readings:
             self._show(await anext(readings))
             ready()
             async with asyncio.TaskGroup() as group:
@@ -107,10 +115,11 @@ class Reader:
                 for task in tasks:
                     task.cancel()
 
-    async def _read(self, survey: Survey) -> Overview:
+    async def _read(self, client: ApiClient, survey: Survey) -> Overview:
         loop = asyncio.get_running_loop()
         began, timer = loop.time(), loop.call_later(self._took_s + _LATE_S, self._report_late)
         try:
+            await ApiSource(client).read(SERVICES, _PROBE)
             overview = Overview(await read_everything(survey))
         finally:
             timer.cancel()

@@ -10,7 +10,7 @@ from ferrolb.ui.messages import Entry
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-MAX_RESULTS: Final = 25
+MAX_RESULTS: Final = 15
 """Rows that are shown; the browser's time for each key press grows with them."""
 
 

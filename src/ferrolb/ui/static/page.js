@@ -61,12 +61,17 @@ function afterUpdate() {
   if (searched === field.value) return;
   searched = field.value;
   announce(document.querySelector("h1").textContent);
+}
+
+// So that Back finds the search again. Not at each key press: it is slow.
+function rememberSearch() {
   const address = new URL(location);
-  if (searched) address.searchParams.set("q", searched);
+  if (field.value) address.searchParams.set("q", field.value);
   else address.searchParams.delete("q");
   history.replaceState(null, "", address);
 }
 
+field.addEventListener("blur", rememberSearch);
 form.addEventListener("htmx:beforeSend", ({ detail }) => requests.add(detail.xhr));
 form.addEventListener("htmx:afterRequest", ({ detail }) => {
   requests.delete(detail.xhr);

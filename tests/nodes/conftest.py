@@ -15,7 +15,7 @@ from tests.nodes.traffic import serve_web
 from ferrolb.sandbox.envtest import find_binaries
 from ferrolb.sandbox.lab import KubeletKind, Lab, LabOptions
 
-LONG = ["test_kubernetes.py", "test_switch.py", "test_upgrades.py"]
+LONG = ["test_kubernetes.py", "test_switch.py", "test_trial.py", "test_upgrades.py"]
 """Each has a target of its own."""
 collect_ignore_glob = LONG if os.environ.get("FERROLB_TEST_NODES") else ["test_*.py"]
 """`make test-nodes` asks for them: they need root, and programs that take minutes to build."""

@@ -2,6 +2,7 @@
 
 import os
 import re
+import sys
 import time
 from pathlib import Path
 from typing import Final
@@ -70,18 +71,21 @@ def main(*, nodes: tuple[int, ...], seconds: int, kills: int, page: Path) -> Non
 
 
 def _speakers() -> dict[str, tuple[str, ...]]:
-    """Return the command of each speaker to measure; the lab knows our own."""
+    """Return the command of each speaker to measure."""
+    ours = {"FerroLB": (sys.executable, "-m", "ferrolb", "speaker")}
     folder = os.environ.get("FERROLB_METALLB_DIR")
     if not folder:
-        return {"FerroLB": ()}
+        return ours
     program = Path(folder, "speaker").resolve()
     if not os.access(program, os.X_OK):
         raise click.UsageError(f"FERROLB_METALLB_DIR: {program} is missing or not executable")
-    return {"FerroLB": (), "MetalLB": (str(program),)}
+    return {**ours, "MetalLB": (str(program),)}
 
 
 def measure(command: tuple[str, ...], nodes: int, *, seconds: int, kills: int) -> list[str]:
     """Run a lab, and return the figures of the speaker that used the most, as table cells."""
+    if not kills:  # many starting speakers would starve the lab's supervisor and API server
+        command = ("nice", *command)
     options = LabOptions(
         name=f"rest-{os.getpid()}", nodes=nodes, kube_proxy=ProxyKind.NONE, speaker_command=command
     )

@@ -26,6 +26,10 @@ KNOWN_S: Final = 10.0
 """How long the owner of a MAC address is cached. A host that claims thousands of addresses is
 looked up once."""
 
+ON_TIME_S: Final = 0.002
+"""A timer that is less late counts as on time. The event loop rounds each wait up to a millisecond,
+which would add up over the twelve rounds of an inquiry."""
+
 MAX_KNOWN: Final = 256
 """MAC addresses remembered at a time: a host can make up any number."""
 
@@ -163,9 +167,10 @@ class Failover:
             self._logged_at = _now()
             get_logger().warning("addresses were claimed while this speaker was paused or cut off")
 
-    def _on_timer(self) -> None:
+    def _on_timer(self, due: float) -> None:
         self._timer = None
-        self._takeover.on_deadline(now=_now())
+        now = _now()
+        self._takeover.on_deadline(now=due if now - due < ON_TIME_S else now)
         self._set_timer()
 
     def _set_timer(self) -> None:
@@ -176,7 +181,7 @@ class Failover:
             self._timer.cancel()
             self._timer = None
         if deadline is not None:
-            self._timer = asyncio.get_running_loop().call_at(deadline, self._on_timer)
+            self._timer = asyncio.get_running_loop().call_at(deadline, self._on_timer, deadline)
 
 
 def _now() -> float:

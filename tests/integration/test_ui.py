@@ -51,14 +51,18 @@ def cluster(tmp_path_factory):
 @pytest.mark.rule("UI-2")
 @pytest.mark.parametrize("path", ["", "events", "static/page.js"])
 def test_only_get_with_the_token_and_a_loopback_name_is_answered(ui, path):
+    def status(url, method="GET", **headers):
+        with ui.http.stream(method, url, headers=headers) as response:  # events have no end
+            return response.status_code
+
     root = ui.http.base_url.join("/")
-    assert ui.http.get(f"{root}{path}").status_code == 403
+    assert status(f"{root}{path}") == 403
     for wrong in ("0" * 32, "é"):
-        assert ui.http.get(f"{root}{wrong}/{path}").status_code == 403
+        assert status(f"{root}{wrong}/{path}") == 403
     for host in ("example.test", "127.0.0.1.example.test", "localhost:1@example.test"):
-        assert ui.http.get(path, headers={"Host": host}).status_code == 421
+        assert status(path, Host=host) == 421
     for method in ("POST", "HEAD", "DELETE", "OPTIONS"):
-        assert ui.http.request(method, path).status_code == 405
+        assert status(path, method) == 405
     with ui.http.stream("GET", path, headers={"Host": "localhost:8421"}) as response:
         policy = response.raise_for_status().headers["Content-Security-Policy"]
     assert "default-src 'none'" in policy

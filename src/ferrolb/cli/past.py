@@ -67,7 +67,9 @@ async def _ask(
     is_wide = asking.output != "text"
     answer = explain_past(logs, subject, moment, unknown=unknown, is_wide=is_wide, ignore=ignore)
     if end is not None and answer.footer:
-        return replace(answer, footer=f"{answer.footer} Their last line is of {moment.full(end)}.")
+        return replace(
+            answer, footer=f"{answer.footer} Their last line is from {moment.full(end)}."
+        )
     return answer
 
 

@@ -18,6 +18,22 @@ _CLOCK: Final = re.compile(
     r"|(?= ?[ap]m\b)) ?(?P<half>[ap]m\b)?)? ?(?P<zone>[a-z+-][\w/:+-]*)?(?:(?<=\d{4}) [a-z]+)?",
     re.IGNORECASE | re.ASCII,
 )
+_MONTHS: Final = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
+_OTHER_DAYS: Final = tuple(
+    re.compile(
+        rf"(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?{day},?(?: (?P<year>\d{{4}}),?)?"
+        r"(?P<rest> .*?)??(?: (?P<late_year>\d{4}))?",
+        re.IGNORECASE | re.ASCII,
+    )
+    for day in (
+        rf"(?P<month>{_MONTHS})[a-z]* (?P<day>\d\d?)",
+        rf"(?P<day>\d\d?)\.? (?P<month>{_MONTHS})[a-z]*",
+        r"(?P<month>\d\d)-(?P<day>\d\d)(?= \d\d?:)",
+    )
+)
+"""As the web page, `date`, `kubectl describe` and the answers of `--at` print them."""
+
+_DAY_LAST: Final = re.compile(r"(.+) (today|yesterday)$", re.IGNORECASE)
 _OFFSET: Final = re.compile(r"(?:utc|gmt|z)?(?:([+-])(\d\d?):?([0-5]\d)?)?", re.IGNORECASE)
 _AMOUNT: Final = re.compile(
     r"(\d{1,7}(?:\.\d+)?) ?(seconds?|secs?|s|minutes?|mins?|m|hours?|hrs?|h|days?|d) ?"
@@ -93,7 +109,7 @@ def _absolute(
     find_zone: Callable[[str], tzinfo | None],
     saved: tuple[datetime, datetime] | None,
 ) -> Moment:
-    found = _CLOCK.fullmatch(words)
+    found = _CLOCK.fullmatch(_with_usual_day(words, saved[1] if saved else now))
     if found is None or not (found["day"] or found["hour"]):
         raise ValueError(_EXAMPLES)
     zone = _zone(found["zone"], find_zone) if found["zone"] else None
@@ -117,6 +133,19 @@ def _absolute(
         return Moment(at, at - timedelta(seconds=1), at + timedelta(seconds=2), zone)
     unit = "m" if found["minute"] else "h" if found["hour"] else "d"
     return Moment(at, at, at + timedelta(seconds=_UNIT_S[unit]), zone)
+
+
+def _with_usual_day(words: str, latest: datetime) -> str:
+    """Return the words with the day first and in digits; a missing year is the most recent."""
+    words = _DAY_LAST.sub(r"\2 \1", words.replace(" at ", " "))
+    found = next(filter(None, (one.fullmatch(words) for one in _OTHER_DAYS)), None)
+    if found is None:
+        return words
+    name, day = found["month"].lower(), int(found["day"])
+    month = int(name) if name.isdigit() else _MONTHS.split("|").index(name) + 1
+    limit = latest + timedelta(days=31)  # a day just ahead does not mean last year
+    recent = limit.year - ((month, day) > (limit.month, limit.day))
+    return f"{found['year'] or found['late_year'] or recent}-{month}-{day}{found['rest'] or ''}"
 
 
 def _day(text: str, today: date) -> date:

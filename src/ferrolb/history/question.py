@@ -72,11 +72,16 @@ def explain_past(
     if moment.end < since:
         answer = _unknown("beforeLogs", f"The logs do not go back to {moment.full(moment.at)}.")
     elif main is None:
-        text = f"The logs have no decision about {subject.label} up to {moment.full(moment.at)}."
-        answer = _unknown("notRecorded", text)
+        answer = _not_recorded(subject, moment)
     else:
-        answer = _answer(main, subject, moment)
+        answer = _with_open_fault(_answer(main, subject, moment), groups, moment)
+        if answer.severity is Severity.OK and not _has_speaker(logs, moment):
+            unknown = ("announcements: no log of a speaker covers that time", *unknown)
+            if main[-1].at < moment.start:
+                answer = replace(answer, severity=Severity.UNKNOWN)
     known = min(main[0].at, moment.start) if main else since
+    if fault := _open_fault(groups, moment.end):  # the record of its end may have been omitted
+        known = min(known, fault[0].at)
     # what a starting speaker takes over is also in the log of the previous node
     relevant = [one for one in entries if main is None or one.record.reason != "start"]
     if gaps := _omissions(relevant, subject, moment, since=known):
@@ -101,6 +106,35 @@ def explain_past(
 
 def _unknown(code: str, verdict: str) -> Answer:
     return Answer(severity=Severity.UNKNOWN, code=code, verdict=verdict)
+
+
+def _not_recorded(subject: Subject, moment: Moment) -> Answer:
+    text = f"The logs have no decision about {subject.label} up to {moment.full(moment.at)}."
+    if subject.name:
+        text += " They hold changes, so it may have been unchanged, or may not have existed."
+    if subject.name and not subject.kind:
+        text += f' A Service was searched only in the namespace "{subject.namespace}".'
+    return _unknown("notRecorded", text)
+
+
+def _has_speaker(logs: Sequence[Log], moment: Moment) -> bool:
+    begun = (log for log in logs if log.first and log.first < moment.end)
+    return any(one.record.by for log in begun for one in log.entries)
+
+
+def _with_open_fault(answer: Answer, groups: list[list[Change]], moment: Moment) -> Answer:
+    """Add an earlier fault that a harmless change at the moment would hide."""
+    earlier = [one for one in groups if one[0].at < moment.start]
+    if answer.severity is Severity.ERROR or not (fault := _open_fault(earlier, moment.end)):
+        return answer
+    text = f"at {moment.short(fault[0].at)[:-3]}, {_sentence(fault)}"
+    causes = (Cause("unresolved", text, fault[0].code), *answer.causes)
+    return replace(answer, severity=Severity.ERROR, causes=causes)
+
+
+def _open_fault(groups: list[list[Change]], at: datetime) -> list[Change] | None:
+    still_open = ([one for one in group if one.lasts_until(at)] for group in reversed(groups))
+    return next(filter(None, still_open), None)
 
 
 def _about(subject: Subject, entries: Sequence[Entry]) -> list[Change]:
@@ -182,8 +216,7 @@ def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> lis
         for one in reversed(until)
         if one[0].code not in EFFECTS and until[-1][0].at - one[0].at < _TOGETHER
     )
-    still_open = ([one for one in group if one.lasts_until(moment.at)] for group in reversed(until))
-    return next(filter(None, still_open), None) or next(causes, until[-1] if until else None)
+    return _open_fault(until, moment.at) or next(causes, until[-1] if until else None)
 
 
 def _answer(group: list[Change], subject: Subject, moment: Moment) -> Answer:

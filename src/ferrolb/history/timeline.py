@@ -302,6 +302,9 @@ class _Timeline:
             was_lost = last is not None and last.source and last.is_lasting
             outage_s = (change.at - last.at).total_seconds() if last and was_lost else None
             return replace(change, what=f"was announced by {target}", outage_s=outage_s)
+        if change.code == "partition":  # the logs do not show which side the clients were on
+            why = f"{change.why} (clients may still have reached {source})"
+            return replace(change, what=f"was also announced by {target}", why=why, is_fault=True)
         is_fault = change.code in FAILURES
         outage_s = change.record.seconds or (None if is_fault else 0.0)
         failure = self._speakers.get(source)

@@ -58,6 +58,7 @@ class DecisionLog:
         self._waiting: list[tuple[float, object, Iterable[IPAddress] | None, Callable[[], Fields]]]
         self._waiting = []
         self._timer: asyncio.TimerHandle | None = None
+        self._has_defect = False
         self._at_start = 0
         self._omitted = self._omitted_at_start = 0
         self._omitted_names: set[str] = set()
@@ -115,10 +116,12 @@ class DecisionLog:
             if subject in seen:  # its records must stay in order
                 open_lines, seen = {}, set()
             seen.add(subject)
-            fields = {name: value for name, value in describe().items() if value}
-            if len(text := json.dumps(fields)) > _MAX_PART_BYTES:
-                fields.pop("inputs", None)
-                text = json.dumps(fields)
+            try:
+                fields, text = _build(describe)
+            except Exception as error:  # noqa: BLE001 - a defect must cost only this record
+                self._report_defect(error)
+                self._omit(subject, at)
+                continue
             entry = "" if ips is None else " ".join(map(str, (subject, *ips)))
             line = open_lines.get(text)
             if line is None or not line.has_room(at):
@@ -136,6 +139,11 @@ class DecisionLog:
             self._write(line.at, line.fields)
         if self._omissions_timer is None:
             self._report_omissions()
+
+    def _report_defect(self, error: Exception) -> None:
+        if not self._has_defect:
+            self._has_defect = True
+            get_logger().error("a decision could not be recorded", exc_info=error)
 
     def _omit(self, subject: object, at: float) -> None:
         if not self._omitted:
@@ -164,6 +172,14 @@ class DecisionLog:
         ago = round(asyncio.get_running_loop().time() - at, 3)
         record = {"v": _VERSION, "by": self._node, "ago": ago, **fields}
         get_logger().info("decision", record=record)
+
+
+def _build(describe: Callable[[], Fields]) -> tuple[Fields, str]:
+    fields = {name: value for name, value in describe().items() if value}
+    if len(text := json.dumps(fields)) > _MAX_PART_BYTES:
+        fields.pop("inputs", None)
+        text = json.dumps(fields)
+    return fields, text
 
 
 class _Line:

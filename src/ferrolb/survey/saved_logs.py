@@ -46,7 +46,10 @@ def read_saved_logs(root: Path) -> tuple[list[Log], list[str]]:
     ours = [one for one in logs.values() if one.entries or (one.first and _OURS.search(one.name))]
     ours = ours or [one for one in logs.values() if one.first]
     if not ours and not unknown:
-        unknown.append(f"{root} has no log of a controller or speaker at --log-level=info")
+        unknown.append(
+            f"{root} has no log of a controller or speaker at --log-level=info "
+            "(one JSON object per line, plain or gzipped)"
+        )
     return ours, unknown
 
 

@@ -86,3 +86,15 @@ def test_a_large_failover_is_written_afterwards_in_lines_that_no_runtime_splits(
     assert "22:00:00.4" in output.lines["speaker-n1"][0]
     assert max(map(len, output.lines["speaker-n1"])) < 16_384
     assert sum(len(one.services) for _, one in output.logs()[0].entries) == 1001
+
+
+def test_a_defect_in_a_description_costs_only_its_record_and_is_logged_once():
+    async def work(log):
+        for name in ("a", "b"):
+            log.add_service(ServiceKey("shop", name), [], lambda: {"text": object()})
+        move(log, "web")
+
+    output = logged(work)
+    records = [one for log in output.logs() for _, one in log.entries]
+    assert [one.services or one.count for one in records] == [("shop/web 192.0.2.1",), 2]
+    assert str(output.lines).count("could not be recorded") == 1

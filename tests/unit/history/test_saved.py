@@ -78,6 +78,7 @@ def test_a_truncated_archive_is_reported_beside_the_answer(asked, tmp_path):
 def test_times_and_names_without_a_change(asked):
     assert asked(MOVE, at="02:00Z")["code"] == "beforeLogs"
     assert asked(MOVE, "shop/other")["code"] == "notRecorded"
+    assert 'only in the namespace "default"' in asked(MOVE, "web")["verdict"]
     later = asked(MOVE, at="04:00Z")
     assert later["exit"] == 0
     assert "Before, at 03:14:07, shop/web moved" in later["verdict"]
@@ -106,6 +107,30 @@ def test_the_view_of_an_isolated_node_is_not_reported_as_a_move(asked):
     text += MOVE + line("03:14:07", **FAILOVER | alone | {"services": ["shop/other 192.0.2.2"]})
     assert "moved from n2 to n1, because n2 was cut off" in asked(text)["verdict"]
     assert "also announced by n2" in asked(text, "shop/other")["verdict"]
+
+
+def test_a_partition_of_two_nodes_is_not_reported_as_a_measured_outage(asked):
+    pairs = [("n1", "n2"), ("n2", "n1")]
+    text = "".join(line("03:14:06", kind="speaker", by=a, name=b, state="silent") for a, b in pairs)
+    answer = asked(text + MOVE)
+    assert "shop/web was also announced by n1" in answer["verdict"]
+    assert (answer["exit"], answer["change"]["secondsWithoutAnswer"]) == (1, None)
+
+
+def test_a_harmless_change_does_not_hide_an_open_fault(asked):
+    lost = line("03:00:00", **FAILOVER | {"to": "", "reason": "noEndpoints"})
+    other = line("03:14:07", **FAILOVER | {"from": "", "services": ["shop/other 192.0.2.2"]})
+    answer = asked(lost + other, "lan")
+    assert answer["exit"] == 1
+    assert "at 03:00:00, shop/web was no longer announced" in str(answer["causes"])
+
+
+def test_a_time_before_all_speakers_logs_is_not_reported_as_healthy(asked, tmp_path):
+    assigned = line("01:00:00", kind="address", pool="lan", services=FAILOVER["services"])
+    (tmp_path / "controller.log").write_text(assigned)
+    answer = asked(MOVE, at="02:00Z")
+    assert answer["exit"] == 2
+    assert "no log of a speaker" in answer["unknown"][0]
 
 
 def test_a_crash_is_named_although_the_new_node_saw_only_silence(asked):

@@ -182,6 +182,8 @@ REMARKS = [
     ),
     ("sameRouter", "10.0.0.1", lambda s: s.bgp("frr-k8s").frr("mine")),
     ("sameRouter", "one session", lambda s: s.bgp("native").frr("mine")),
+    ("sameRouter", "kubectl edit", lambda s: s.bgp("native").frr("metallb-receive")),
+    ("sameRouter", "kubectl edit", lambda s: s.bgp("frr-k8s").frr("metallb-receive")),
     ("alertWithoutMetric", "go_threads", lambda s: s.alert('go_threads{job=~"metallb.*"} > 9')),
     (
         "oldAnnotation",
@@ -241,6 +243,19 @@ def test_exclude_label_is_reported_where_metallb_ignores_it(saved):
     saved.workload()["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"] = "100%"
     answer = saved.check()
     assert (answer["status"], codes_of(answer)) == (1, {"excludedByLabel"})
+
+
+def test_switch_of_all_speakers_at_once_asks_for_the_image_first(saved):
+    saved.workload()["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"] = "100%"
+    assert "first pull registry.example/ferrolb-speaker:1" in saved.check()["do"][-2]
+
+
+def test_way_back_to_another_gossip_key_replaces_all_speakers_at_once(saved):
+    saved.roll_out(1, "metallb/{}:v0.13.12")
+    saved.roll_out(2, "ferrolb-{}:1")
+    _controller, why, patch, _speaker = saved.check("--back")["do"]
+    assert "gossip key" in why
+    assert '"maxUnavailable":"100%"' in patch
 
 
 def test_another_products_controller_is_left_alone(saved):

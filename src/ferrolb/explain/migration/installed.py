@@ -67,6 +67,12 @@ def is_ferrolb(image: str) -> bool:
     return "ferrolb" in image
 
 
+def version_of(image: str, *, label: str = "") -> tuple[int, int] | None:
+    """Return the release in the image's tag, or else in the label: (14, 9) for 0.14.9."""
+    found = _VERSION.match(image.rpartition("/")[2].partition(":")[2]) or _VERSION.match(label)
+    return (int(found[1]), int(found[2])) if found else None
+
+
 @dataclass(frozen=True, slots=True)
 class Workload:
     """The Deployment of a controller, or the DaemonSet of speakers."""
@@ -100,6 +106,18 @@ class Workload:
         """Labels and annotations."""
         meta = object_at(self.content, "metadata")
         return object_at(meta, "labels") | object_at(meta, "annotations")
+
+    @property
+    def is_replaced_at_once(self) -> bool:
+        """Whether a rollout of the DaemonSet stops all its Pods together."""
+        strategy = object_at(self.content, "spec", "updateStrategy")
+        return text_at(strategy, "rollingUpdate", "maxUnavailable") == "100%"
+
+    @property
+    def gossips_during_rollout(self) -> bool:
+        """Whether old and new speakers must agree on a key that they read from a file."""
+        has_key_file = bool(self.variables.get("METALLB_ML_SECRET_KEY_PATH"))
+        return has_key_file and not self.is_replaced_at_once
 
     @property
     def owner(self) -> ObjectRef | None:
@@ -143,11 +161,9 @@ class Migration:
     def version(self) -> tuple[int, int] | None:
         """MetalLB 0.14.9 as (14, 9); None if neither tag nor label names a release."""
         for one in (*self.speakers, *self.controllers):
-            tag = one.pod.image.rpartition("/")[2].partition(":")[2]
-            label = text_at(one.marks, "app.kubernetes.io/version")
-            found = _VERSION.match(tag) or _VERSION.match(label)
+            found = version_of(one.pod.image, label=text_at(one.marks, "app.kubernetes.io/version"))
             if found and not is_ferrolb(one.pod.image):
-                return int(found[1]), int(found[2])
+                return found
         return None
 
     @cached_property

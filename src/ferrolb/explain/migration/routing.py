@@ -86,7 +86,7 @@ def same_routers(migration: Migration) -> Iterator[Finding]:
         ref = ref_to("FRRConfiguration", one)
         text = f"FRRConfiguration {quote_short(ref.name)} also configures {name_some(routers)}"
         host = text_at(one, "spec", "nodeSelector", "matchLabels", "kubernetes.io/hostname")
-        if host and ref.name.startswith("metallb-"):
+        if ref.name == f"metallb-{host}":
             if not has_frr_k8s:
                 text += ": the speaker would leave that router to frr-k8s, with outdated routes"
                 yield Finding(Obstacle.SAME_ROUTER, text, (kubectl.run("delete", ref),))

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.answer import advice, command
 from ferrolb.explain import kubectl
-from ferrolb.explain.migration.installed import is_ferrolb, ref_to
+from ferrolb.explain.checks.check import may_use_layer2
+from ferrolb.explain.migration.installed import is_ferrolb, ref_to, version_of
 from ferrolb.model import ObjectRef, array_at, object_at, text_at
 from ferrolb.snapshot import read_program_pod
 
@@ -44,6 +45,12 @@ def to_one_replica(controller: Workload) -> str:
     return kubectl.run("scale", controller.ref, "--replicas=1") if has_more else ""
 
 
+def all_at_once(speaker: Workload) -> str:
+    """Return the command after which a rollout replaces all speakers together."""
+    strategy: Json = {"rollingUpdate": {"maxUnavailable": "100%"}}
+    return kubectl.patch_spec(speaker.ref, {"updateStrategy": strategy})
+
+
 def switch_commands(migration: Migration) -> list[str]:
     """Return the commands that replace MetalLB's images."""
     if migration.has_operator:
@@ -55,6 +62,8 @@ def switch_commands(migration: Migration) -> list[str]:
         same = (each for each in one.containers if text_at(each, "image") == one.pod.image)
         image = migration.image_of(one.pod.component)
         if not is_ferrolb(one.pod.image):
+            if one.is_replaced_at_once:
+                lines.append(advice(f"all speakers stop at once: first pull {image} on every node"))
             lines.append(set_on("image", one.ref, *(f"{text_at(c, 'name')}={image}" for c in same)))
     return lines + _helm_advice(migration)
 
@@ -86,7 +95,12 @@ def back_commands(
             _set_in_operator(migration, {one.pod.component: image for one, (_, image) in former})
         ]
     lines = list(filter(None, map(to_one_replica, migration.controllers)))
-    for one, (number, _) in former:
+    for one, (number, image) in former:
+        version = version_of(image)
+        is_old = version is not None and version < (14, 0)
+        if is_old and one.gossips_during_rollout and may_use_layer2(migration.decisions):
+            why = "MetalLB 0.13 has another gossip key: replace all speakers, with a short outage"
+            lines += [advice(why), all_at_once(one)]
         target = ("-n", one.ref.namespace, f"{one.ref.kind.lower()}/{one.ref.name}")
         lines.append(command("kubectl", "rollout", "undo", *target, f"--to-revision={number}"))
     return lines + _helm_advice(migration)

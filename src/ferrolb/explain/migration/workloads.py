@@ -10,14 +10,13 @@ from ferrolb.explain import kubectl
 from ferrolb.explain.checks.check import may_use_layer2
 from ferrolb.explain.finding import Finding
 from ferrolb.explain.migration.installed import Obstacle, remark
-from ferrolb.explain.migration.switching import change, patch, set_on, to_one_replica
+from ferrolb.explain.migration.switching import all_at_once, change, patch, set_on, to_one_replica
 from ferrolb.model import array_at, object_at, quote_short, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ferrolb.explain.migration.installed import Migration, Workload
-    from ferrolb.model import JsonObject
 
 _BASE_MIB: Final = 80
 _SERVICES_PER_MIB: Final = 150
@@ -42,9 +41,7 @@ def version(migration: Migration) -> Iterator[Finding]:
         yield Finding(Obstacle.TOO_OLD, text, (advice("upgrade MetalLB to 0.14 or later"),))
         return
     for one in migration.speakers if may_use_layer2(migration.decisions) else ():
-        at_once = text_at(one.content, "spec", "updateStrategy", "rollingUpdate", "maxUnavailable")
-        if one.variables.get("METALLB_ML_SECRET_KEY_PATH") and at_once != "100%":
-            strategy: JsonObject = {"rollingUpdate": {"maxUnavailable": "100%"}}
+        if one.gossips_during_rollout:
             yield Finding(
                 Obstacle.GOSSIP_KEY_DIFFERS,
                 "MetalLB 0.13 has another gossip key, so two nodes would answer for an address "
@@ -52,7 +49,7 @@ def version(migration: Migration) -> Iterator[Finding]:
                 (advice("upgrade the operator first"),)
                 if one.owner
                 else (
-                    kubectl.patch_spec(one.ref, {"updateStrategy": strategy}),
+                    all_at_once(one),
                     advice("keep maxUnavailable at 100% only for the switch and for the way back"),
                 ),
             )

@@ -10,7 +10,7 @@ from tests.nodes.conftest import IMAGE, PATIENCE, PROGRAMS, ROOT, TAG, running_n
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.nodes.real_metallb import install_metallb, needs_metallb, write_metallb_images
 from tests.nodes.test_upgrades import add_service, addresses
-from tests.nodes.traffic import asked_meanwhile, serve_web
+from tests.nodes.traffic import asked_meanwhile, datagrams_meanwhile, serve_web
 from tests.repetitions import IS_LONG
 
 pytestmark = [
@@ -56,7 +56,7 @@ def wait_agreement(cluster):
 
 def switch(cluster, web, commands, expected):
     before, name = addresses(cluster), f"new-{len(addresses(cluster))}"
-    with asked_meanwhile(cluster, web):
+    with asked_meanwhile(cluster, web), datagrams_meanwhile(cluster, web):
         paste(cluster, commands)
         wait_installed(cluster)
         wait_until(f"only {expected} run", lambda: images(cluster) == expected)
@@ -74,7 +74,7 @@ def test_switch_and_way_back_lose_no_request_and_change_no_address(tmp_path):
     with running_nodes(tmp_path, write_metallb_images(tmp_path)) as cluster:
         install_metallb(cluster)
         cluster.kubectl("apply", "-f", str(IMAGE.with_name("ferrolb-observer.yaml")))
-        web = serve_web(cluster)
+        web = serve_web(cluster, ("TCP", "UDP"))
         cluster.apply(pool("others", "203.0.113.1-203.0.113.15"))
         for name in ("gap-1", "gap-2", "c", "b", "a"):
             ports = [{"port": 80, "targetPort": 8080}]

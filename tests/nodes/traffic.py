@@ -11,6 +11,7 @@ from tests.cluster import advertisement, pool, service, wait_until
 from tests.lab_cluster import LabCluster
 
 from ferrolb.sandbox.envtest import find_binaries
+from ferrolb.sandbox.lab.measuring import requesting
 
 RATE = 1000
 """Requests a second to the Service's address; a tenth as many go past the load balancer."""
@@ -22,14 +23,17 @@ WEB = "203.0.113.100"
 WEB_POOL = (pool("web", f"{WEB}/32", autoAssign=False), advertisement("web"))
 
 
-def serve_web(cluster: LabCluster) -> str:
+def serve_web(cluster: LabCluster, protocols: tuple[str, ...] = ("TCP",)) -> str:
     """Return the address of a Service with a pod on each node, once all of them answer."""
     for node in ("n1", "n2", "n3"):
         cluster.lab.add_pod(f"web-{node}", node, labels={"app": "web"})
     web = service(
         "web",
         annotations={"metallb.io/address-pool": "web"},
-        ports=({"port": 80, "targetPort": 8080},),
+        ports=[
+            {"name": protocol.lower(), "protocol": protocol, "port": 80, "targetPort": 8080}
+            for protocol in protocols
+        ],
         selector={"app": "web"},
         allocateLoadBalancerNodePorts=True,
     )
@@ -43,7 +47,10 @@ def serve_web(cluster: LabCluster) -> str:
 
 @contextmanager
 def asked_meanwhile(cluster: LabCluster, address: str) -> Iterator[None]:
-    """Ask a Service's address all the time while the block runs; no request may be lost.
+    """Ask a Service's address all the time while the block runs; no request may fail twice.
+
+    Each request is a TCP connection. If it is open while the address moves, the new node has no
+    conntrack entry for it, so it breaks and the client repeats the request once.
 
     The same pods are asked through a node's own port too, where no load balancer takes part: what
     is lost there says that the machine or the nodes are at fault, not FerroLB.
@@ -71,3 +78,24 @@ def asked_meanwhile(cluster: LabCluster, address: str) -> Iterator[None]:
     assert seen[ours]["lost"] == 0, errors[-2000:]
     # a connection that is open while its address moves to another node breaks; few are at a time
     assert seen[ours]["repeated"] < RATE
+
+
+@contextmanager
+def datagrams_meanwhile(cluster: LabCluster, address: str) -> Iterator[None]:
+    """Send 1,000 UDP requests a second while the block runs; each must be answered in 1 s.
+
+    Nothing is repeated, so this finds a gap that TCP's retransmissions would hide.
+    """
+    running = cluster.folder / "datagrams"
+    argv = [sys.executable, "-P", requesting.__file__, address, "80", str(running)]
+    with subprocess.Popen(cluster.lab.enter_argv("client", argv), stdout=subprocess.PIPE) as client:
+        try:
+            wait_until("the client sends", running.exists)
+            yield
+        finally:
+            running.unlink(missing_ok=True)
+            printed, _ = client.communicate(timeout=30)
+    sent, lost = map(int, printed.split())
+    sys.stdout.write(f"UDP without retry: {lost} of {sent} lost\n")
+    assert sent
+    assert not lost

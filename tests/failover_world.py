@@ -326,7 +326,7 @@ class FailoverWorld(GossipNetwork):
         self.hosts[f"n{number}"].is_frozen = False
         self._touched.add(f"n{number}")
         if stood_s > STALLED_S:
-            speaker.takeover.on_doubted(now=self.now)
+            speaker.takeover.on_stalled(now=self.now)
         for frame in frames:
             self._judge(speaker, frame, is_stale=stood_s > STALLED_S)
         super().thaw(number)

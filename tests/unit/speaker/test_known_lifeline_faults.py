@@ -189,3 +189,24 @@ def test_an_owner_that_is_paused_during_a_forged_fin_wins_its_addresses_back() -
     assert world.doubles(began + 0.12) == []
     last_claims = {ip: {node} for at, node, ip in world.claims if at > began}
     assert last_claims.items() <= before.items()
+
+
+@pytest.mark.rule("L1")
+def test_a_fin_that_is_read_after_a_freeze_takes_nothing_from_the_restarted_owner() -> None:
+    world = settled()
+    owned = set(world.speakers[f"n{OWNER}"].announcer.addresses)
+    for heir in (2, 3):
+        world.freeze(heir)
+    world.kill(OWNER)
+    world.run(0.5)
+    world.boot(OWNER, join=[])
+    world.run(1)
+    assert owned <= set(world.speakers[f"n{OWNER}"].announcer.addresses)
+    began = world.now
+    world.freeze(OWNER)  # for a moment, as on a busy node
+    for heir in (2, 3):
+        world.thaw(heir)
+    world.run(0.04)
+    world.thaw(OWNER)
+    world.run(0.5)
+    assert {node for at, node, ip in world.claims if at > began and ip in owned} <= {OWNER}

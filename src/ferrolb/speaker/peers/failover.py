@@ -86,14 +86,14 @@ class Failover:
 
     def on_doubted(self) -> None:
         """The others suspected this node."""
-        self.on_stalled()
+        self._takeover.on_doubted(now=_now())
         if self._takeover.was_cut_off(now=_now()):
             # clients may have learned of an heir by frames that did not come here
             self._reunion.on_revived()
 
     def on_stalled(self) -> None:
         """This program stood still."""
-        self._takeover.on_doubted(now=_now())
+        self._takeover.on_stalled(now=_now())
 
     def on_found(self, found: Found) -> None:
         """A host has an address that is being probed."""

@@ -35,6 +35,10 @@ or the segment is torn and the gossip is not. Its first frames may be lost."""
 CUT_OFF_S: Final = 2.0
 """A node that suspected others so lately, and was suspected itself, may have been cut off."""
 
+BACKLOG_S: Final = 1.0
+"""For so long after a stall, the report of a crash may be old: a restarted speaker or another heir
+may have the addresses by now. It does not shorten the inquiry."""
+
 CHALLENGES: Final = 4
 """How often a host that answers for a dead node's addresses is asked whether it lives. The next
 chance comes a second later, and meanwhile two would answer; with a fifth of all frames lost, that
@@ -110,6 +114,7 @@ class Takeover:
         # whether others are suspected, and when that last changed
         self._has_suspects = False
         self._suspected_at = float("-inf")
+        self._stalled_at = float("-inf")
         self._near_until = float("-inf")
         self._more_at = float("-inf")
         self._sought: Mapping[IPAddress, InterfaceRule] = {}
@@ -151,7 +156,8 @@ class Takeover:
 
     def on_crashed(self, name: NodeName, *, now: float) -> None:
         """This node has seen a speaker's process end; `on_doubts` brings the suspicion."""
-        self._succession.inquiry.on_crashed(name, now=now)
+        if now - self._stalled_at > BACKLOG_S:
+            self._succession.inquiry.on_crashed(name, now=now)
 
     def on_heard(self, name: NodeName, *, now: float) -> None:
         """A speaker in doubt has answered a ping: it may have its addresses too."""
@@ -170,6 +176,11 @@ class Takeover:
     def on_doubted(self, *, now: float) -> None:
         """This program stood still, or others suspected it."""
         self._succession.on_doubted(now=now)
+
+    def on_stalled(self, *, now: float) -> None:
+        """This program stood still."""
+        self._stalled_at = now
+        self.on_doubted(now=now)
 
     def was_cut_off(self, *, now: float) -> bool:
         """Return whether this node, which others suspected, has not heard them either of late."""

@@ -10,7 +10,12 @@ from tests.nodes.conftest import MACHINE, ROOT
 
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
-RELEASES = {"2b5a57b": "2b5a57b", "3294fa1": "3294fa1", "0.2.0": "HEAD^{/^Release 0\\.2\\.0}"}
+RELEASES = {
+    "2b5a57b": "2b5a57b",
+    "3294fa1": "3294fa1",
+    "0.2.0": r"HEAD^{/^Release 0\.2\.0}",
+    "0.3.0": r"HEAD^{/^Release 0\.3\.0}",
+}
 """The revision of each. A clone may lack the tags."""
 
 

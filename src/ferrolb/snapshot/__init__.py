@@ -12,6 +12,7 @@ from ferrolb.snapshot.installation import (
     Installation,
     ProgramPod,
     find_installation,
+    is_ferrolb,
     read_program_pod,
 )
 
@@ -23,5 +24,6 @@ __all__ = [
     "Snapshot",
     "Webhook",
     "find_installation",
+    "is_ferrolb",
     "read_program_pod",
 ]

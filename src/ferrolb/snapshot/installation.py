@@ -105,6 +105,11 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
     )
 
 
+def is_ferrolb(image: str) -> bool:
+    """Return whether an image is FerroLB's; a mirror's path before `metallb/` does not count."""
+    return "ferrolb" in image.rpartition("metallb/")[2]
+
+
 def find_installation(
     pods: Sequence[ProgramPod],
     objects: Mapping[str, Sequence[JsonObject]],
@@ -147,11 +152,11 @@ def _installation(
     of_controller = next(
         (one.flags for one in reversed(controllers) if one.flags is not None), flags
     )
-    is_ferrolb = any("ferrolb" in one.image for one in pods) or _has_our_conditions(states, pods)
+    is_ours = any(is_ferrolb(one.image) for one in pods) or _has_our_conditions(states, pods)
     return Installation(
         namespace=namespace,
         is_found=bool(pods or states),
-        is_metallb=not is_ferrolb and any("metallb" in one.image for one in pods),
+        is_metallb=not is_ours and any("metallb" in one.image for one in pods),
         lb_class=of_controller.get("lb-class", ""),
         ignores_exclude_label=flags.get("ignore-exclude-lb", "0").lower() in {"", "1", "t", "true"},
         has_gossip=of_speaker is None or bool(flags.get("ml-bindaddr")),

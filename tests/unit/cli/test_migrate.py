@@ -343,3 +343,8 @@ def test_metallbs_own_frr_configurations_matter_only_without_frr_k8s(tmp_path, m
     for path in (FOLDER / f"metallb-v0.16.1-{mode}.yaml", *example):
         (tmp_path / path.name).symlink_to(path.resolve())
     assert check(tmp_path)["code"] == code
+
+
+def test_metallb_from_a_mirror_named_after_us_is_not_already_switched(saved):
+    saved.images("mirror.example/ferrolb-trial/metallb/{}:v0.16.1")
+    assert "can be switched" in saved.check()["verdict"]

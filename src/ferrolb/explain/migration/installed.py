@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from ferrolb.answer import Severity
 from ferrolb.explain.finding import Finding
 from ferrolb.model import NodeName, ObjectRef, array_at, object_at, text_at
-from ferrolb.snapshot import Decisions, find_installation, read_program_pod
+from ferrolb.snapshot import Decisions, find_installation, is_ferrolb, read_program_pod
 
 if TYPE_CHECKING:
     from ferrolb.model import Json, JsonObject
@@ -60,11 +60,6 @@ def remark(code: str, text: str, *do: str) -> Finding:
 def ref_to(kind: str, obj: Json) -> ObjectRef:
     """Return the reference to an object; the items of a list do not name their kind."""
     return ObjectRef(kind, text_at(obj, "metadata", "namespace"), text_at(obj, "metadata", "name"))
-
-
-def is_ferrolb(image: str) -> bool:
-    """Return whether an image has one of FerroLB's names."""
-    return "ferrolb" in image
 
 
 def version_of(image: str, *, label: str = "") -> tuple[int, int] | None:

@@ -9,9 +9,9 @@ from ferrolb.config import L2_ADVERTISEMENT_KIND, PEER_KIND, POOL_KIND
 from ferrolb.explain.checks.check import as_causes, counted, ranked
 from ferrolb.explain.finding import Code
 from ferrolb.explain.migration import routing, services, surroundings, workloads
-from ferrolb.explain.migration.installed import is_ferrolb
 from ferrolb.explain.migration.switching import back_commands, last_metallb, switch_commands
 from ferrolb.model import quote_short
+from ferrolb.snapshot import is_ferrolb
 
 if TYPE_CHECKING:
     from collections.abc import Collection

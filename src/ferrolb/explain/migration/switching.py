@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.answer import advice, command
 from ferrolb.explain import kubectl
 from ferrolb.explain.checks.check import may_use_layer2
-from ferrolb.explain.migration.installed import is_ferrolb, ref_to, version_of
+from ferrolb.explain.migration.installed import ref_to, version_of
 from ferrolb.model import ObjectRef, array_at, object_at, text_at
-from ferrolb.snapshot import read_program_pod
+from ferrolb.snapshot import is_ferrolb, read_program_pod
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

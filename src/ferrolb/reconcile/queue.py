@@ -26,6 +26,10 @@ PROBES: Final = Backoff(base_s=0.2, cap_s=2.0)
 """Waits between passes that ask whether the API answers again. 2 s leave 3 of the 5 within which a
 thousand writes shall be made up for."""
 
+HOLD_S: Final = 1.0
+"""Longest wait of the ready keys for a key of a lower rank that was added during its own pass.
+A write takes milliseconds; a key that hangs or keeps changing must not stop the others."""
+
 
 class Queue(Generic[K]):
     """First in, first out; a key that is added again while it waits is not moved or doubled.
@@ -50,6 +54,8 @@ class Queue(Generic[K]):
         self._running: set[K] = set()
         # keys of _running to be worked once more
         self._again: set[K] = set()
+        # the end of the one hold that is allowed until _ready is empty again
+        self._held_until: float | None = None
         # keys to be added at a later time; they may be in the others as well
         self._delayed: DueQueue[K] = DueQueue()
         self._failures: dict[K, int] = {}
@@ -106,7 +112,13 @@ class Queue(Generic[K]):
             self._let_in(now)
         if not self._ready:
             return None
+        if any(map(self._ready.would_lead, self._again)):
+            self._held_until = self._held_until or now + HOLD_S
+            if now < self._held_until:
+                return None
         key = self._ready.pop()
+        if not self._ready:
+            self._held_until = None
         self._running.add(key)
         return key
 
@@ -166,13 +178,12 @@ class Queue(Generic[K]):
         return self._failures.get(key, 0)
 
     def next_deadline(self) -> float | None:
-        """Return when the first delayed key is due, None if there is none.
+        """Return when the first delayed or held key is due, None if there is none.
 
         Keys that wait for a worker have no deadline: `take` until it returns None.
         """
-        if self._waiting and not self._is_answered:
-            return earliest(self._delayed.next_due(), self._probe_at)
-        return self._delayed.next_due()
+        due = earliest(self._delayed.next_due(), self._held_until)
+        return earliest(due, self._probe_at) if self._waiting and not self._is_answered else due
 
     def _has_to_wait(self, key: K, *, now: float, at_least_s: float) -> bool:
         """Record a missing answer; return whether the key now waits for another key's answer."""

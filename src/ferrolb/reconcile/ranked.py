@@ -37,6 +37,11 @@ class RankedKeys(Generic[K]):
         self._ranks[key] = rank
         self._by_rank.setdefault(rank, OrderedDict())[key] = None
 
+    def would_lead(self, key: K) -> bool:
+        """Return whether the key has a lower rank than all that wait."""
+        rank = self._rank(key)
+        return all(rank < other for other in self._by_rank)
+
     def pop(self) -> K:
         """Take out the next one.
 

@@ -286,3 +286,29 @@ def test_key_whose_rank_changes_moves_when_it_is_added_again():
     ranks["a"] = 2
     q.add("a")
     assert drain(q, now=0.0) == ["c", "b", "a"]
+
+
+def woken_during_its_pass():
+    q = queue(rank=lambda key: key.isupper())
+    q.add("a")
+    assert q.take(now=0.0) == "a"
+    for key in "Bab":
+        q.add(key)
+    assert drain(q, now=0.0) == ["b"]
+    return q
+
+
+def test_key_that_is_added_during_its_pass_is_not_overtaken_by_a_higher_rank():
+    q = woken_during_its_pass()
+    q.done("a")
+    assert drain(q, now=0.1) == ["a", "B"]
+    assert q.next_deadline() is None
+
+
+def test_key_that_keeps_changing_holds_up_higher_ranks_for_one_second_only():
+    q = woken_during_its_pass()
+    q.done("a")
+    assert q.take(now=0.9) == "a"
+    q.add("a")
+    assert (q.take(now=0.9), q.next_deadline()) == (None, 1.0)
+    assert q.take(now=1.0) == "B"

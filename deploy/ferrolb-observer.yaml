@@ -151,7 +151,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: observer
-        image: localhost/ferrolb:0.3.0
+        image: localhost/ferrolb:0.4.0
         args:
         - --observe
         - --namespace=metallb-system
@@ -239,7 +239,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: observer
-        image: localhost/ferrolb:0.3.0
+        image: localhost/ferrolb:0.4.0
         args:
         - --observe
         - --namespace=metallb-system

@@ -40,7 +40,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: controller
-          image: localhost/ferrolb:0.3.0
+          image: localhost/ferrolb:0.4.0
           args:
             - controller
             - --port=9120

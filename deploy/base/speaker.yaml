@@ -55,7 +55,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: speaker
-          image: localhost/ferrolb:0.3.0
+          image: localhost/ferrolb:0.4.0
           args:
             - speaker
             - --port=9120

@@ -138,8 +138,13 @@ class Inquiry:
         return self._owners.get(ip) or (self._free[ip][0] if ip in self._free else None)
 
     def on_suspected(self, owner: NodeName) -> None:
-        """The gossip has found a trusted speaker silent: a short inquiry is enough."""
+        """The gossip has found a trusted speaker silent: a short inquiry is enough.
+
+        It starts now. Earlier rounds saw the same silence as the gossip, and add nothing to it.
+        """
         self._heard.discard(owner)
+        if owner in self._searches:
+            self._searches[owner].restart()
 
     def on_crashed(self, owner: NodeName, *, now: float) -> None:
         """The speaker's process has ended: ask only briefly, unless there is a sign of life."""

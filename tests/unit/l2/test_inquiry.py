@@ -126,3 +126,11 @@ def test_a_frame_during_a_pause_does_not_postpone_its_address():
     for ip in (IPS[0], IPS[1], IPS[1]):
         inquiry.on_answer(ip, now=0.0)
     assert len(run(inquiry, until=0.5)) == 2
+
+
+def test_silence_before_a_suspicion_does_not_count_twice():
+    inquiry = seeking(IPS[0])
+    inquiry.on_trusted(OWNER)
+    assert run(inquiry, until=0.25) == {}
+    inquiry.on_suspected(OWNER)
+    assert 0.3099 <= run(inquiry, until=1.0, now=0.25)[IPS[0]] <= 0.3151

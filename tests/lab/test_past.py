@@ -25,6 +25,10 @@ def cluster(start_lab):
         lab.add_pod(f"web-{node}", node=node, labels={"app": "web"})
     cluster.wait_members()
     cluster.apply(pool("lan", f"{IP}/32"), advertisement(), web("web"))
+    wait_until(
+        "every program has logged its first decision",
+        lambda: not ask(IP, "--kubeconfig", cluster.kubeconfig, "--at=now")["unknown"],
+    )
     return cluster
 
 

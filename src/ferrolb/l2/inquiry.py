@@ -168,6 +168,12 @@ class Inquiry:
             search.restart()
             self.hasten(owner)
 
+    def restart(self, ip: IPAddress) -> None:
+        """The rounds so far prove nothing about this address: count its silence from now."""
+        if ip in self._owners:
+            search = self._searches[self._owners[ip]]
+            search.since[ip] = search.rounds
+
     def abandon(self, ip: IPAddress) -> None:
         """Ask for it no more, and forget what was found."""
         self._free.pop(ip, None)

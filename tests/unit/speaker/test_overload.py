@@ -37,7 +37,7 @@ def returned_alone() -> FailoverWorld:
     return world
 
 
-@pytest.mark.parametrize("seed", [7, 26, 32])
+@pytest.mark.parametrize("seed", [7, 26, 32, 402814447, 402814737])
 def test_random_pauses_around_a_return_cause_no_claims_by_turns(seed):
     breaches, trace = failover_soak.run_overloaded(seed)
     assert breaches == [], "\n".join(trace)
@@ -83,4 +83,24 @@ def test_a_paused_heir_does_not_claim_what_the_owner_has_answered_for_meanwhile(
     world.run(0.1)
     world.thaw(HEIR)
     world.run(1)
+    assert claimants(world, began) == {OWNER}
+
+
+def test_an_owner_that_counts_as_dead_keeps_its_address_through_two_short_pauses():
+    """Between them it answers the probes, but is paused before a challenge reaches it."""
+    world = settled()
+    heir = world.speakers[f"n{HEIR}"]
+    world.crash(OWNER)
+    world.run(7)
+    world.partition([OWNER], [HEIR])
+    world.boot(OWNER, join=())
+    assert world.run(1, until=lambda: not heir.announcer.addresses)
+    world.run(0.002)
+    began = world.now
+    first_probe_at = heir.takeover._succession.inquiry.next_deadline()
+    world.run(first_probe_at - began - 0.001)
+    world.freeze(OWNER)
+    world.run(0.2)
+    world.thaw(OWNER)
+    pause(world, OWNER, 0.2, then_s=1)
     assert claimants(world, began) == {OWNER}

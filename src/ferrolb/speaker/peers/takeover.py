@@ -44,6 +44,9 @@ CHALLENGES: Final = 4
 chance comes a second later, and meanwhile two would answer; with a fifth of all frames lost, that
 happens once in 60 times."""
 
+MAX_ECHOES: Final = 8
+"""MAC addresses that are challenged for one sought address: a host can make up any number."""
+
 MORE: Final = 64
 MORE_S: Final = 0.02
 """Once an owner is back, so many of its other addresses are asked for in this time."""
@@ -118,8 +121,8 @@ class Takeover:
         self._near_until = float("-inf")
         self._more_at = float("-inf")
         self._sought: Mapping[IPAddress, InterfaceRule] = {}
-        # of these, what is answered for where the owner counts as dead, and with which MAC address
-        self._echoes: dict[IPAddress, MacAddress] = {}
+        # of these, what was answered for while the owner counts as dead, and from which MACs
+        self._echoes: dict[IPAddress, list[MacAddress]] = {}
 
     def decide(
         self,
@@ -169,9 +172,12 @@ class Takeover:
         if not self._is_echo(found):
             self._succession.on_found(found.ip, now=now)
             return
-        if found.ip not in self._echoes:
+        macs = self._echoes.setdefault(found.ip, [])
+        if found.mac not in macs and len(macs) < MAX_ECHOES:
+            macs.append(found.mac)
             self._do.challenge(found.ip, found.mac)
-        self._echoes[found.ip] = found.mac  # the newest: the address may move between two others
+            # no earlier round has challenged this host, which may be paused again by now
+            self._succession.inquiry.restart(found.ip)
 
     def on_doubted(self, *, now: float) -> None:
         """This program stood still, or others suspected it."""
@@ -226,14 +232,14 @@ class Takeover:
         if sought is not self._sought:
             self._sought = sought
             self._announcer.seek(sought)
-            self._echoes = {ip: mac for ip, mac in self._echoes.items() if ip in sought}
+            self._echoes = {ip: macs for ip, macs in self._echoes.items() if ip in sought}
         due = succession.inquiry.on_deadline(now=now)
         for name in due.pings:
             self._do.ping(name)
         for ip in due.questions:
             self._do.search(ip)
-            if ip in self._echoes:
-                self._do.challenge(ip, self._echoes[ip])
+            for mac in self._echoes.get(ip, ()):
+                self._do.challenge(ip, mac)
         if due.free:
             self._do.wake({key for ip in due.free for key in succession.seekers_of(ip)})
         if self._check_at is not None and self._check_at <= now:

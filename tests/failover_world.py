@@ -408,7 +408,8 @@ class FailoverWorld(GossipNetwork):
 
     def _judge(self, speaker: Speaker, frame: bytes, *, is_stale: bool) -> None:
         self._touched.add(f"n{speaker.number}")
-        outcome = speaker.announcer.on_frame(1, frame, now=self.now)
+        judge = speaker.announcer.on_stale_frame if is_stale else speaker.announcer.on_frame
+        outcome = judge(1, frame, now=self.now)
         reply = outcome if isinstance(outcome, Reply) else None
         if isinstance(outcome, Found):
             speaker.takeover.on_found(outcome, now=self.now)

@@ -172,6 +172,19 @@ class Announcer:
             return self._limit(outcome, responder.interface.name, now)
         return outcome
 
+    def on_stale_frame(self, index: int, frame: bytes, *, now: float) -> Outcome:
+        """As `on_frame`, for a frame that waited while this program stood still.
+
+        A question gets no reply, as a later frame may show that an heir has the address. If none
+        does, one announcement answers all questions: those of clients, and those of an heir that
+        would otherwise count two short pauses as one long silence.
+        """
+        outcome = self.on_frame(index, frame, now=now)
+        if isinstance(outcome, Reply):
+            self._schedule.hasten((index, outcome.ip.packed), now=now)
+            return DROPS[DropReason.STALE]
+        return outcome
+
     def take_back(self, ip: IPAddress, *, now: float) -> None:
         """Another speaker took an address over and is about to withdraw it: wait, then announce."""
         if ip in self._holdings.counts and self._returning.get(ip, now) <= now:

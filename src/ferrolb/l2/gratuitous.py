@@ -61,6 +61,12 @@ class GratuitousSchedule:
             self._later.set(target, now)
             self._rounds_left[target] = 1
 
+    def hasten(self, target: Target, *, now: float) -> None:
+        """Send one round now: the next one of a running burst, or else a single one."""
+        if target not in self._first:
+            self._later.set(target, now)
+            self._rounds_left.setdefault(target, 1)
+
     def stop(self, target: Target) -> None:
         """Send nothing more, until started again."""
         self._first.discard(target)

@@ -323,7 +323,7 @@ class FrameDriver:
         sock.close()
 
     def _on_trouble(self) -> None:
-        """A socket reported that its interface went down or away, or a claim changed something."""
+        """A socket reported that its interface went down or away, or a frame changed something."""
         if self._retry_at is None and any(not sock.is_alive() for sock in self._sockets.values()):
             self._retry_at = monotonic()
         self.wake()
@@ -417,14 +417,13 @@ class _Reader:
             try:
                 frame = self._recv(MAX_FRAME_BYTES)
             except OSError:  # nothing left, or reported at the next reading
-                return
-            outcome = self._announcer.on_frame(self._index, frame, now=now)
-            if isinstance(outcome, Reply):
-                self._observer.dropped(DropReason.STALE)
-            elif isinstance(outcome, Claimed):
+                break
+            outcome = self._announcer.on_stale_frame(self._index, frame, now=now)
+            if isinstance(outcome, Claimed):
                 self._is_given(outcome)
             else:
                 self._handle(outcome)
+        self._on_trouble()
 
     def _limit(self, now: float) -> int:
         """Return how many frames to take: one, where the next would not be there yet."""

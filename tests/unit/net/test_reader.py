@@ -7,6 +7,7 @@ from typing import cast
 import pytest
 
 from ferrolb.l2 import Announcer, ArpPacket, Interface, encode_arp
+from ferrolb.l2.announcer import RETURN_S
 from ferrolb.model import InterfaceRule, MacAddress, ServiceKey
 from ferrolb.net.answering import STALL_S, Beat
 from ferrolb.net.frames import MAX_FRAMES, MAX_SINGLES, STEADY_S, _Reader
@@ -59,7 +60,7 @@ class ReaderOnSocket:
         self.troubles: list[str] = []
         self.now = 0.0
         self.beat = Beat()
-        announcer = Announcer(refresh_s=0)
+        announcer = self.announcer = Announcer(refresh_s=0)
         used = Interface(
             index=7, name="eth0", mac=MAC, link_local=None, has_arp=True, has_ndp=False
         )
@@ -200,3 +201,20 @@ def test_questions_that_waited_during_a_stall_are_dropped_and_claims_are_not(rea
     reader.sock.waiting.append(question())
     reader.wake()
     assert len(reader.sock.sent) == 1
+
+
+@pytest.mark.parametrize(("is_taken", "silent_s"), [(False, 0), (True, RETURN_S)])
+def test_one_announcement_follows_the_questions_of_a_stall(reader, is_taken, silent_s):
+    """It waits only for an heir that has the address, and must give it back first."""
+    announcer = reader.announcer
+    while (due := announcer.next_deadline()) is not None:
+        announcer.frames_to_send(now=due)
+    reader.observer.yields = lambda claimed: announcer.take_back(claimed.ip, now=reader.now)
+    reader.beat.at, reader.now = 10.0, 11.0
+    reader.sock.waiting += [question(), question(3), *is_taken * [claim()], question()]
+    reader.wake()
+    assert reader.troubles
+    assert announcer.next_deadline() == reader.now + silent_s
+    request, reply = announcer.frames_to_send(now=reader.now + silent_s)
+    assert request.ip == reply.ip == VIP
+    assert announcer.frames_to_send(now=reader.now + 1) == []

@@ -37,17 +37,19 @@ def returned_alone() -> FailoverWorld:
     return world
 
 
-@pytest.mark.parametrize("seed", [7, 26, 32, 402814447, 402814737])
+@pytest.mark.parametrize("seed", [7, 26, 32, 402814447, 402814737, 727641137])
 def test_random_pauses_around_a_return_cause_no_claims_by_turns(seed):
     breaches, trace = failover_soak.run_overloaded(seed)
     assert breaches == [], "\n".join(trace)
 
 
-def test_a_returned_owner_keeps_its_address_through_short_pauses():
+# after the longer pause the owner discards the probes that waited, and the next ones come too late
+@pytest.mark.parametrize(("pause_s", "then_s"), [(0.2, 0.01), (0.27, 0.001)])
+def test_a_returned_owner_keeps_its_address_through_short_pauses(pause_s, then_s):
     world = returned_alone()
     began = world.now
     for _ in range(40):
-        pause(world, OWNER, 0.2, then_s=0.01)
+        pause(world, OWNER, pause_s, then_s=then_s)
     world.run(1)
     assert [*world.owners().values()] == [{OWNER}]
     assert claimants(world, began) == {OWNER}

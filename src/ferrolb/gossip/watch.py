@@ -100,6 +100,13 @@ class _Pulse:
     damped_until: float = 0.0
     process: bytes | None = None
 
+    def set_role(self, neighbour: Neighbour) -> None:
+        """Follow its place on the ring. A ping that it no longer owes does not count as missed."""
+        self.is_reserve = neighbour.is_reserve
+        self.is_caller = neighbour.is_caller and not neighbour.is_reserve
+        if not self.is_caller and self.pings and self.pings[-1][0] == _CALL:
+            self.pings.clear()
+
     def patience_s(self, now: float) -> float:
         """How long it may be silent, from the first unanswered ping on."""
         return (self._misses(now) - 1) * PING_S + ANSWER_S
@@ -372,8 +379,7 @@ class Watch:
                     ping_from=_ping_template(one.node, to=me),
                     address=one.node.address,
                 )
-            pulse.is_reserve = one.is_reserve
-            pulse.is_caller = one.is_caller and not one.is_reserve
+            pulse.set_role(one)
 
     def _forget(self, number: int) -> None:
         del self._pulses[number]

@@ -2,6 +2,25 @@
 
 Pure: datagrams, stream bytes and `now` come in; datagrams, stream writes and membership events go
 out. Sockets are the shell's (`net`), and so is the cipher, which is handed in.
+
+Messages, compression, checksums, encryption (version 1, AES-GCM), suspicion, health score and the
+exchange of all state every 30 s are memberlist's. These differences are compatible:
+
+- Peers are joined in parallel, 32 at a time: a dead one takes 10 s.
+- Every probe interval probes a member. memberlist can skip one; with two members that doubles the
+  time to notice a death.
+- A member that is considered dead is notified when it pings. It can refute that at once, and not
+  up to 30 s later; two nodes answer meanwhile.
+- After a stall of its own, a member reads its sockets before it declares others dead: their
+  answers may be waiting there.
+- Answers to unknown addresses carry no gossip: a forged ping would get 70 times its length.
+- With fast failover, an ack names its process, so a quick restart is no false suspicion.
+- A member that pings several times a second gets gossip with only two answers a second: each
+  message is sent a few times only, and the others must hear it too.
+- Members that never answered a probe get at most half of the probes, and less than half of the
+  gossip: a host with the key can invent thousands, and hide the death of a real one.
+
+Sequence numbers begin at random, so an ack cannot be forged without seeing the ping.
 """
 
 from __future__ import annotations

@@ -7,6 +7,26 @@ development and test cluster, never a production one.
 `server` starts it, `app` takes each request: `requests` reads it, `access` decides whether it
 is allowed, `handlers` does it, `responses` words the answer. What a kind adds is in `kinds`,
 `definitions` and `services`. `cluster` holds what all of them share.
+
+docs/devserver.md has the main differences from a real API server. The smaller ones:
+
+- Requests: bodies are JSON, YAML, or the protobuf of `kubectl create`; answers are JSON. There are
+  no `/api/v1/watch/` paths, `/proxy`, `/binding`, `/eviction` or `namespaces/finalize`. `/log`
+  serves whole files from `--pod-logs`.
+- Built-in kinds: the creator of a Node also owns its status. A `generation` sent for a kind
+  without one is dropped. Of a webhook registration, only missing fields are refused.
+- Definitions take effect at once. Schemas of `metadata.name` and rare formats are not enforced.
+  Embedded objects are stored as they come.
+- CEL: a `date-time` or `duration` is a string, and lists of type set or map are compared in order.
+  Functions for quantities, URLs, formats and semantic versions are missing. `find` and `findAll`
+  run on Python's engine. Patterns that grow too large are refused.
+- Lists: a continue token fits its own list only. Selectors have no `>` and `<`.
+- Server-side apply: applying the status of a missing Service is a 404, not a 422. A set with an
+  entry twice is owned as one value. No manager owns an empty list of rules in a role.
+- Refusals: fields of a quoted object, and warnings, come in another order.
+- Tokens end with their account at once, and have at most 16,384 characters. Secrets of type
+  `kubernetes.io/service-account-token` stay empty, there is no `default` account, and the signing
+  keys are not published. The kubeconfig's user is in `system:masters`.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 Everything here is a function of its arguments: `now` is monotonic seconds, and chance is drawn from
 a rule's seed, so that the same requests in the same order meet the same faults again.
+
+A rule is a `FaultRule` as JSON, with the class name of its action as `type`. All matching delays
+apply, then the oldest other action. Discovery, health and `/metrics` never fail, and refused
+requests are not counted there.
 """
 
 from __future__ import annotations

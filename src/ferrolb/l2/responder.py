@@ -1,4 +1,10 @@
-"""One interface: what is answered through it, and how a frame that came in is judged."""
+"""One interface: what is answered through it, and how a frame that came in is judged.
+
+A probe for duplicate addresses (RFC 4862 section 5.4.3) is answered to ff02::1 with Solicited=0 and
+Override=1; one that was sent to this node's MAC address is answered to its sender's. Neighbor
+unreachability probes are answered, and never sent. ARP replies are never broadcast on request (RFC
+5227 section 2.6).
+"""
 
 from __future__ import annotations
 

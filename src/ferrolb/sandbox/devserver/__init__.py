@@ -20,6 +20,8 @@ docs/devserver.md has the main differences from a real API server. The smaller o
 - CEL: a `date-time` or `duration` is a string, and lists of type set or map are compared in order.
   Functions for quantities, URLs, formats and semantic versions are missing. `find` and `findAll`
   run on Python's engine. Patterns that grow too large are refused.
+- Watches: an unknown `resourceVersion` ends with 410 because the server may have restarted without
+  `--data`, and the client would wait for hours.
 - Lists: a continue token fits its own list only. Selectors have no `>` and `<`.
 - Server-side apply: applying the status of a missing Service is a 404, not a 422. A set with an
   entry twice is owned as one value. No manager owns an empty list of rules in a role.

@@ -3,6 +3,9 @@
 The name is the field's: what controller authors call a control plane without nodes. The binaries
 are named by `KUBEBUILDER_ASSETS`, or built by `scripts/build_envtest.sh`. A running one looks like
 a dev API server from outside: same start, same kubeconfig, same end.
+
+The Service `kubernetes` has no endpoint, as no Pod could reach a server on the host's loopback.
+Without the controller manager, deleted Namespaces stay and owner references do nothing.
 """
 
 from __future__ import annotations

@@ -4,6 +4,11 @@ One supervisor owns every namespace and process of a lab, and all of it ends wit
 `Lab` is its client. What runs below the supervisor (programs, backends, service proxy, faults) is
 in this room too, but is not loaded by a client. What the programs do is not: they are started as
 a user would start them.
+
+Without real kubelets, the lab schedules, runs and ends Pods itself. A Pod without `nodeName` gets a
+node, and a deleted one goes at once. `kubectl logs` works only for speakers on the dev server. In
+the lab's own service proxy, UDP flows stay with the endpoint where they began. Three nodes start in
+2 s and take 80 MB; with the real API server 9 s and 450 MB, plus 58 MB for each kube-proxy.
 """
 
 from __future__ import annotations

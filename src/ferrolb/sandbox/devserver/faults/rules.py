@@ -6,6 +6,8 @@ a rule's seed, so that the same requests in the same order meet the same faults 
 A rule is a `FaultRule` as JSON, with the class name of its action as `type`. All matching delays
 apply, then the oldest other action. Discovery, health and `/metrics` never fail, and refused
 requests are not counted there.
+
+A `Cut` with `InBody` and the watch actions also reach watches that are already open.
 """
 
 from __future__ import annotations

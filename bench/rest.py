@@ -9,6 +9,7 @@ from typing import Final
 
 import click
 
+from bench.bare_pings import MEMBERS, bare_pings
 from bench.cases import compile_programs
 from bench.programs import ROOT, BenchError
 from bench.usage import usage_of
@@ -33,7 +34,7 @@ _START_S: Final = 180
 _AWAIT_READY: Final = (
     f"curl -sf --retry {_START_S} --retry-delay 1 --retry-all-errors http://127.0.0.1:17472/readyz"
 )
-"""Fifty speakers that share two cores may start more slowly than a `Stage` waits."""
+"""The last speakers of a lab may still be starting when it is up."""
 
 _SETTLE_S: Final = 5.0
 _SETTLE_PER_NODE_S: Final = 0.3
@@ -54,7 +55,8 @@ def main(*, nodes: tuple[int, ...], seconds: int, kills: int, page: Path) -> Non
     if not _TABLE.search(page.read_text(encoding="utf-8")):
         raise click.UsageError(f"{page} has no table between <!-- rest --> and its end")
     compile_programs()
-    rows = [*_HEAD]
+    cpu_percent, datagrams = bare_pings(seconds)
+    rows = [*_HEAD, f"| bare loop | {MEMBERS} | {cpu_percent:.2f} | {datagrams:.0f} |  |  |  |"]
     click.echo("\n".join(rows))
     for count in sorted(set(nodes)):
         for name, command in speakers.items():
@@ -84,8 +86,6 @@ def _speakers() -> dict[str, tuple[str, ...]]:
 
 def measure(command: tuple[str, ...], nodes: int, *, seconds: int, kills: int) -> list[str]:
     """Run a lab, and return the figures of the speaker that used the most, as table cells."""
-    if not kills:  # many starting speakers would starve the lab's supervisor and API server
-        command = ("nice", *command)
     options = LabOptions(
         name=f"rest-{os.getpid()}", nodes=nodes, kube_proxy=ProxyKind.NONE, speaker_command=command
     )

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 _ANSWER_S: Final = 30.0
 """Seconds for an ordinary answer; the slowest, starting a speaker, takes about one."""
 _UP_S: Final = 60.0
-"""Seconds for a lab to be ready; 50 nodes on a busy machine take a third of it."""
+"""Seconds for a starting lab to report its next step."""
 _DOWN_S: Final = 15.0
 
 Progress = Callable[[str], None]

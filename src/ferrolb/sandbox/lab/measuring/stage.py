@@ -32,6 +32,10 @@ SETTLE_S: Final = 1.5
 PROBE_S: Final = 0.005
 """From one question for an address to the next."""
 
+_MANY_NODES: Final = 10
+_MANY_PROBE_S: Final = 0.1
+"""The same with more nodes: each question wakes every speaker, and they share this machine."""
+
 _ASKER_NUMBER: Final = 251
 """Last byte of the addresses of the requesters in latency measurements."""
 _ASKER_MAC: Final = MacAddress(bytes.fromhex("02fe000000fb"))
@@ -205,7 +209,8 @@ class Stage:
 
     def stir(self) -> None:
         """Undo `calm`."""
-        self.judge.resume(interval_s=PROBE_S)
+        is_large = len(self.status.nodes) > _MANY_NODES
+        self.judge.resume(interval_s=_MANY_PROBE_S if is_large else PROBE_S)
 
     def verdict(self, bounds: Bounds | None = None) -> JsonObject:
         """Watch on until the last fault is no excuse any more, and say which invariants broke.

@@ -46,7 +46,8 @@ _POLL_S: Final = 0.02
 _SERVER_S: Final = 50.0
 """Seconds for a server or a speaker to answer; a real API server takes four on an idle machine."""
 _CROWD: Final = 10
-"""Speakers that start at the same time; in a cluster each has a machine of its own for that."""
+"""Speakers that start at the same time. Further ones start one by one: on shared cores, a crowd
+delays the running speakers, whose false suspicions then use up the rest of the CPU."""
 _FAREWELL_S: Final = 2.0
 """How long a supervisor that could not start waits to be asked why."""
 _RESOLVER: Final = Path("/etc/resolv.conf")
@@ -210,13 +211,14 @@ class _Supervisor:
             write_secret(self._folder / SECRET_FOLDER)
             for number, node in enumerate(self._topology.nodes):
                 if number >= _CROWD:
-                    earlier = self._topology.nodes[number - _CROWD].name
+                    earlier = self._topology.nodes[number - 1].name
                     await self._programs[f"speaker-{earlier}"].reaches(
                         partial(is_ready, earlier),
                         lacking="was not ready",
                         within_s=_SERVER_S,
                         every_s=LOOK_S,
                     )
+                    self._progress.say(f"the speaker of {earlier} is ready")
                 argv, environment = self._commands.speaker(node)
                 await self._add(f"speaker-{node.name}", argv, node.name, environment)
             what = " ".join(options.speaker_command) or "ferrolb speaker"

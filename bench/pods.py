@@ -46,6 +46,10 @@ _SETTLE_S: Final = 6
 _TOP_S: Final = 20
 """Two periods of the liveness probe."""
 _WAIT_S: Final = 120
+_CROWD: Final = 10
+_STEP: Final = 4
+"""Beyond the first crowd, so many speakers start at a time: fifty at once overload two cores."""
+_LATER: Final = "example.org/later:NoSchedule"
 _CTR: Final = ("ctr", "--namespace=k8s.io")
 
 
@@ -105,7 +109,7 @@ def measure_pods_at_rest(folder: Path, nodes: int, progress: "Progress") -> Meas
             progress.step(f"pods: {manifest.name} at rest on {nodes} nodes")
             if installed is not None:
                 pods.uninstall(installed)
-            pods.install(installed := manifest)
+            pods.install_gradually(installed := manifest)
             figures |= {f"{name}_{figure}": value for figure, value in pods.top().items()}
     return Measurement(case=Case.PODS_REST, services=nodes, figures=figures, server=Server.REAL)
 
@@ -170,6 +174,18 @@ class _Pods:
             if time.monotonic() - since > _WAIT_S:
                 raise BenchError(f"{address} is not reached")
         return {"pods_ready_s": ready_s, "reachable_s": time.monotonic() - since}
+
+    def install_gradually(self, manifest: Path) -> None:
+        """Install it on the first nodes, then admit the others step by step."""
+        later = [node.name for node in self._lab.status().nodes[_CROWD:]]
+        if later:
+            self._kubectl("taint", "nodes", *later, _LATER)
+        self.install(manifest)
+        for first in range(0, len(later), _STEP):
+            names = later[first : first + _STEP]
+            self._kubectl("taint", "nodes", *names, f"{_LATER}-")
+            ready = f"--for=jsonpath={{.status.numberReady}}={_CROWD + first + len(names)}"
+            self._kubectl("wait", _PROGRAMS[1], _SYSTEM, ready, f"--timeout={_WAIT_S}s")
 
     def uninstall(self, manifest: Path) -> None:
         """Undo `install`."""

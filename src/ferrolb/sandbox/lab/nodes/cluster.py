@@ -44,7 +44,9 @@ if TYPE_CHECKING:
     from ferrolb.sandbox.lab.supervising.programs import Program
 
 _READY_S: Final = 90.0
-"""Seconds from the kubelets' start until every node is ready; an idle machine takes ten."""
+"""Seconds from the kubelets' start until their nodes are ready; an idle machine takes ten."""
+_CROWD: Final = 10
+"""Nodes that boot or join at the same time; more would starve the API server."""
 _POD_S: Final = 30.0
 _POLL_S: Final = 0.1
 
@@ -87,8 +89,11 @@ class RealCluster:
         """Open the API server's way to the nodes; it has to be there before the API server is."""
         await self._egress.open(self._access.egress)
 
-    async def boot(self) -> None:
+    async def boot(self, say: Callable[[str], None]) -> None:
         """Boot every node and give it its images; no API server is needed yet.
+
+        Args:
+            say: reports progress.
 
         Raises:
             LabError: that failed.
@@ -105,23 +110,36 @@ class RealCluster:
             await asyncio.to_thread(write_images, layer, node.host.name, own)
             await node.load([own, *(image.absolute() for image in self._options.images)])
 
-        await asyncio.gather(*map(start, self.nodes.values()))
+        for names in self._crowds():
+            await asyncio.gather(*(start(self.nodes[name]) for name in names))
+            say(f"nodes booted, images loaded: {', '.join(names)}")
 
-    async def join(self, client: ApiClient, group: asyncio.TaskGroup) -> None:
-        """Let every node join the cluster, and wait until all are ready.
+    async def join(
+        self, client: ApiClient, group: asyncio.TaskGroup, say: Callable[[str], None]
+    ) -> None:
+        """Let every node join the cluster, and wait until all are ready; `say` reports progress.
 
         Raises:
             LabError: they are not in time.
         """
         self._client = client
-        for name, node in self.nodes.items():
-            kubelet = Kubeconfig(self._access.kubelet_kubeconfig(name))
-            node.give_kubeconfigs(kubelet, Kubeconfig(self._access.proxy_kubeconfig))
-            await node.join()
         reflector = Reflector(client, PODS, self._pods, decode=decode_pod)
         group.create_task(reflector.run(), name="reflector pods")
+        for names in self._crowds():
+            await self._join(names)
+            say(f"nodes ready: {', '.join(names)}")
+
+    def _crowds(self) -> list[list[str]]:
+        names = [*self.nodes]
+        return [names[first : first + _CROWD] for first in range(0, len(names), _CROWD)]
+
+    async def _join(self, names: Sequence[str]) -> None:
+        for name in names:
+            node, kubelet = self.nodes[name], Kubeconfig(self._access.kubelet_kubeconfig(name))
+            node.give_kubeconfigs(kubelet, Kubeconfig(self._access.proxy_kubeconfig))
+            await node.join()
         deadline = asyncio.get_running_loop().time() + _READY_S
-        while waiting := [name for name in self.nodes if not await self._is_ready(name)]:
+        while waiting := [name for name in names if not await self._is_ready(name)]:
             if asyncio.get_running_loop().time() > deadline:
                 words = self.programs[f"kubelet-{waiting[0]}"].last_words()
                 raise LabError(f"not ready after {_READY_S:.0f} s: {', '.join(waiting)}\n{words}")

@@ -134,8 +134,7 @@ class _Supervisor:
                     cluster: Cluster = await self._simulate(client, group)
                 else:
                     cluster = self._real
-                    await self._real.join(client, group)
-                    self._progress.say("nodes ready")
+                    await self._real.join(client, group, self._progress.say)
                 self._register(access, cluster)
                 self._progress.ready()
                 await asyncio.Event().wait()  # until cancelled: the client lives as long
@@ -143,8 +142,7 @@ class _Supervisor:
     async def _boot_nodes(self) -> None:
         if self._real is not None:
             self._programs.update(self._real.programs)
-            await self._real.boot()
-            self._progress.say("nodes booted, images loaded")
+            await self._real.boot(self._progress.say)
 
     async def _simulate(self, client: ApiClient, group: asyncio.TaskGroup) -> ClusterKeeper:
         """Register nodes, serve pods and Services, start controller and speakers."""

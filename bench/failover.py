@@ -236,10 +236,13 @@ def section(found: Results) -> Iterator[str]:
 
 
 def _resting(measured: Sequence[tuple[Run, Parts]]) -> Iterator[str]:
-    yield from ("", "| | CPU, % | packets a second |", "|---|---|---|")
-    for run, (part, *_) in measured:
-        if run.what is Measured.REST:
-            yield f"| {run.title} | {part['cpu_percent']} | {part['packets_per_s']} |"
+    rows = [
+        f"| {run.title} | {part['cpu_percent']} | {part['packets_per_s']} |"
+        for run, (part, *_) in measured
+        if run.what is Measured.REST
+    ]
+    if rows:
+        yield from ("", "| | CPU, % | packets a second |", "|---|---|---|", *rows)
 
 
 def series(parts: Parts) -> dict[str, list[float]]:

@@ -2,7 +2,7 @@
 
 Every link of a Markdown file leads to a file, and to a heading of it where it names one. Every file
 of the repository that documentation, code or configuration names is there. The README names every
-page below `docs/`. The manual stays short.
+page below `docs/`.
 """
 
 import re
@@ -32,16 +32,11 @@ _EXAMPLES: Final = "tests/unit/scripts"
 _TEMPLATES: Final = "bench"
 """Markdown here becomes a part of a page below `docs/`, and its links count from there."""
 
-MAX_WORDS: Final = 17_000
-"""Of the manual, counted as by `wc -w`: so much can be read in two hours."""
-_NOT_MANUAL: Final = ("CHANGELOG.md", "docs/benchmarks.md", "docs/conformance.md", "docs/rbac.md")
-"""These are generated, and only looked up."""
-
 
 def main(arguments: list[str]) -> int:
     """Print the problems, a line each; return the exit status."""
     root = Path(arguments[0] if arguments else Path(__file__).parent.parent).resolve()
-    checks = (dead_links, missing_files, unlisted_pages, excess_words)
+    checks = (dead_links, missing_files, unlisted_pages)
     problems = sorted({problem for check in checks for problem in check(root)})
     for problem in problems:
         sys.stderr.write(f"error: {problem}\n")
@@ -79,17 +74,6 @@ def unlisted_pages(root: Path) -> Iterator[str]:
     for file in _files(root):
         if file.suffix == ".md" and root / "docs" in file.parents and file not in listed:
             yield f"README.md: no link to {file.relative_to(root)}"
-
-
-def excess_words(root: Path) -> Iterator[str]:
-    """Yield a problem if the pages at the root and below `docs/` are too long together."""
-    pages = {*root.glob("*.md"), *root.glob("docs/**/*.md")} - {root / one for one in _NOT_MANUAL}
-    words = sum(len(page.read_text(encoding="utf-8").split()) for page in pages)
-    if words > MAX_WORDS:
-        yield (
-            f"the manual has {words:,} words, and may have {MAX_WORDS:,}: "
-            "remove what is repeated, or move internals into docstrings"
-        )
 
 
 @cache

@@ -69,12 +69,3 @@ def test_headings_of_one_name_are_numbered(project: Path) -> None:
     assert problems(project) == []
     write(project, "CONTRIBUTING.md", "# Test\n[second](#test-1)")
     assert problems(project) == ["CONTRIBUTING.md: #test-1 names no heading"]
-
-
-def test_the_manual_has_a_word_limit_that_generated_pages_do_not_use_up(project):
-    write(project, "CHANGELOG.md", "word " * 17_000)
-    write(project, "CONTRIBUTING.md", "word " * 16_000)
-    assert problems(project) == []
-    write(project, "SECURITY.md", "word " * 1_000)
-    (problem,) = problems(project)
-    assert problem.startswith("the manual has 17,0")

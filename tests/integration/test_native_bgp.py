@@ -33,7 +33,7 @@ def peer(name: str, to: Router, **fields) -> BgpPeer:
 
 
 def speaker(*peers: BgpPeer, listen_port: int = 0) -> NativeBgp:
-    bgp = NativeBgp(node=NodeName("n1"), addresses_beside=lambda _: (), listen_port=listen_port)
+    bgp = NativeBgp(node=NodeName("n1"), listen_port=listen_port)
     bgp.set_peers(peers)
     return bgp
 
@@ -230,7 +230,7 @@ async def test_with_graceful_restart_a_session_waits_until_all_routes_are_known(
     """Its End-of-RIB would remove the routes that are still missing."""
     decided = asyncio.Event()
     async with router() as a, router() as b:
-        bgp = NativeBgp(node=NodeName("n1"), addresses_beside=lambda _: (), decided=decided)
+        bgp = NativeBgp(node=NodeName("n1"), decided=decided)
         bgp.set_peers([peer("a", a, is_graceful_restart=True), peer("b", b)])
         bgp.set_routes(WEB, told(ONE))
         async with in_background(bgp.run()):

@@ -4,12 +4,13 @@ import asyncio
 import ctypes
 import json
 import sys
-from ipaddress import ip_network
+from ipaddress import ip_address, ip_network
 
 import msgspec
 
 from ferrolb.config import BgpConfig, read_bfd_profile, read_peer
 from ferrolb.model import Route
+from ferrolb.net import LinkMonitor
 from ferrolb.speaker.bgp.native import NativeBgp
 from ferrolb.telemetry import configure_logging
 
@@ -21,15 +22,18 @@ def configure(bgp, *, peers, profiles, prefixes):
             bfd_profiles=tuple(read_bfd_profile(one)[0] for one in profiles),
         )
     )
-    bgp.set_routes(
-        "web", {name: (Route(prefix=ip_network(one)),) for name, one in prefixes.items()}
-    )
+    routes = {
+        name: tuple(Route(prefix=ip_network(one)) for one in text.split())
+        for name, text in prefixes.items()
+    }
+    bgp.set_routes("web", routes)
 
 
 def sessions(bgp):
     return {
         router.peer.name: {
             "established": router.record.session and router.record.since,
+            "versions": sorted(router.versions),
             "error": router.record.error,
             **(msgspec.to_builtins(bgp.bfd.status_of(router)) or {}),
         }
@@ -42,18 +46,22 @@ async def main():
     reader = asyncio.StreamReader()
     loop = asyncio.get_running_loop()
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
-    bgp = NativeBgp(node="n1", addresses_beside=lambda _: ())
+    bgp = NativeBgp(node="n1")
     async with asyncio.TaskGroup() as group:
+        links = group.create_task(LinkMonitor(bgp.set_links).run())
         running = group.create_task(bgp.run())
         while line := await reader.readline():
             match json.loads(line):
                 case {"configure": objects}:
                     configure(bgp, **objects)
+                case {"node": addresses}:
+                    bgp.set_node_addresses(tuple(map(ip_address, addresses)))
                 case {"stall": seconds}:
                     ctypes.PyDLL(None).sleep(seconds)  # keeps the interpreter's lock
             sys.stdout.write(json.dumps(sessions(bgp)) + "\n")
             sys.stdout.flush()
         running.cancel()
+        links.cancel()
 
 
 asyncio.run(main())

@@ -18,7 +18,7 @@ from ferrolb.bgp.errors import BgpError
 from ferrolb.bgp.fsm import State
 from ferrolb.bgp.negotiation import PeerSettings, Session
 from ferrolb.bgp.notification import Notification
-from ferrolb.bgp.own_addresses import next_hops
+from ferrolb.bgp.own_addresses import next_hops, node_identifier, rank_addresses
 from ferrolb.bgp.peer import Peer
 from ferrolb.bgp.routes import Routes
 from ferrolb.bgp.values import (
@@ -27,6 +27,7 @@ from ferrolb.bgp.values import (
     Dial,
     Drop,
     Event,
+    NextHopsChanged,
     SessionEnded,
     SessionUp,
     Unanswered,
@@ -43,6 +44,7 @@ __all__ = [
     "ErrorCode",
     "Event",
     "MessageType",
+    "NextHopsChanged",
     "Notification",
     "OpenError",
     "PathAttributes",
@@ -59,4 +61,6 @@ __all__ = [
     "encode_router_solicitation",
     "is_router_advertisement",
     "next_hops",
+    "node_identifier",
+    "rank_addresses",
 ]

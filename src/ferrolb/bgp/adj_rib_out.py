@@ -40,7 +40,7 @@ class Outbound:
     asn: int
     """Ours, as the peer sees it."""
     next_hops: Mapping[AddressFamily, IPAddress]
-    """Own address for each family that the session carries."""
+    """Own address for each family; routes of a family without one are withdrawn."""
     max_bytes: int = MESSAGE_MAX_BYTES
     is_draining: bool = False
 
@@ -124,7 +124,8 @@ class AdjRibOut:
         """
         groups: dict[int, tuple[PathAttributes, list[Prefix]]] = {}
         gone: list[Prefix] = []
-        told, wanted = self._sent, self._wanted
+        told = self._sent
+        wanted = self._wanted if self._family in outbound.next_hops else {}
         for prefix in self._changed:
             new = wanted.get(prefix)
             if new is None:
@@ -149,9 +150,11 @@ class AdjRibOut:
         equal: dict[PathAttributes, list[Prefix]] = {}
         for attributes, prefixes in groups:
             equal.setdefault(attributes, []).extend(prefixes)
-        next_hop = outbound.next_hops[self._family]
-        is_plain = self._family is AddressFamily.IPV4 and next_hop.version == 4
+        is_plain = self._family is AddressFamily.IPV4 and (
+            self._family not in outbound.next_hops or outbound.next_hops[self._family].version == 4
+        )
         for attributes, prefixes in equal.items():
+            next_hop = outbound.next_hops[self._family]
             complete = outbound.complete(attributes, next_hop)
             rest = encode_attributes(complete, outbound.terms)
             head = b"" if is_plain else reach_header(self._family, next_hop)

@@ -33,7 +33,15 @@ from ferrolb.bgp.notification import (
 from ferrolb.bgp.opening import OpenMessage, decode_open, encode_open
 from ferrolb.bgp.reachability import FAMILIES
 from ferrolb.bgp.update import decode_update
-from ferrolb.bgp.values import ConnectionId, Dial, Drop, SessionEnded, SessionUp, Unanswered
+from ferrolb.bgp.values import (
+    ConnectionId,
+    Dial,
+    Drop,
+    NextHopsChanged,
+    SessionEnded,
+    SessionUp,
+    Unanswered,
+)
 from ferrolb.due import earliest
 
 if TYPE_CHECKING:
@@ -64,6 +72,9 @@ class Connection:
     def __init__(self, context: Context, *, is_dialed: bool) -> None:
         self.state = State.IDLE
         self._next_hops: Mapping[AddressFamily, IPAddress] = {}
+        self._settings = context.settings
+        self._first_hops: Mapping[AddressFamily, IPAddress] = {}
+        """With `_settings`, what our OPEN was made from."""
         self._context = context
         self._is_dialed = is_dialed
         self._retry_at: float | None = None
@@ -84,8 +95,21 @@ class Connection:
 
     def connected(self, next_hops: Mapping[AddressFamily, IPAddress], *, now: float) -> None:
         """TCP stands."""
-        self._next_hops = next_hops
+        self._settings = self._context.settings
+        self._first_hops = self._next_hops = next_hops
         self.step(Input.TCP_UP, now=now)
+
+    def set_next_hops(self, next_hops: Mapping[AddressFamily, IPAddress]) -> None:
+        """Send the routes again whose next hop has changed; withdraw those that have none."""
+        self._next_hops = next_hops
+        if self.session is None:
+            return
+        before, self.session = self.session.next_hops, self.session.with_next_hops(next_hops)
+        if self.state is State.ESTABLISHED and self.session.next_hops != before:
+            for family in self.session.families:
+                if self.session.next_hops.get(family) != before.get(family):
+                    self._context.routes.repeat(family)
+            self._context.events.append(NextHopsChanged(self.session))
 
     def stop(self, reason: Notification, *, now: float) -> None:
         """End the connection so that the peer drops the routes."""
@@ -229,15 +253,17 @@ class Connection:
 
     def _read_open(self, message: OpenMessage, rival: Connection, *, now: float) -> None:
         """Agree with the peer, and on which of two connections stays (RFC 4271 section 6.8)."""
-        settings = self._context.settings
+        settings = self._settings
         if self._is_plain:  # what is used, both sides must have announced (RFC 5492 section 3)
             message = replace(message, capabilities=Capabilities())
-        self.session = negotiate(settings, self._next_hops, message)
+        self.session = negotiate(settings, self._first_hops, message).with_next_hops(
+            self._next_hops
+        )
         self._framer.max_bytes = self.session.max_bytes
         if rival.state < State.OPEN_CONFIRM:
             return
         # that of the higher identifier's owner; of equal ones, the higher AS (RFC 6286 section 2.3)
-        ours = own_identifier(settings, self._next_hops)
+        ours = own_identifier(settings, self._first_hops)
         is_ours = (ours, settings.asn) > (message.router_id, message.asn)
         if rival.state is State.ESTABLISHED or is_ours is not self._is_dialed:
             detail = "another connection stays"
@@ -264,7 +290,7 @@ class Connection:
                 self._context.events.append(Dial(connection_id))
             case Action.SEND_OPEN:
                 is_first = not self._context.has_had_session
-                message = own_open(self._context.settings, self._next_hops, has_restarted=is_first)
+                message = own_open(self._settings, self._first_hops, has_restarted=is_first)
                 self._is_plain = self._context.is_plain
                 self._send(MessageType.OPEN, encode_open(message, is_plain=self._is_plain))
             case Action.SEND_KEEPALIVE:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from ipaddress import IPv4Address
 from typing import TYPE_CHECKING, Final
 
@@ -43,6 +43,7 @@ class PeerSettings:
     node_id: IPv4Address = _NODE_ID
     """Where there is none: anything that no other node has."""
     families: frozenset[AddressFamily]
+    """All are offered, also one that has no next hop yet: an OPEN cannot be amended."""
     hold_time_s: int = 90
     """0: a router that has died is never noticed."""
     keepalive_time_s: float | None = None
@@ -52,6 +53,8 @@ class PeerSettings:
     has come back; longer saves a packet."""
     is_graceful_restart: bool = False
     restart_time_s: int = RESTART_TIME_S
+    is_over_ipv6: bool = False
+    """IPv6 next hops for IPv4 are offered even while there is an IPv4 address, as it may go."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,8 +63,10 @@ class Session:
 
     peer: OpenMessage
     terms: SessionTerms
+    families: frozenset[AddressFamily]
+    """Those that both sides have offered."""
     next_hops: Mapping[AddressFamily, IPAddress]
-    """Own address for each family whose routes are exchanged."""
+    """Own address for each of them that has one. Routes of the others are withheld."""
     hold_time_s: int
     keepalive_time_s: float
     """0: none is sent."""
@@ -70,6 +75,18 @@ class Session:
     """The peer keeps the routes when the connection is lost (RFC 4724)."""
     is_graceful_notification: bool = False
     """It also keeps them after a NOTIFICATION, except a hard reset (RFC 8538)."""
+    has_extended_next_hop: bool = False
+    """IPv4 routes may have an IPv6 next hop (RFC 8950)."""
+
+    def with_next_hops(self, next_hops: Mapping[AddressFamily, IPAddress]) -> Session:
+        """Return the session with those of the next hops that the peer can use."""
+        usable = {
+            family: hop
+            for family, hop in next_hops.items()
+            if family in self.families
+            and (self.has_extended_next_hop or not _is_extended(family, hop))
+        }
+        return replace(self, next_hops=usable)
 
 
 def own_identifier(
@@ -88,22 +105,21 @@ def own_open(
     has_restarted: bool = False,
 ) -> OpenMessage:
     """Return the OPEN to send."""
-    usable = settings.families & next_hops.keys()
     restart = GracefulRestart(
         time_s=settings.restart_time_s,
         has_restarted=has_restarted,
         has_notification=True,
-        forwarding=frozenset(usable),  # the node forwards without the speaker
+        forwarding=settings.families,  # the node forwards without the speaker
     )
     return OpenMessage(
         asn=settings.asn,
         hold_time_s=settings.hold_time_s,
         router_id=own_identifier(settings, next_hops),
         capabilities=Capabilities(
-            families=frozenset(usable),
+            families=settings.families,
             has_route_refresh=True,
             has_extended_message=True,
-            has_extended_next_hop=any(_is_extended(f, next_hops[f]) for f in usable),
+            has_extended_next_hop=_offers_extended_next_hop(settings, next_hops),
             graceful_restart=restart if settings.is_graceful_restart else None,
         ),
     )
@@ -124,29 +140,37 @@ def negotiate(
     if is_internal and peer.router_id == own_identifier(settings, next_hops):  # RFC 6286 2.2
         raise _error(OpenError.BAD_IDENTIFIER, f"BGP identifier {peer.router_id} is ours")
     theirs = peer.capabilities
-    usable = {
-        family: next_hops[family]
-        for family in settings.families & next_hops.keys() & theirs.usable_families
-        if theirs.has_extended_next_hop or not _is_extended(family, next_hops[family])
-    }
-    if not usable:
-        wanted_first = min(settings.families, key=lambda family: family.afi)
-        missing = bytes((CapabilityCode.MULTIPROTOCOL, 4, 0, wanted_first.afi, 0, 1))
-        raise _error(OpenError.UNSUPPORTED_CAPABILITY, "no address family in common", missing)
     hold_time_s = min(settings.hold_time_s, peer.hold_time_s)
     restart = theirs.graceful_restart if settings.is_graceful_restart else None
-    return Session(
+    session = Session(
         peer=peer,
         terms=SessionTerms(
             is_internal=is_internal, has_four_octet_as=theirs.four_octet_as is not None
         ),
-        next_hops=usable,
+        families=settings.families & theirs.usable_families,
+        next_hops={},
         hold_time_s=hold_time_s,
         keepalive_time_s=_keepalive_time(settings, hold_time_s),
         max_bytes=EXTENDED_MAX_BYTES if theirs.has_extended_message else MESSAGE_MAX_BYTES,
         is_graceful_restart=restart is not None,
         is_graceful_notification=restart is not None and restart.has_notification,
-    )
+        has_extended_next_hop=(
+            theirs.has_extended_next_hop and _offers_extended_next_hop(settings, next_hops)
+        ),
+    ).with_next_hops(next_hops)
+    if not session.next_hops:
+        wanted_first = min(settings.families, key=lambda family: family.afi)
+        missing = bytes((CapabilityCode.MULTIPROTOCOL, 4, 0, wanted_first.afi, 0, 1))
+        raise _error(OpenError.UNSUPPORTED_CAPABILITY, "no address family in common", missing)
+    return session
+
+
+def _offers_extended_next_hop(
+    settings: PeerSettings, next_hops: Mapping[AddressFamily, IPAddress]
+) -> bool:
+    hop = next_hops.get(AddressFamily.IPV4)
+    is_needed = hop is not None and _is_extended(AddressFamily.IPV4, hop)
+    return AddressFamily.IPV4 in settings.families and (is_needed or settings.is_over_ipv6)
 
 
 def _keepalive_time(settings: PeerSettings, hold_time_s: int) -> float:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ferrolb.bgp.connection import Connection
@@ -13,6 +14,7 @@ from ferrolb.due import earliest
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
+    from ipaddress import IPv4Address
 
     from ferrolb.bgp.constants import AddressFamily
     from ferrolb.bgp.negotiation import PeerSettings
@@ -98,6 +100,18 @@ class Peer:
         if not is_wanted or self._accepted.id is not None:
             return None
         return self._accepted.accept(next_hops, now=now)
+
+    def on_next_hops(
+        self, connection: ConnectionId, next_hops: Mapping[AddressFamily, IPAddress]
+    ) -> list[Event]:
+        """Use these own addresses from now on. The session stays, and UPDATEs tell the peer."""
+        if (found := self._find(connection)) is not None:
+            found.set_next_hops(next_hops)
+        return self._take_events()
+
+    def set_node_id(self, node_id: IPv4Address) -> None:
+        """Change `PeerSettings.node_id` for later connections."""
+        self._context.settings = replace(self._context.settings, node_id=node_id)
 
     def on_closed(self, connection: ConnectionId, *, now: float) -> list[Event]:
         """Take note that a connection has ended, or could not be made."""

@@ -68,7 +68,7 @@ class Routes:
         """Send all routes on a new session."""
         for routes in self._families.values():
             routes.forget_told()
-        self._unfinished = sorted(session.next_hops, key=lambda family: family.afi)
+        self._unfinished = sorted(session.families, key=lambda family: family.afi)
 
     def end(self) -> None:
         """Take note that the peer has forgotten everything."""
@@ -84,9 +84,9 @@ class Routes:
             max_bytes=session.max_bytes,
             is_draining=self._is_draining,
         )
-        for family in session.next_hops:
-            if not self._families[family].is_settled:
-                return self._families[family].take_updates(outbound)
+        for family, routes in self._families.items():
+            if family in session.families and not routes.is_settled:
+                return routes.take_updates(outbound)
         if self._unfinished:
             return iter((end_of_rib(self._unfinished.pop(0)),))
         return None

@@ -40,6 +40,13 @@ class SessionUp:
 
 
 @dataclass(frozen=True, slots=True)
+class NextHopsChanged:
+    """The established session continues with other next hops, or for other families."""
+
+    session: Session
+
+
+@dataclass(frozen=True, slots=True)
 class Unanswered:
     """The peer has been silent for another `ANSWER_S`; attempts go on."""
 
@@ -58,7 +65,7 @@ class SessionEnded:
     """What was wrong with the peer's message, if that was the cause."""
 
 
-Event: TypeAlias = Dial | Drop | SessionUp | SessionEnded | Unanswered
+Event: TypeAlias = Dial | Drop | SessionUp | NextHopsChanged | SessionEnded | Unanswered
 
 
 @dataclass(slots=True)

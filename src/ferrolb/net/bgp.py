@@ -11,7 +11,16 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from typing_extensions import override
 
-from ferrolb.bgp import Cease, Dial, Drop, SessionEnded, SessionUp, Unanswered, next_hops
+from ferrolb.bgp import (
+    Cease,
+    Dial,
+    Drop,
+    NextHopsChanged,
+    SessionEnded,
+    SessionUp,
+    Unanswered,
+    next_hops,
+)
 from ferrolb.net.address import socket_address
 from ferrolb.net.bgp_socket import BgpSocketError, destination_of, open_bgp_socket
 
@@ -40,7 +49,7 @@ class ConnectFailed:
     reason: str
 
 
-BgpNews: TypeAlias = SessionUp | SessionEnded | ConnectFailed | Unanswered
+BgpNews: TypeAlias = SessionUp | NextHopsChanged | SessionEnded | ConnectFailed | Unanswered
 
 
 class BgpSession:
@@ -63,8 +72,8 @@ class BgpSession:
             peer: not started; this object runs it.
             endpoint: where to connect.
             on_news: called with what an administrator may want to know.
-            addresses_beside: returns the other addresses of the interface that has a given one.
-                Routes of the other family need one as next hop.
+            addresses_beside: returns the possible next hops on the interface that has a given
+                address, the best first; nothing if no interface has it.
         """
         self.peer = peer
         self._endpoint = endpoint
@@ -81,6 +90,21 @@ class BgpSession:
     def wake(self) -> None:
         """Have the task look at the routes again."""
         self._woken.set()
+
+    @property
+    def local_addresses(self) -> set[IPAddress]:
+        """The own ends of the connections."""
+        return {stream.local for stream in self._streams.values()}
+
+    def update_next_hops(self) -> None:
+        """Choose the next hops again, because the node's addresses have changed.
+
+        A connection whose own address is gone keeps them, as that address may return.
+        """
+        for connection, stream in list(self._streams.items()):
+            if any(self._addresses_beside(stream.local)):
+                self._carry_out(self.peer.on_next_hops(connection, self._next_hops(stream.local)))
+        self.wake()
 
     def stop(self, text: str = "", *, subcode: Cease = Cease.ADMINISTRATIVE_SHUTDOWN) -> None:
         """End the session with this reason; `run` returns then."""
@@ -103,7 +127,7 @@ class BgpSession:
         transport.set_protocol(stream)
         stream.connection_made(transport)
         now = asyncio.get_running_loop().time()
-        connection = self.peer.on_accepted(self._next_hops(transport), now=now)
+        connection = self.peer.on_accepted(self._next_hops(stream.local), now=now)
         if connection is None:
             transport.close()
             return
@@ -176,7 +200,7 @@ class BgpSession:
                     self._dials[connection] = dial
                 case Drop():
                     self._drop(event)
-                case SessionUp() | SessionEnded() | Unanswered():
+                case SessionUp() | NextHopsChanged() | SessionEnded() | Unanswered():
                     self._on_news(event)
 
     def _drop(self, drop: Drop) -> None:
@@ -211,7 +235,7 @@ class BgpSession:
         else:
             del self._dials[connection]
             self._streams[connection] = stream
-            hops = self._next_hops(stream.transport)
+            hops = self._next_hops(stream.local)
             self._carry_out(self.peer.on_connected(connection, hops, now=loop.time()))
         self.wake()
 
@@ -223,16 +247,19 @@ class BgpSession:
             return Unanswered(is_connected=False)
         return ConnectFailed(os.strerror(number) if number else str(error))
 
-    def _next_hops(self, transport: asyncio.Transport) -> Mapping[AddressFamily, IPAddress]:
+    def _next_hops(self, local: IPAddress) -> Mapping[AddressFamily, IPAddress]:
         """Return the own address for each family, as this connection's interface has it."""
-        local = socket_address(transport.get_extra_info("sockname")).ip
-        return next_hops(local, self._addresses_beside(local))
+        beside = self._addresses_beside(local)
+        if self._endpoint.source_address is not None or local.is_link_local:
+            beside = [one for one in beside if one.version != local.version]
+        return next_hops(local, beside)
 
 
 class _Stream(asyncio.Protocol):
     """One connection: what came on it waits here for the session's task."""
 
     transport: asyncio.Transport
+    local: IPAddress
 
     def __init__(self, wake: Callable[[], None]) -> None:
         self._wake = wake
@@ -280,6 +307,7 @@ class _Stream(asyncio.Protocol):
         if not isinstance(transport, asyncio.Transport):
             raise TypeError("a stream has a stream's transport")
         self.transport = transport
+        self.local = socket_address(transport.get_extra_info("sockname")).ip
 
     @override
     def data_received(self, data: bytes) -> None:

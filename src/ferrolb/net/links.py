@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from ipaddress import IPv6Address, ip_network
+from ipaddress import IPv6Address, ip_interface, ip_network
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Protocol
 
@@ -14,6 +14,8 @@ from ferrolb.l2 import Interface
 from ferrolb.net.netlink import (
     ARPHRD_ETHER,
     IFA_F_DADFAILED,
+    IFA_F_DEPRECATED,
+    IFA_F_TEMPORARY,
     IFA_F_TENTATIVE,
     IFF_BROADCAST,
     IFF_LOOPBACK,
@@ -27,6 +29,7 @@ from ferrolb.net.netlink import (
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
+    from ipaddress import IPv4Interface, IPv6Interface
 
     from ferrolb.model import IPAddress, IPNetwork, MacAddress
 
@@ -39,6 +42,12 @@ class NamePattern(Protocol):
 
 
 _UNUSABLE: Final = IFA_F_TENTATIVE | IFA_F_DADFAILED
+
+_NOT_PREFERRED: Final = {
+    4: _UNUSABLE | IFA_F_DEPRECATED,
+    6: _UNUSABLE | IFA_F_DEPRECATED | IFA_F_TEMPORARY,
+}
+"""By IP version, the flags of addresses that do not work yet or will soon go."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,6 +76,16 @@ class Link:
     """The networks of its addresses, without link-local ones and single hosts."""
     incarnation: int = 0
     """Differs when an index was given up and taken again: sockets of the older one are dead."""
+    assigned: tuple[AddressMessage, ...] = ()
+    """All addresses as the kernel describes them, also unusable ones."""
+
+    def preferred(self) -> list[IPv4Interface | IPv6Interface]:
+        """Return the addresses that are not deprecated, temporary or tentative, oldest first."""
+        return [
+            ip_interface((one.address, one.prefix_length))
+            for one in sorted(self.assigned, key=lambda one: one.created)
+            if not one.flags & _NOT_PREFERRED[one.address.version]
+        ]
 
 
 class LinkTable:
@@ -130,6 +149,7 @@ class LinkTable:
             addresses=usable,
             subnets=_subnets(known.values()),
             incarnation=self._incarnations[message.index],
+            assigned=tuple(known.values()),
         )
 
 

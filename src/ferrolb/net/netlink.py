@@ -33,7 +33,10 @@ IFF_LOOPBACK: Final = 0x8
 IFF_RUNNING: Final = 0x40
 IFF_NOARP: Final = 0x80
 
+IFA_F_TEMPORARY: Final = 0x1
+"""Only with IPv6; with IPv4 the same bit marks a secondary address."""
 IFA_F_DADFAILED: Final = 0x8
+IFA_F_DEPRECATED: Final = 0x20
 IFA_F_TENTATIVE: Final = 0x40
 
 ARPHRD_ETHER: Final = 1
@@ -71,6 +74,7 @@ _IFLA_MTU: Final = 4
 _IFLA_MASTER: Final = 10
 _IFA_ADDRESS: Final = 1
 _IFA_LOCAL: Final = 2
+_IFA_CACHEINFO: Final = 6
 _IFA_FLAGS: Final = 8
 _WHOLE: Final = (_IFLA_ADDRESS, _IFLA_MTU)
 """Every description of a link has one of these. A message without is an event about it, such as
@@ -89,6 +93,7 @@ _LINK: Final = struct.Struct("=BxHiII")  # ifinfomsg: family, device type, index
 _ADDRESS: Final = struct.Struct("=BBBBI")  # ifaddrmsg: family, prefix, flags, scope, index
 _NEIGHBOUR: Final = struct.Struct("=B3xiHBB")  # ndmsg: family, index, state, flags, type
 _ROUTE: Final = struct.Struct("=BBB9x")  # rtmsg: family, prefixes of destination and source
+_CREATED: Final = struct.Struct("=8xI4x")  # ifa_cacheinfo: two lifetimes, created, updated
 _ATTRIBUTE: Final = struct.Struct("=HH")  # rtattr: length, type
 
 
@@ -117,6 +122,8 @@ class AddressMessage:
     flags: int = 0
     is_gone: bool = False
     prefix_length: int = 0
+    created: int = 0
+    """Hundredths of a second after the boot."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -266,6 +273,7 @@ def _decode_address(body: bytes, *, is_gone: bool) -> AddressMessage | None:
     family, prefix_length, flags, _, index = _ADDRESS.unpack_from(body)
     address: IPAddress | None = None
     local: IPAddress | None = None
+    created = 0
     for kind, value in _attributes(body, _ADDRESS.size):
         if kind == _IFA_LOCAL:
             local = _decode_ip(family, value)
@@ -273,12 +281,19 @@ def _decode_address(body: bytes, *, is_gone: bool) -> AddressMessage | None:
             address = _decode_ip(family, value)
         elif kind == _IFA_FLAGS and len(value) == 4:
             (flags,) = struct.unpack("=I", value)
+        elif kind == _IFA_CACHEINFO and len(value) == _CREATED.size:
+            (created,) = _CREATED.unpack(value)
     # On point-to-point links ADDRESS is the other end's.
     own = local or address
     if own is None:
         return None
     return AddressMessage(
-        index=index, address=own, flags=flags, is_gone=is_gone, prefix_length=prefix_length
+        index=index,
+        address=own,
+        flags=flags,
+        is_gone=is_gone,
+        prefix_length=prefix_length,
+        created=created,
     )
 
 

@@ -3,7 +3,7 @@
 from ipaddress import IPv4Network, IPv6Address, IPv6Network, ip_network
 
 import pytest
-from tests.bgp_peers import PLAIN, V4, V6, Cable, announce, node, router
+from tests.bgp_peers import NODE_HOPS, PLAIN, V4, V6, Cable, announce, node, router
 
 from ferrolb.bgp import MessageType, PathAttributes, SessionTerms
 from ferrolb.bgp.framing import Framer
@@ -141,6 +141,29 @@ def test_ipv4_by_ipv6_where_the_router_knows_how() -> None:
     reader.connect(ONE)
     assert reader.table[ONE].next_hop == hops[V4]
     reader.cable.node.routes.withdraw(ip_network(ONE))
+    assert reader.talk() == []
+
+
+def test_routes_of_a_family_come_change_and_go_with_its_next_hop() -> None:
+    six, first, second = "2001:db8::1/128", IPv6Address("fd00::1"), IPv6Address("fd00::7")
+    reader = Reader(families=frozenset((V4, V6)))
+    cable = reader.cable
+    cable.node_hops = only_four = {V4: NODE_HOPS[V4]}
+    assert reader.connect(ONE, six).talk() == [ONE]
+    assert cable.router.counters.ends_of_rib == {V4, V6}
+    for hop in (first, first, second):
+        cable.node.on_next_hops(cable.node_end, {**only_four, V6: hop})
+        assert reader.talk() == [ONE, six]
+        assert reader.table[six].next_hop == hop
+    cable.node.on_next_hops(cable.node_end, only_four)
+    assert reader.talk() == [ONE]
+    assert len(reader.updates) == 3
+    assert len(cable.router_news) == 1
+
+
+def test_ipv4_routes_go_with_their_next_hop_if_the_router_takes_no_ipv6_one() -> None:
+    reader = Reader(is_over_ipv6=True).connect(ONE)
+    reader.cable.node.on_next_hops(reader.cable.node_end, dict.fromkeys((V4, V6), NODE_HOPS[V6]))
     assert reader.talk() == []
 
 

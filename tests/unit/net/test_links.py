@@ -32,10 +32,23 @@ def address(text, flags=0x80, **more):
     return AddressMessage(index=3, address=ip_address(text), flags=flags, **more)
 
 
+def test_preferred_addresses_are_the_lasting_ones_oldest_first():
+    link = table(
+        ETH0,
+        address("fd00::1", created=9),
+        address("fd00::2", created=5),
+        address("fd00::3", flags=0x01),  # temporary
+        address("fd00::4", flags=0x20),  # deprecated
+        address("fd00::5", flags=0x40),  # tentative
+        address("10.9.0.2", flags=0x01),  # secondary
+    ).links()[3]
+    assert [str(one.ip) for one in link.preferred()] == ["10.9.0.2", "fd00::2", "fd00::1"]
+
+
 def test_link_with_addresses():
     links = table(ETH0, address("10.9.0.2"), address("fd00:9::2"), address("fe80::2")).links()
     expected = replace(LINK, addresses=tuple(map(ip_address, ("10.9.0.2", "fd00:9::2", "fe80::2"))))
-    assert links == {3: expected}
+    assert links == {3: replace(expected, assigned=links[3].assigned)}
 
 
 @pytest.mark.rule("W-7")

@@ -11,6 +11,7 @@ from ferrolb.kube import (
     ServiceStatusWriter,
     node_from,
 )
+from ferrolb.model import BadAddress, parse_address
 from ferrolb.net import serve_status
 from ferrolb.speaker.bgp.configuration import BgpConfiguration
 from ferrolb.speaker.bgp.frr_backend import FrrBackend
@@ -29,7 +30,8 @@ if TYPE_CHECKING:
     from ferrolb.announce import Sessions, View
     from ferrolb.bgp import Peer
     from ferrolb.config import BgpConfig
-    from ferrolb.model import IPAddress, ServiceKey
+    from ferrolb.kube import Change, NodeObject
+    from ferrolb.model import ServiceKey
     from ferrolb.net import LinkMonitor
     from ferrolb.speaker.bgp.router import Router
     from ferrolb.speaker.peers.component import Peers
@@ -64,7 +66,6 @@ class Bgp:
         self._reports = self._make_reports(shared)
         self._native = NativeBgp(
             node=shared.node,
-            addresses_beside=self._addresses_beside,
             listen_port=options.bgp_listen_port,
             changed=self._on_backend,
             decided=shared.decided,
@@ -81,6 +82,7 @@ class Bgp:
             put_in_force=self._put_in_force,
             faults=self._frr.faults,
         )
+        shared.watches.nodes.subscribe(self._on_node)
         follow_bgp(shared.registry, self.sessions)
         follow_bfd(shared.registry, self._native.bfd.samples)
 
@@ -184,10 +186,11 @@ class Bgp:
         if not self._shared.life.is_leaving:
             self._publish(self._backend.working_sessions())
 
-    def _addresses_beside(self, ip: IPAddress) -> tuple[IPAddress, ...]:
-        """Return the addresses of the interface that has this one."""
-        found = (link.addresses for link in self._links.links.values())
-        return next((addresses for addresses in found if ip in addresses), ())
+    def _on_node(self, change: Change[NodeObject]) -> None:
+        if change.key.name == self._shared.node and change.new is not None:
+            parsed = map(parse_address, change.new.addresses)
+            valid = tuple(one for one in parsed if not isinstance(one, BadAddress))
+            self._native.set_node_addresses(valid)
 
     def _put_in_force(self, config: BgpConfig) -> None:
         self._peer_events.set_errors(config.errors)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.announce import Obstacle, RouteTable, session_id
 from ferrolb.bgp import Cease, State
 from ferrolb.net import BgpListener
+from ferrolb.speaker.bgp.addresses import NodeAddresses
 from ferrolb.speaker.bgp.bfd import Bfd
 from ferrolb.speaker.bgp.router import RESTART_S, Host, Router
 from ferrolb.speaker.bgp.unnumbered import Discovery
@@ -48,11 +49,10 @@ class NativeBgp:
     A change of one peer touches no other session, and routes change without the end of a session.
     """
 
-    def __init__(  # noqa: PLR0913 - all but two are optional
+    def __init__(
         self,
         *,
         node: NodeName,
-        addresses_beside: Callable[[IPAddress], Iterable[IPAddress]],
         listen_port: int = 0,
         changed: Callable[[], None] = lambda: None,
         decided: asyncio.Event | None = None,
@@ -63,7 +63,6 @@ class NativeBgp:
 
         Args:
             node: name of the own node.
-            addresses_beside: as for `BgpSession`.
             listen_port: where routers may connect to this node; 0: nowhere.
             changed: called when a session goes up or down or is removed, or `bfd.faults` change.
             decided: as for `Host`.
@@ -71,7 +70,8 @@ class NativeBgp:
                 speaker stops. Only then are routers asked to keep the routes.
             record: as for `Host`.
         """
-        self._host = Host(node, addresses_beside, changed, decided=decided, record=record)
+        self._addresses = NodeAddresses(node)
+        self._host = Host(self._addresses, changed, decided=decided, record=record)
         self._will_return = will_return
         self.bfd = Bfd(faults_changed=changed)
         self._bfd_profiles: tuple[BfdProfile, ...] = ()
@@ -83,7 +83,6 @@ class NativeBgp:
         self._listen_port = listen_port
         self._listener: BgpListener | None = None
         self._changed = asyncio.Event()
-        self._links: Mapping[int, Link] = {}
         self._discovery = Discovery(is_connected=self._is_connected, changed=self._changed.set)
 
     def set_config(self, config: BgpConfig) -> None:
@@ -98,10 +97,21 @@ class NativeBgp:
         self._changed.set()
 
     def set_links(self, links: Mapping[int, Link]) -> None:
-        """Use these interfaces for unnumbered peers."""
-        self._links = links
+        """Use these interfaces for next hops and unnumbered peers."""
+        self._addresses.links = links
+        self._follow_addresses()
         if any(peer.interface for peer in self._peers.values()):
             self._changed.set()
+
+    def set_node_addresses(self, addresses: tuple[IPAddress, ...]) -> None:
+        """Prefer these addresses, from the Node's status, as next hops and router ID."""
+        if addresses != self._addresses.of_node:
+            self._addresses.of_node = addresses
+            self._follow_addresses()
+
+    def _follow_addresses(self) -> None:
+        for router in self._routers.values():
+            router.follow_addresses()
 
     def set_routes(self, key: ServiceKey, routes: Mapping[str, tuple[Route, ...]]) -> None:
         """Announce exactly these routes for a Service, by name of the BGPPeer."""
@@ -166,7 +176,7 @@ class NativeBgp:
     def _apply(self, group: asyncio.TaskGroup) -> None:
         """End the sessions that are not wanted any more or not like that, and begin new ones."""
         named = {peer.interface for peer in self._peers.values() if peer.interface}
-        links = {link.name: link for link in self._links.values()}
+        links = {link.name: link for link in self._addresses.links.values()}
         self._discovery.follow({name: links.get(name) for name in named}, group)
         for name, router in list(self._routers.items()):
             is_same = self._peers.get(name) == router.peer

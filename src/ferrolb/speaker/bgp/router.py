@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import asyncio
 import random
-import zlib
 from contextlib import suppress
 from dataclasses import dataclass
-from ipaddress import IPv4Address, IPv6Address
+from ipaddress import IPv6Address
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.bgp import (
     AddressFamily,
     Cease,
+    NextHopsChanged,
     PathAttributes,
     Peer,
     PeerSettings,
@@ -26,8 +26,10 @@ from ferrolb.telemetry import get_logger
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from ferrolb.model import BgpPeer, Community, IPAddress, IPNetwork, NodeName, Route
+    from ferrolb.bgp import Session
+    from ferrolb.model import BgpPeer, Community, IPAddress, IPNetwork, Route
     from ferrolb.net import BgpNews
+    from ferrolb.speaker.bgp.addresses import NodeAddresses
     from ferrolb.speaker.bgp.record import Failure
 
 HOLD_TIME_S: Final = 90
@@ -47,11 +49,9 @@ RESTART_S: Final = 10.0
 class Host:
     """What all sessions of a node share."""
 
-    node: NodeName
-    addresses_beside: Callable[[IPAddress], Iterable[IPAddress]]
-    """As for `BgpSession`."""
+    addresses: NodeAddresses
     changed: Callable[[], None]
-    """Called when a session comes up or goes down."""
+    """Called when a session comes up, goes down or carries other families."""
     decided: asyncio.Event | None = None
     """Set while no pass over a Service waits, so that all routes are known."""
     record: Callable[[str, str, str], None] = lambda *_: None
@@ -83,7 +83,7 @@ class Router:
         """Set when the last session is closed."""
         self.versions = frozenset(version for version in (4, 6) if peer.carries(version))
         """IP versions that the latest session carried; before the first, the configured ones."""
-        self._settings = settings_of(peer, host.node)
+        self._settings = settings_of(peer)
         self._routes = routes
         self._log = get_logger(peer=self.name, name=peer.name)
         self.record = SessionRecord(since=_now())
@@ -189,12 +189,23 @@ class Router:
         """End an established session so that the router drops the routes, and connect again."""
         self._session.reset(subcode)
 
+    def follow_addresses(self) -> None:
+        """Bring the session up to date with the node's addresses."""
+        addresses, session = self._host.addresses, self._session
+        session.peer.set_node_id(addresses.identifier())
+        session.update_next_hops()
+        if self.address is None or self.peer.source_address is not None:
+            return
+        if any(addresses.is_replaced(one, router=self.address) for one in session.local_addresses):
+            session.reset(Cease.OTHER_CONFIGURATION_CHANGE)
+
     def not_found(self, cause: str) -> None:
         """Report why the address of an unnumbered peer is unknown."""
         self._on_news(ConnectFailed(cause))
 
     def _new_session(self) -> BgpSession:
         peer = Peer(self._settings, jitter=_jitter)
+        peer.set_node_id(self._host.addresses.identifier())
         for route in self._routes():
             self._announce(peer, route)
         endpoint = BgpEndpoint(
@@ -210,7 +221,7 @@ class Router:
             peer,
             endpoint,
             on_news=self._on_news,
-            addresses_beside=self._host.addresses_beside,
+            addresses_beside=self._host.addresses.beside,
         )
 
     def _announce(self, machine: Peer, route: Route) -> None:
@@ -239,8 +250,7 @@ class Router:
             case SessionUp(session):
                 self.record.up(session, now=_now())
                 self._host.record(self.peer.name, "up", "")
-                self.versions = frozenset(family.version for family in session.next_hops)
-                self._host.changed()
+                self._use(session)
                 self._log.info(
                     "BGP session established",
                     _event="sessionUp",
@@ -249,6 +259,10 @@ class Router:
                 )
                 if self.peer.is_graceful_restart and not session.is_graceful_restart:
                     self._log.warning("the router does not offer graceful restart")
+            case NextHopsChanged(session):
+                self._use(session)
+                hops = sorted({str(hop) for hop in session.next_hops.values()})
+                self._log.info("BGP next hops changed", nextHops=" ".join(hops))
             case SessionEnded() if self._is_stopped.is_set():
                 pass  # `stop` has said why
             case SessionEnded(was_established=True):
@@ -260,6 +274,11 @@ class Router:
             case _:
                 pass  # of two connections, the other has become the session
 
+    def _use(self, session: Session) -> None:
+        self.record.session = session
+        self.versions = frozenset(family.version for family in session.next_hops)
+        self._host.changed()
+
     def _warn(self, text: str, failure: Failure, *, state: str) -> None:
         """Log what is wrong: once, however often the same is tried again."""
         cause = cause_of(failure, asn=self._settings.asn)
@@ -270,7 +289,7 @@ class Router:
             self._host.record(self.peer.name, state, cause)
 
 
-def settings_of(peer: BgpPeer, node: NodeName) -> PeerSettings:
+def settings_of(peer: BgpPeer) -> PeerSettings:
     """Return what a BGPPeer means for the engine."""
     hold_time_s = HOLD_TIME_S if peer.hold_time_s is None else peer.hold_time_s
     connect_time_s = CONNECT_TIME_S if peer.connect_time_s is None else peer.connect_time_s
@@ -278,12 +297,12 @@ def settings_of(peer: BgpPeer, node: NodeName) -> PeerSettings:
         asn=peer.shown_asn,
         peer_asn=peer.peer_asn,
         router_id=peer.router_id,
-        node_id=IPv4Address(zlib.crc32(node.encode()).to_bytes(4, "little")),
         families=frozenset(one for one in AddressFamily if peer.carries(one.version)),
         hold_time_s=int(min(hold_time_s, HOLD_TIME_MAX_S)),
         keepalive_time_s=peer.keepalive_time_s,
         connect_time_s=max(connect_time_s, CONNECT_TIME_MIN_S),
         is_graceful_restart=peer.is_graceful_restart,
+        is_over_ipv6=peer.address is not None and peer.address.version == 6,
     )
 
 

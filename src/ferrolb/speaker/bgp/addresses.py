@@ -1,0 +1,50 @@
+"""The node's current addresses, as BGP sessions need them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ferrolb.bgp import node_identifier, rank_addresses
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from ipaddress import IPv4Address
+
+    from ferrolb.model import IPAddress, NodeName
+    from ferrolb.net import Link
+
+
+class NodeAddresses:
+    """What the kernel and the Node object say; the owner keeps both attributes up to date."""
+
+    def __init__(self, node: NodeName) -> None:
+        self._node = node
+        self.links: Mapping[int, Link] = {}
+        self.of_node: tuple[IPAddress, ...] = ()
+        """The addresses in the Node's status."""
+
+    def beside(self, local: IPAddress) -> list[IPAddress]:
+        """Return a connection's possible next hops, the best first; none if `local` is gone."""
+        link = self._link_with(local)
+        return [] if link is None else rank_addresses(local, link.preferred(), of_node=self.of_node)
+
+    def identifier(self) -> IPv4Address:
+        """Return the router ID for sessions whose interface has no IPv4 address.
+
+        An address that no interface has comes last: nodes behind NAT may share it.
+        """
+        ranked = sorted(self.of_node, key=lambda one: self._link_with(one) is None)
+        return node_identifier(self._node, ranked)
+
+    def is_replaced(self, local: IPAddress, *, router: IPAddress) -> bool:
+        """Return whether a connection's address is gone, and another can reach the router.
+
+        Without a replacement the address may return, as after a DHCP renewal, and TCP continues.
+        """
+        if local.is_link_local or local.is_loopback or self._link_with(local) is not None:
+            return False
+        subnets = (subnet for link in self.links.values() for subnet in link.subnets)
+        return any(local in subnet or router in subnet for subnet in subnets)
+
+    def _link_with(self, ip: IPAddress) -> Link | None:
+        return next((link for link in self.links.values() if ip in link.addresses), None)

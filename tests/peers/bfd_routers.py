@@ -67,6 +67,10 @@ class BfdFrr(Frr):
             bgp += [f" neighbor {ends.node} {one}" for one in (*options, "bfd", "bfd profile p")]
         bgp += [" address-family ipv6 unicast"]
         bgp += [f"  neighbor {PATHS[name].node} activate" for name in ("near6", "far6")]
+        self.start_with(bgp)
+
+    def start_with(self, bgp: list[str]) -> None:
+        """Start zebra, bfdd with the profile `p`, and bgpd with these lines."""
         bfd = ["bfd", " profile p", f"  detect-multiplier {MULTIPLIER}"]
         bfd += [
             f"  {way}-interval {INTERVAL_MS}" for way in ("receive", "transmit", "echo transmit")
@@ -89,8 +93,11 @@ class BfdFrr(Frr):
         folder = str(self._folder)
         return self._run("vtysh", "--vty_socket", folder, "--config_dir", folder, *arguments)
 
+    def configure(self, *lines: str) -> None:
+        self._vtysh(*(word for line in ("configure terminal", *lines) for word in ("-c", line)))
+
     def change_profile(self, line: str) -> None:
-        self._vtysh("-c", "configure terminal", "-c", "bfd", "-c", "profile p", "-c", line)
+        self.configure("bfd", "profile p", line)
 
     def set_enabled(self, is_enabled: bool) -> None:
         self.change_profile("no shutdown" if is_enabled else "shutdown")

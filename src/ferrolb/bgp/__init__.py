@@ -13,12 +13,18 @@ from ferrolb.bgp.discovery import (
     encode_router_advertisement,
     encode_router_solicitation,
     is_router_advertisement,
+    other_end,
 )
 from ferrolb.bgp.errors import BgpError
 from ferrolb.bgp.fsm import State
 from ferrolb.bgp.negotiation import PeerSettings, Session
 from ferrolb.bgp.notification import Notification
-from ferrolb.bgp.own_addresses import next_hops, node_identifier, rank_addresses
+from ferrolb.bgp.own_addresses import (
+    next_hops,
+    node_identifier,
+    rank_addresses,
+    unnumbered_next_hops,
+)
 from ferrolb.bgp.peer import Peer
 from ferrolb.bgp.routes import Routes
 from ferrolb.bgp.values import (
@@ -62,5 +68,7 @@ __all__ = [
     "is_router_advertisement",
     "next_hops",
     "node_identifier",
+    "other_end",
     "rank_addresses",
+    "unnumbered_next_hops",
 ]

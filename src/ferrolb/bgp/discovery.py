@@ -1,14 +1,16 @@
-"""Router discovery (RFC 4861), by which unnumbered peers learn each other's link-local address.
+"""How the router on an interface is found: by router discovery (RFC 4861), or by its subnet.
 
 Messages begin with the ICMPv6 header. The kernel writes and checks its checksum.
 """
 
 from __future__ import annotations
 
+from ipaddress import IPv4Address
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from ipaddress import IPv6Address
+    from collections.abc import Iterable
+    from ipaddress import IPv4Interface, IPv6Address, IPv6Interface
 
 _SOLICITATION: Final = 133
 _ADVERTISEMENT: Final = 134
@@ -34,6 +36,16 @@ def is_router_advertisement(message: bytes, source: IPv6Address, *, hop_limit: i
     while at + 1 < len(message) and message[at + 1]:
         at += 8 * message[at + 1]
     return at == len(message)
+
+
+def other_end(addresses: Iterable[IPv4Interface | IPv6Interface]) -> IPv4Address | None:
+    """Return the other host of the first IPv4 subnet that has only two: a /30 or /31."""
+    for one in addresses:
+        if one.version == 4 and one.network.prefixlen in (30, 31):
+            others = set(one.network.hosts()) - {one.ip}
+            if len(others) == 1:
+                return IPv4Address(others.pop())
+    return None
 
 
 def _source_option(mac: bytes) -> bytes:

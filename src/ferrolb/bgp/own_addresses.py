@@ -63,6 +63,20 @@ def next_hops(local: IPAddress, beside: Iterable[IPAddress]) -> Mapping[AddressF
     return {AddressFamily.IPV6: six or local, AddressFamily.IPV4: four or six or local}
 
 
+def unnumbered_next_hops(
+    local: IPAddress, beside: Iterable[IPAddress]
+) -> Mapping[AddressFamily, IPAddress]:
+    """Like `next_hops`, for a router that is named by its interface.
+
+    A link-local connection's address serves both families. On an IPv4 connection, the link-local
+    address is the IPv6 next hop if there is no global one, as in FRR.
+    """
+    if local.version == 6:
+        return dict.fromkeys(AddressFamily, local)
+    six = sorted((one for one in beside if one.version == 6), key=lambda one: one.is_link_local)
+    return {AddressFamily.IPV4: local, **({AddressFamily.IPV6: six[0]} if six else {})}
+
+
 def node_identifier(node: NodeName, addresses: Iterable[IPAddress]) -> IPv4Address:
     """Return the router ID for sessions whose interface has no IPv4 address.
 

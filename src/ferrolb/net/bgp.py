@@ -6,7 +6,7 @@ import asyncio
 import errno
 import os
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from typing_extensions import override
@@ -20,12 +20,13 @@ from ferrolb.bgp import (
     SessionUp,
     Unanswered,
     next_hops,
+    unnumbered_next_hops,
 )
 from ferrolb.net.address import socket_address
 from ferrolb.net.bgp_socket import BgpSocketError, destination_of, open_bgp_socket
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ferrolb.bgp import AddressFamily, ConnectionId, Event, Peer
     from ferrolb.model import IPAddress
@@ -65,6 +66,7 @@ class BgpSession:
         *,
         on_news: Callable[[BgpNews], None],
         addresses_beside: Callable[[IPAddress], Iterable[IPAddress]] = lambda _: (),
+        is_unnumbered: bool = False,
     ) -> None:
         """Make a session that does not run yet.
 
@@ -74,9 +76,17 @@ class BgpSession:
             on_news: called with what an administrator may want to know.
             addresses_beside: returns the possible next hops on the interface that has a given
                 address, the best first; nothing if no interface has it.
+            is_unnumbered: the peer is named by its interface.
         """
         self.peer = peer
         self._endpoint = endpoint
+        self.addresses: Sequence[IPAddress] = (endpoint.address,)
+        """Where the peer may be. Attempts take turns, beginning with the last session's address."""
+        self.remote = endpoint.address
+        """The peer's address in the last session; before the first, the endpoint's."""
+        self._attempts = 0
+        """Since the last session."""
+        self._is_unnumbered = is_unnumbered
         self._on_news = on_news
         self._addresses_beside = addresses_beside
         self._woken = asyncio.Event()
@@ -194,14 +204,25 @@ class BgpSession:
         for event in events:
             match event:
                 case Dial(connection):
-                    name = f"bgp to {self._endpoint.address}"
-                    dial = asyncio.create_task(self._dial(connection), name=name)
+                    endpoint = self._next_endpoint()
+                    name = f"bgp to {endpoint.address}"
+                    dial = asyncio.create_task(self._dial(connection, endpoint), name=name)
                     dial.add_done_callback(self._on_dialed)
                     self._dials[connection] = dial
                 case Drop():
                     self._drop(event)
-                case SessionUp() | NextHopsChanged() | SessionEnded() | Unanswered():
+                case SessionUp():
+                    self.remote, self._attempts = self._endpoint.address, 0
                     self._on_news(event)
+                case NextHopsChanged() | SessionEnded() | Unanswered():
+                    self._on_news(event)
+
+    def _next_endpoint(self) -> BgpEndpoint:
+        """Move on to the address whose turn it is."""
+        turns = sorted(self.addresses, key=lambda one: one != self.remote)
+        self._endpoint = replace(self._endpoint, address=turns[self._attempts % len(turns)])
+        self._attempts += 1
+        return self._endpoint
 
     def _drop(self, drop: Drop) -> None:
         if (dial := self._dials.pop(drop.connection, None)) is not None:
@@ -216,13 +237,13 @@ class BgpSession:
             self._error = error
             self.wake()
 
-    async def _dial(self, connection: ConnectionId) -> None:
+    async def _dial(self, connection: ConnectionId, endpoint: BgpEndpoint) -> None:
         """Connect, and report the result to the machine."""
         loop = asyncio.get_running_loop()
         try:
-            tcp = open_bgp_socket(self._endpoint)
+            tcp = open_bgp_socket(endpoint)
             try:
-                await loop.sock_connect(tcp, destination_of(self._endpoint))
+                await loop.sock_connect(tcp, destination_of(endpoint))
                 stream = _Stream(self.wake)
                 await loop.create_connection(lambda: stream, sock=tcp)
             except BaseException:
@@ -250,6 +271,8 @@ class BgpSession:
     def _next_hops(self, local: IPAddress) -> Mapping[AddressFamily, IPAddress]:
         """Return the own address for each family, as this connection's interface has it."""
         beside = self._addresses_beside(local)
+        if self._is_unnumbered:
+            return unnumbered_next_hops(local, beside)
         if self._endpoint.source_address is not None or local.is_link_local:
             beside = [one for one in beside if one.version != local.version]
         return next_hops(local, beside)

@@ -4,12 +4,13 @@ import asyncio
 import errno
 import os
 from dataclasses import replace
-from ipaddress import IPv6Address
+from ipaddress import IPv4Address, IPv6Address
 
 import pytest
 from tests.fakes.virtual_time import run_virtual
 
 from ferrolb.net import Link
+from ferrolb.net.netlink import AddressMessage
 from ferrolb.speaker.bgp.unnumbered import INTERVAL_S, SILENT_ROUNDS, Discovery
 
 pytestmark = pytest.mark.rule("B-112")
@@ -95,6 +96,33 @@ def test_silence_and_errors_are_reported_and_the_search_continues():
         assert await cable.hear(FIRST) == FIRST
 
     run(story)
+
+
+def numbered(address, length, link=LINK):
+    own = AddressMessage(index=2, address=IPv4Address(address), prefix_length=length)
+    return replace(link, assigned=(own,))
+
+
+def test_the_ipv4_address_is_tried_after_the_link_local_one():
+    async def story(cable):
+        assert cable.discovery.addresses("eth1") == ()
+        await asyncio.sleep(INTERVAL_S)
+        assert cable.discovery.addresses("eth1") == (IPv4Address("10.0.0.0"),)
+        await cable.hear(FIRST)
+        assert cable.discovery.addresses("eth1") == (FIRST, IPv4Address("10.0.0.0"))
+
+    run(story, numbered("10.0.0.1", 31))
+
+
+@pytest.mark.parametrize(
+    ("own", "length", "others"),
+    [(4, 31, [5]), (5, 30, [6]), (6, 30, [5]), (4, 30, []), (5, 29, [])],
+)
+def test_without_ipv6_the_other_end_of_a_subnet_of_two_is_tried_at_once(own, length, others):
+    async def story(cable):
+        assert [one.packed[-1] for one in cable.discovery.addresses("eth1")] == others
+
+    run(story, numbered(f"10.0.0.{own}", length, replace(LINK, link_local=None)))
 
 
 def test_an_interface_without_ipv6_is_reported():

@@ -71,7 +71,10 @@ class NativeBgp:
             record: as for `Host`.
         """
         self._addresses = NodeAddresses(node)
-        self._host = Host(self._addresses, changed, decided=decided, record=record)
+        self._changed = asyncio.Event()
+        self._host = Host(
+            self._addresses, changed, decided=decided, record=record, moved=self._changed.set
+        )
         self._will_return = will_return
         self.bfd = Bfd(faults_changed=changed)
         self._bfd_profiles: tuple[BfdProfile, ...] = ()
@@ -82,7 +85,6 @@ class NativeBgp:
         self._ending: dict[tuple[str, int, str], asyncio.Event] = {}
         self._listen_port = listen_port
         self._listener: BgpListener | None = None
-        self._changed = asyncio.Event()
         self._discovery = Discovery(is_connected=self._is_connected, changed=self._changed.set)
 
     def set_config(self, config: BgpConfig) -> None:
@@ -125,7 +127,7 @@ class NativeBgp:
         if router is not None and version not in router.versions:
             need = (
                 "extended next hops for IPv4"
-                if peer.interface
+                if peer.interface and version == 4
                 else f"the node needs an IPv{version} address as next hop"
             )
             return Obstacle(
@@ -180,7 +182,10 @@ class NativeBgp:
         self._discovery.follow({name: links.get(name) for name in named}, group)
         for name, router in list(self._routers.items()):
             is_same = self._peers.get(name) == router.peer
-            if not is_same or router.address != self._address_of(router.peer):
+            addresses = self._addresses_of(router.peer)
+            if is_same and router.address in (addresses or (None,)):
+                router.set_addresses(addresses)
+            else:
                 del self._routers[name]
                 self._ending[router.peer.endpoint] = router.ended
                 if name in self._peers:
@@ -192,19 +197,19 @@ class NativeBgp:
             if name not in self._routers:
                 router = Router(
                     peer,
-                    self._address_of(peer),
+                    self._addresses_of(peer),
                     host=self._host,
                     routes=partial(self._table.routes_of, name),
                     after=self._ending.pop(peer.endpoint, None),
                 )
                 self._routers[name] = router
                 group.create_task(router.run(), name=f"bgp {name}")
-            if not self._address_of(peer) and (cause := self._discovery.problem(peer.interface)):
+            if not self._addresses_of(peer) and (cause := self._discovery.problem(peer.interface)):
                 self._routers[name].not_found(cause)
         self._set_passwords()
 
-    def _address_of(self, peer: BgpPeer) -> IPAddress | None:
-        return peer.address or self._discovery.address(peer.interface)
+    def _addresses_of(self, peer: BgpPeer) -> tuple[IPAddress, ...]:
+        return (peer.address,) if peer.address else self._discovery.addresses(peer.interface)
 
     def _is_connected(self, interface: str) -> bool:
         return any(

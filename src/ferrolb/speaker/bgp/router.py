@@ -24,7 +24,7 @@ from ferrolb.speaker.bgp.record import SessionRecord, cause_of, has_reason
 from ferrolb.telemetry import get_logger
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from ferrolb.bgp import Session
     from ferrolb.model import BgpPeer, Community, IPAddress, IPNetwork, Route
@@ -56,27 +56,31 @@ class Host:
     """Set while no pass over a Service waits, so that all routes are known."""
     record: Callable[[str, str, str], None] = lambda *_: None
     """Takes the name of a BGPPeer, the new state of its session, and the cause."""
+    moved: Callable[[], None] = lambda: None
+    """Called when a session with an unnumbered peer has come up at another of its addresses."""
 
 
 class Router:
-    """One BGPPeer at one address. While the address is unknown, it only records why."""
+    """The router of one BGPPeer. While its address is unknown, it only records why."""
 
     def __init__(
         self,
         peer: BgpPeer,
-        address: IPAddress | None,
+        addresses: Sequence[IPAddress],
         *,
         host: Host,
         routes: Callable[[], Iterable[Route]],
         after: asyncio.Event | None = None,
     ) -> None:
-        """`routes` returns what a new session sends.
+        """`addresses` are tried in turn; `routes` returns what a new session sends.
 
         `after` is set when the previous session with this address has ended. Routers refuse a
         second one; FRR accepts it, and drops it together with the first.
         """
         self.peer = peer
-        self.address = address
+        self.address = addresses[0] if addresses else None
+        """That of the latest session; before the first, the one that is tried first."""
+        self._addresses = addresses
         self._host = host
         self._after = after
         self.ended = asyncio.Event()
@@ -189,6 +193,10 @@ class Router:
         """End an established session so that the router drops the routes, and connect again."""
         self._session.reset(subcode)
 
+    def set_addresses(self, addresses: Sequence[IPAddress]) -> None:
+        """Try these addresses of the router from the next attempt on."""
+        self._addresses = self._session.addresses = addresses
+
     def follow_addresses(self) -> None:
         """Bring the session up to date with the node's addresses."""
         addresses, session = self._host.addresses, self._session
@@ -215,14 +223,15 @@ class Router:
             interface=self.peer.interface or self.peer.vrf,  # an interface implies its VRF
             password=self.peer.password,
         )
-        if self.peer.address is None:  # the link-local address is the next hop of both families
-            return BgpSession(peer, endpoint, on_news=self._on_news)
-        return BgpSession(
+        session = BgpSession(
             peer,
             endpoint,
             on_news=self._on_news,
             addresses_beside=self._host.addresses.beside,
+            is_unnumbered=self.peer.address is None,
         )
+        session.addresses = self._addresses
+        return session
 
     def _announce(self, machine: Peer, route: Route) -> None:
         """Have the router know a route that it can carry; others are no matter to it."""
@@ -248,6 +257,9 @@ class Router:
     def _on_news(self, news: BgpNews) -> None:
         match news:
             case SessionUp(session):
+                if self.address != self._session.remote:
+                    self.address = self._session.remote
+                    self._host.moved()
                 self.record.up(session, now=_now())
                 self._host.record(self.peer.name, "up", "")
                 self._use(session)

@@ -6,6 +6,7 @@ import asyncio
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.bgp import other_end
 from ferrolb.model import quote_short
 from ferrolb.net import DiscoverySocket
 
@@ -13,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
     from ipaddress import IPv6Address
 
+    from ferrolb.model import IPAddress
     from ferrolb.net import Link
 
 INTERVAL_S: Final = 4.0
@@ -35,7 +37,7 @@ class Discovery:
     ) -> None:
         """`is_connected` returns whether the router on an interface is in use; it is kept then.
 
-        `changed` is called when `address` or `problem` may return something new.
+        `changed` is called when `addresses` or `problem` may return something new.
         """
         self._is_connected = is_connected
         self._changed = changed
@@ -46,10 +48,24 @@ class Discovery:
         self._problems: dict[str, str] = {}
         # interfaces whose router was chosen in this interval: a flood causes one change in each
         self._chosen: set[str] = set()
+        # interfaces on which the first solicitation may still be answered
+        self._waiting: set[str] = set()
 
     def address(self, interface: str) -> IPv6Address | None:
         """Return the link-local address of the router, if it is known."""
         return self._addresses.get(interface)
+
+    def addresses(self, interface: str) -> tuple[IPAddress, ...]:
+        """Return the addresses to try: the link-local one, then the other end of a /30 or /31.
+
+        FRR on such a subnet sends router advertisements, but accepts only the IPv4 connection.
+        """
+        link, six = self._links.get(interface), self.address(interface)
+        if link is None or not link.has_carrier:
+            return ()
+        if six is None and interface in self._waiting and not self._is_connected(interface):
+            return ()
+        return tuple(one for one in (six, other_end(link.preferred())) if one is not None)
 
     def problem(self, interface: str) -> str:
         """Return why there is no address; empty while an answer can still be expected."""
@@ -64,8 +80,10 @@ class Discovery:
                 self._tasks.pop(name).cancel()
                 self._addresses.pop(name, None)
                 self._problems.pop(name, None)
+                self._waiting.discard(name)
         for name, link in links.items():
             if link is not None and not _obstacle(link) and name not in self._tasks:
+                self._waiting.add(name)
                 self._tasks[name] = group.create_task(self._run(link), name=f"router on {name}")
 
     async def _run(self, link: Link) -> None:
@@ -75,6 +93,7 @@ class Discovery:
                     await self._search(link.name, sock)
             except OSError as error:
                 self._report(link.name, f"cannot send router advertisements: {error.strerror}")
+                self._stop_waiting(link.name)
             await asyncio.sleep(INTERVAL_S)
 
     async def _search(self, name: str, sock: DiscoverySocket) -> None:
@@ -88,6 +107,7 @@ class Discovery:
                     if not self._is_connected(name):
                         sock.solicit()
                     await asyncio.sleep(INTERVAL_S)
+                    self._stop_waiting(name)
                 if name not in self._addresses:
                     self._report(name, "receives no router advertisement: enable it on the router")
         finally:
@@ -102,6 +122,11 @@ class Discovery:
                 self._chosen.add(name)
                 self._addresses[name] = address
                 self._changed()
+
+    def _stop_waiting(self, name: str) -> None:
+        if name in self._waiting:
+            self._waiting.remove(name)
+            self._changed()
 
     def _report(self, name: str, problem: str) -> None:
         self._problems[name] = problem

@@ -53,6 +53,42 @@ def test_sessions_that_share_a_port_recover_when_their_device_is_created_again()
         assert world.run(sys.executable, "-c", NEW_DEVICE) == "Up\n"
 
 
+RESTARTING_DAEMON = """
+import socket
+from ferrolb.net import BfdPath
+from ferrolb.net.bfd.ports import Ports
+from ferrolb.net.bfd.sockets import find_route
+
+def holding(address):
+    udp = socket.socket(type=socket.SOCK_DGRAM)
+    udp.bind((address, 3784))
+    return udp
+
+def attempt(number):
+    try:
+        ports.open(find_route(BfdPath(address="127.0.0.1")), number).close()
+        print("taken")
+    except OSError as error:
+        print("held" if "is in use" in error.strerror else "reserved")
+
+ports = Ports()
+with holding("0.0.0.0"):
+    attempt(3784)
+    attempt(4784)
+attempt(3784)
+attempt(4784)
+with holding("127.0.0.2"):
+    attempt(3784)
+"""
+
+
+@pytest.mark.rule("BFD-4")
+def test_no_port_is_taken_while_a_daemon_that_held_one_is_away():
+    with new_world() as world:
+        results = world.run(sys.executable, "-c", RESTARTING_DAEMON).split()
+    assert results == ["held", "taken", "reserved", "reserved", "reserved"]
+
+
 @pytest.mark.rule("BFD-3")
 @pytest.mark.parametrize("speaker", ["hangs", "dies"])
 def test_the_process_ends_when_the_speaker(speaker):

@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sys
+from contextlib import contextmanager
 
 import pytest
 from tests.cluster import pool, wait_until
@@ -25,6 +26,39 @@ sys.stdin.read()
 """
 
 
+FRR_K8S = {
+    "apiVersion": "apiextensions.k8s.io/v1",
+    "kind": "CustomResourceDefinition",
+    "metadata": {"name": "frrconfigurations.frrk8s.metallb.io"},
+    "spec": {
+        "group": "frrk8s.metallb.io",
+        "scope": "Namespaced",
+        "names": {"kind": "FRRConfiguration", "plural": "frrconfigurations"},
+        "versions": [
+            {
+                "name": "v1beta1",
+                "served": True,
+                "storage": True,
+                "schema": {"openAPIV3Schema": {"type": "object"}},
+            }
+        ],
+    },
+}
+LEFT = {
+    "apiVersion": "frrk8s.metallb.io/v1beta1",
+    "kind": "FRRConfiguration",
+    "metadata": {"name": "metallb-n1", "namespace": "metallb-system"},
+}
+
+
+@contextmanager
+def other_daemon(lab):
+    argv = lab.enter_argv("n1", [sys.executable, "-c", OTHER_DAEMON])
+    with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
+        assert other.stdout.readline(), "it cannot start"
+        yield
+
+
 def condition(cluster):
     states = cluster.get("configurationstates", "-n=metallb-system")["items"]
     found = (one for state in states for one in state.get("status", {}).get("conditions", ()))
@@ -37,15 +71,22 @@ def metrics(cluster):
 
 
 @pytest.mark.rule("BFD-4", "BFD-5")
-def test_bfd_starts_once_its_port_is_free_and_is_shown(tmp_path_factory):
+@pytest.mark.parametrize("removed", [LEFT, FRR_K8S], ids=lambda one: one["kind"])
+def test_bfd_leaves_its_port_to_another_daemon_until_metallbs_frr_is_removed(
+    removed, tmp_path_factory
+):
     folder = tmp_path_factory.mktemp("lab")
     with Lab.up(lab_options(name="bfd", root=folder, nodes=1, kube_proxy=ProxyKind.NONE)) as lab:
         cluster = RoutedCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
+        lab.fault("stop", "n1")
+        cluster.apply(FRR_K8S)
+        cluster.kubectl("wait", "--for=condition=established", "crd", FRR_K8S["metadata"]["name"])
+        if removed is LEFT:
+            cluster.apply(LEFT)
+        lab.heal("stop", "n1")
         cluster.start_router()
         cluster.configure_router("neighbor NODES bfd")
-        argv = lab.enter_argv("n1", [sys.executable, "-c", OTHER_DAEMON])
-        with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
-            other.stdout.readline()
+        with other_daemon(lab):
             cluster.apply(
                 bfd_object(receiveInterval=1500, detectMultiplier=20),
                 peer_object(address=ROUTER, myASN=64513, peerASN=64512, bfdProfile="fast"),
@@ -54,6 +95,10 @@ def test_bfd_starts_once_its_port_is_free_and_is_shown(tmp_path_factory):
             wait_until("the port is reported", lambda: text in condition(cluster))
             before = cluster.wait_sessions(N1)
             assert metrics(cluster)["session_up"] == 0
+        wait_until("the port is left free", lambda: "free for 5 minutes" in condition(cluster))
+        with other_daemon(lab):
+            wait_until("the port is reported again", lambda: text in condition(cluster))
+        cluster.kubectl("delete", removed["kind"], removed["metadata"]["name"], "-n=metallb-system")
         wait_until("BFD is up", lambda: metrics(cluster)["session_up"])
         wait_until("nothing is reported", lambda: "BFD" not in condition(cluster))
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 from ferrolb.bfd.constants import CONTROL_PORT, ECHO_PORT, MULTIHOP_PORT, TTL, Diagnostic, State
 from ferrolb.bfd.echo import encode_echo
 from ferrolb.bfd.packet import BfdError, decode_control, encode_control
+from ferrolb.bfd.ports import RESERVED_S, PortHistory
 from ferrolb.bfd.session import Session
 from ferrolb.bfd.settings import settings_of
 
@@ -16,9 +17,11 @@ __all__ = [
     "CONTROL_PORT",
     "ECHO_PORT",
     "MULTIHOP_PORT",
+    "RESERVED_S",
     "TTL",
     "BfdError",
     "Diagnostic",
+    "PortHistory",
     "Session",
     "State",
     "decode_control",

@@ -61,6 +61,8 @@ class Daemon:
             order = msgspec.json.decode(data, type=Order)
             self._wanted = dict(order.sessions)
             self._end_at = time.monotonic() + order.valid_s
+            if order.frr_removed_at is not None:
+                self._receiver.ports.history.frr_removed_at = order.frr_removed_at
             self._on_news()
         else:
             self._end_at = -inf

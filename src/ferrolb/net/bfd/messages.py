@@ -32,6 +32,8 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     sessions: list[tuple[BfdPath, BfdProfile]]
     valid_s: float
     """The process ends if no other order comes within this time."""
+    frr_removed_at: float | None = None
+    """Monotonic time at which MetalLB's FRR was removed from the node."""
 
 
 class BfdCounters(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import socket
 import sys
+import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -35,7 +36,12 @@ class BfdProcess:
 
     def set_sessions(self, sessions: Mapping[BfdPath, BfdProfile]) -> None:
         """Have exactly these sessions; the others end with AdminDown."""
-        self._order = Order(sessions=list(sessions.items()), valid_s=HUNG_S)
+        self._order = msgspec.structs.replace(self._order, sessions=list(sessions.items()))
+        self._send()
+
+    def on_frr_removed(self) -> None:
+        """Take the ports that MetalLB's FRR frees now without waiting for its return."""
+        self._order = msgspec.structs.replace(self._order, frr_removed_at=time.monotonic())
         self._send()
 
     async def run(self) -> None:

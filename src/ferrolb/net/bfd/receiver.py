@@ -9,12 +9,11 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from ferrolb.net.bfd.sockets import open_listener
+from ferrolb.net.bfd.ports import Port, Ports
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ferrolb.model import IPAddress
     from ferrolb.net.bfd.sockets import Route
 
 Handler: TypeAlias = "Callable[[bytes, int], None]"
@@ -34,10 +33,11 @@ class Receiver:
     """Sessions with the same local address share a socket."""
 
     def __init__(self) -> None:
+        self.ports = Ports()
         self._poll = select.epoll()
         self._readers: dict[int, Callable[[], None]] = {}
-        # by local address, device and port; the handlers by the sender's address
-        self._ports: dict[tuple[IPAddress, int, int], tuple[socket.socket, dict[str, Handler]]] = {}
+        # the handlers are by the sender's address
+        self._listeners: dict[Port, tuple[socket.socket, dict[str, Handler]]] = {}
 
     def watch(self, sock: socket.socket, read: Callable[[], None]) -> None:
         """Call `read` for each packet, until the socket is closed."""
@@ -51,18 +51,18 @@ class Receiver:
         Raises:
             OSError: the port is not available.
         """
-        key = (route.local, route.device_index, port)
-        if key not in self._ports:
-            self._ports[key] = udp, _ = open_listener(route, port), {}
-            self.watch(udp, partial(_dispatch, *self._ports[key]))
-        udp, handlers = self._ports[key]
+        key = Port(route.local, route.device_index, port)
+        if key not in self._listeners:
+            self._listeners[key] = udp, _ = self.ports.open(route, port), {}
+            self.watch(udp, partial(_dispatch, *self._listeners[key]))
+        udp, handlers = self._listeners[key]
         handlers[str(route.peer)] = handler
         try:
             yield
         finally:
             del handlers[str(route.peer)]
             if not handlers:
-                del self._ports[key]
+                del self._listeners[key]
                 udp.close()
 
     def read(self, *, wait_s: float) -> None:

@@ -83,7 +83,9 @@ def open_listener(route: Route, port: int) -> socket.socket:
         else:
             udp.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVHOPLIMIT, 1)
         if not _bind(udp, route.local, port):
-            text = f"UDP port {port} is in use, probably by FRR's bfdd of MetalLB or frr-k8s"
+            text = (
+                f"UDP port {port} is in use, probably by FRR's bfdd of the host, MetalLB or frr-k8s"
+            )
             raise OSError(errno.EADDRINUSE, text)
         return udp
 

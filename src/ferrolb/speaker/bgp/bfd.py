@@ -33,10 +33,15 @@ RESTART_S: Final = 2.0
 class Bfd:
     """Resets a BGP session when its BFD session fails. BGP never waits for BFD."""
 
-    def __init__(self, *, faults_changed: Callable[[], None]) -> None:
+    def __init__(
+        self, *, faults_changed: Callable[[], None], has_frr_k8s: Callable[[], bool] = lambda: False
+    ) -> None:
+        """`has_frr_k8s` returns whether the resources of frr-k8s are installed."""
         self.faults: dict[str, str] = {}
         """Why BFD cannot run on this node, by name of the BGPPeer."""
         self._faults_changed = faults_changed
+        self._has_frr_k8s = has_frr_k8s
+        self._had_frr_k8s = False
         self._process = BfdProcess(self._on_reports)
         self._process_error = ""
         self._paths: dict[Router, BfdPath] = {}
@@ -61,12 +66,17 @@ class Bfd:
         self._is_needed.set()
         self._update_faults()
 
+    def on_frr_removed(self) -> None:
+        """Take the ports of MetalLB's FRR as soon as they are free: it is not restarting."""
+        self._process.on_frr_removed()
+
     async def run(self) -> None:
         """Keep the BFD process running while there are sessions, until cancelled."""
         while True:
             while not self._sessions:
                 self._is_needed.clear()
                 await self._is_needed.wait()
+            self._had_frr_k8s = self._has_frr_k8s()
             try:
                 await self._process.run()
             except OSError as error:
@@ -126,6 +136,9 @@ class Bfd:
         return self._reports[path].status if path in self._reports else BfdStatus()
 
     def _on_reports(self, reports: list[BfdReport]) -> None:
+        had, self._had_frr_k8s = self._had_frr_k8s, self._has_frr_k8s()
+        if had and not self._had_frr_k8s:
+            self.on_frr_removed()
         for report in reports:
             if report.status.is_up != self._status(report.path).is_up:
                 _log_change(report)

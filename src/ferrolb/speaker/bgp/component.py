@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ferrolb.announce import Sessions, View
     from ferrolb.bgp import Peer
     from ferrolb.config import BgpConfig
-    from ferrolb.kube import Change, NodeObject
+    from ferrolb.kube import Change, NodeObject, RawObject
     from ferrolb.model import ServiceKey
     from ferrolb.net import LinkMonitor
     from ferrolb.speaker.bgp.router import Router
@@ -71,6 +71,7 @@ class Bgp:
             decided=shared.decided,
             will_return=self._will_return,
             record=shared.recording.on_session,
+            has_frr_k8s=lambda: not shared.watches.frr_configurations.is_absent,
         )
         self._frr = FrrBackend(shared, links, changed=self._on_backend, reload=reload)
         self._backend = self._frr if options.is_frr_k8s else self._native
@@ -83,6 +84,7 @@ class Bgp:
             faults=self._frr.faults,
         )
         shared.watches.nodes.subscribe(self._on_node)
+        shared.watches.frr_configurations.subscribe(self._on_frr_configuration)
         follow_bgp(shared.registry, self.sessions)
         follow_bfd(shared.registry, self._native.bfd.samples)
 
@@ -131,6 +133,7 @@ class Bgp:
         """Announce and report until cancelled; start it after a pass over each Service."""
         if self._shared.options.bgp_type == FRR:
             get_logger().info("the speaker itself speaks BGP", METALLB_BGP_TYPE=FRR)
+            self._native.bfd.on_frr_removed()  # the previous Pod's containers may still be ending
         async with asyncio.TaskGroup() as group:
             group.create_task(self._backend.run(), name="bgp")
             group.create_task(self._routes.run(), name="bgp routes")
@@ -185,6 +188,10 @@ class Bgp:
         self._backend_changed.set()
         if not self._shared.life.is_leaving:
             self._publish(self._backend.working_sessions())
+
+    def _on_frr_configuration(self, change: Change[RawObject]) -> None:
+        if change.new is None:
+            self._native.bfd.on_frr_removed()
 
     def _on_node(self, change: Change[NodeObject]) -> None:
         if change.key.name == self._shared.node and change.new is not None:

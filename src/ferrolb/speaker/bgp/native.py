@@ -49,7 +49,7 @@ class NativeBgp:
     A change of one peer touches no other session, and routes change without the end of a session.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - all but one are optional
         self,
         *,
         node: NodeName,
@@ -58,6 +58,7 @@ class NativeBgp:
         decided: asyncio.Event | None = None,
         will_return: Callable[[], bool] = lambda: True,
         record: Callable[[str, str, str], None] = lambda *_: None,
+        has_frr_k8s: Callable[[], bool] = lambda: False,
     ) -> None:
         """Start with no session.
 
@@ -69,6 +70,7 @@ class NativeBgp:
             will_return: returns whether the node is expected to keep forwarding after this
                 speaker stops. Only then are routers asked to keep the routes.
             record: as for `Host`.
+            has_frr_k8s: as for `Bfd`.
         """
         self._addresses = NodeAddresses(node)
         self._changed = asyncio.Event()
@@ -76,7 +78,7 @@ class NativeBgp:
             self._addresses, changed, decided=decided, record=record, moved=self._changed.set
         )
         self._will_return = will_return
-        self.bfd = Bfd(faults_changed=changed)
+        self.bfd = Bfd(faults_changed=changed, has_frr_k8s=has_frr_k8s)
         self._bfd_profiles: tuple[BfdProfile, ...] = ()
         self._table = RouteTable()
         self._peers: dict[str, BgpPeer] = {}

@@ -18,6 +18,8 @@ from tests.peers.bfd_routers import (
     BfdNode,
     two_way_network,
 )
+from tests.peers.bgp_routers import new_network
+from tests.routing import bfd_object, peer_object
 
 pytestmark = pytest.mark.rule("BFD-1")
 
@@ -198,6 +200,47 @@ class TestFrr(WithAnyRouter):
         scene.router.change_profile("echo-mode")
         wait_until("they return", lambda: returning() == {ends.node for ends in NEAR.values()})
         scene.router.change_profile("no echo-mode")
+
+
+@pytest.mark.parametrize("mode", ["", "direct;"], ids=["multihop by default", "direct"])
+def test_sessions_follow_the_bfd_of_an_ibgp_router_on_the_same_link(tmp_path, mode):
+    def configure(**spec):
+        common = {"myASN": 64512, "peerASN": 64512, "connectTime": "1s", "bfdProfile": "p"}
+        objects = {
+            "peers": [peer_object(name, ends.router, **common) for name, ends in NEAR.items()],
+            "profiles": [bfd_object("p", detectMultiplier=MULTIPLIER, echoMode=True, **spec)],
+            "prefixes": {},
+        }
+        node.ask(configure=objects)
+
+    def wait_for(**fields):
+        def holds():
+            return [fields.items() <= one.items() for one in node.ask().values()] == [True, True]
+
+        wait_until(f"both sessions have {fields}", holds)
+
+    with new_network() as world:
+        router, node = BfdBird(world, tmp_path), BfdNode(world, tmp_path / "node.log")
+        lines = ["router id 10.99.0.2;", "protocol device {}"]
+        lines += ['protocol bfd { interface "*" { multiplier 15; }; multihop { multiplier 15; }; }']
+        for name, ends in NEAR.items():
+            lines += [
+                f"protocol bgp {{ local {ends.router} as 64512; neighbor {ends.node} as 64512;",
+                f" passive; bfd on; {mode} ipv{name[-1]} {{ import all; export none; }}; }}",
+            ]
+        router.start_with(lines)
+        if not mode:
+            configure(minimumTtl=254)
+            remark = "a packet of the router was discarded: its TTL is 64, the minimum is 254"
+            wait_for(state="Down", remark=remark)
+        configure()
+        wait_for(state="Up", multihop=not mode)
+        nodes = {ends.node for ends in NEAR.values()}
+        wait_until("the router's sessions are up", lambda: router.intervals().keys() == nodes)
+        wait_until(
+            "only multihop sessions keep their port",
+            lambda: world.run("ss", "-Huln", "sport = 4784").count("4784") == (0 if mode else 2),
+        )
 
 
 def test_tshark_decodes_every_packet_from_start_to_admin_down(tmp_path):

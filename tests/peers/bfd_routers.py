@@ -128,6 +128,9 @@ class BfdBird(Bird):
                 f" neighbor {ends.node} as 64513; {'multihop;' if name in FAR else ''}",
                 f" error wait time 1, 1; ipv{name[-1]} {{ import all; export none; }}; }}",
             ]
+        self.start_with(lines)
+
+    def start_with(self, lines: list[str]) -> None:
         config = self._folder / "bird.conf"
         config.write_text("\n".join(lines))
         argv = ("bird", "-f", "-c", str(config), "-s", self._control)
@@ -166,8 +169,7 @@ class BfdNode:
         """Only one far peer says `ebgpMultiHop`; for the other the route must decide."""
         common = {"myASN": 64513, "peerASN": 64512, "connectTime": "1s", "bfdProfile": profile}
         timers = dict.fromkeys(("receiveInterval", "transmitInterval"), INTERVAL_MS)
-        # BIRD sends multihop packets with TTL 64
-        spec = {**timers, "detectMultiplier": MULTIPLIER, "minimumTtl": 63, **spec}
+        spec = {**timers, "detectMultiplier": MULTIPLIER, **spec}
         objects = {
             "peers": [
                 peer_object(name, ends.router, ebgpMultiHop=name == "far6", **common)

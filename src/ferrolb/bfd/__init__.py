@@ -6,7 +6,15 @@ failure means for BGP.
 
 from __future__ import annotations
 
-from ferrolb.bfd.constants import CONTROL_PORT, ECHO_PORT, MULTIHOP_PORT, TTL, Diagnostic, State
+from ferrolb.bfd.constants import (
+    CONTROL_PORT,
+    ECHO_PORT,
+    MULTIHOP_PORT,
+    TTL,
+    Diagnostic,
+    State,
+    control_port,
+)
 from ferrolb.bfd.echo import encode_echo
 from ferrolb.bfd.packet import BfdError, decode_control, encode_control
 from ferrolb.bfd.ports import RESERVED_S, PortHistory
@@ -24,6 +32,7 @@ __all__ = [
     "PortHistory",
     "Session",
     "State",
+    "control_port",
     "decode_control",
     "encode_control",
     "encode_echo",

@@ -16,6 +16,11 @@ TTL: Final = 255
 """Of every packet sent, and of those received over a single hop (RFC 5881 section 5)."""
 
 
+def control_port(*, is_multihop: bool) -> int:
+    """Return the UDP port to which control packets are sent."""
+    return MULTIHOP_PORT if is_multihop else CONTROL_PORT
+
+
 class State(IntEnum):
     """RFC 5880 section 4.1."""
 

@@ -85,6 +85,15 @@ class Session:
         """How long the peer may be silent (section 6.8.4)."""
         return (self.remote.detect_mult + self._loss.extra_mult) * self.rx_interval_us
 
+    def may_switch(self, *, to_multihop: bool) -> bool:
+        """Return whether to follow a peer whose packet came to the port of the other kind.
+
+        A session that is up never switches. Single hop has priority, because its TTL check keeps
+        out packets from other links (RFC 5881 section 5).
+        """
+        is_open = self.state in (State.DOWN, State.INIT)
+        return is_open and not (to_multihop and self.remote.my_discriminator)
+
     def configure(self, settings: Settings) -> None:
         """Change the values. A session that is up stays up, and polls after the next packet."""
         self.settings = settings

@@ -25,14 +25,18 @@ class Settings:
 
 
 def settings_of(profile: BfdProfile, *, is_multihop: bool) -> Settings:
-    """Fill in MetalLB's defaults. Echo needs a single hop; `minimumTtl` is for multihop."""
+    """Fill in MetalLB's defaults. Echo needs a single hop; `minimumTtl` is for multihop.
+
+    Without it any TTL is accepted. That is what MetalLB does in effect: FRR's bgpd registers its
+    multihop sessions with a limit of 255 hops.
+    """
     echo_interval_ms = None if is_multihop else profile.echo_interval_ms
     return Settings(
         desired_min_tx_us=1000 * (profile.transmit_interval_ms or 300),
         required_min_rx_us=1000 * (profile.receive_interval_ms or 300),
         detect_mult=profile.detect_multiplier or 3,
         echo_interval_us=1000 * (echo_interval_ms or 50),
-        minimum_ttl=(profile.minimum_ttl or 254) if is_multihop else TTL,
+        minimum_ttl=(profile.minimum_ttl or 1) if is_multihop else TTL,
         is_echo=profile.is_echo and not is_multihop,
         is_passive=profile.is_passive,
     )

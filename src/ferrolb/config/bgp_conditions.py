@@ -8,7 +8,7 @@ from ferrolb.config.frr_neighbors import frr_endpoints
 from ferrolb.config.path_annotations import MED, PREPEND
 from ferrolb.config.reading import object_name
 from ferrolb.config.state import Condition, ConditionReason
-from ferrolb.model import DynamicAsn, object_at
+from ferrolb.model import object_at
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -102,7 +102,7 @@ def frr_k8s_condition(
 def _is_internal(advertisement: BgpAdvertisement, peers: Sequence[BgpPeer]) -> bool:
     """Return whether an advertisement has routers, and all of them are in the own AS."""
     own = [peer for peer in peers if advertisement.allows(peer.name)]
-    return bool(own) and all(one.peer_asn in (one.shown_asn, DynamicAsn.INTERNAL) for one in own)
+    return bool(own) and all(one.is_internal for one in own)
 
 
 def _condition(faults: Sequence[str], reason: ConditionReason, message: str) -> Condition:

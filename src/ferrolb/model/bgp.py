@@ -99,6 +99,11 @@ class BgpPeer:
         is_internal = self.peer_asn in (self.my_asn, DynamicAsn.INTERNAL)
         return self.my_asn if self.local_asn is None or is_internal else self.local_asn
 
+    @property
+    def is_internal(self) -> bool:
+        """Whether the session is iBGP."""
+        return self.peer_asn in (self.shown_asn, DynamicAsn.INTERNAL)
+
     def carries(self, version: int) -> bool:
         """Return whether the router is sent prefixes of this IP version."""
         return self.is_dual_stack or self.address is None or self.address.version == version

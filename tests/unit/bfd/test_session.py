@@ -75,13 +75,23 @@ def test_a_restarted_peer_is_accepted_by_its_address_and_its_discriminator_is_st
 
 
 @pytest.mark.parametrize(
-    ("is_multihop", "minimum_ttl", "least"), [(False, 10, 255), (True, None, 254), (True, 10, 10)]
+    ("is_multihop", "minimum_ttl", "least"), [(False, 10, 255), (True, None, 1), (True, 10, 10)]
 )
 def test_a_low_ttl_is_discarded(is_multihop, minimum_ttl, least):
     session = session_in(UP, is_multihop=is_multihop, minimum_ttl=minimum_ttl)
     hear(session, ttl=least)
     with pytest.raises(BfdError, match="TTL"):
         hear(session, ttl=least - 1)
+
+
+@pytest.mark.parametrize(
+    ("state", "to_single_hop", "to_multihop"),
+    [(DOWN, True, True), (INIT, True, False), (UP, False, False)],
+)
+def test_only_a_session_that_is_not_up_changes_its_port(state, to_single_hop, to_multihop):
+    session = session_in(state)
+    assert session.may_switch(to_multihop=False) is to_single_hop
+    assert session.may_switch(to_multihop=True) is to_multihop
 
 
 def test_a_poll_is_answered_at_once_by_a_final_without_poll():

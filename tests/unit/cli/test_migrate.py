@@ -126,6 +126,11 @@ def share_behind_selector(saved):
     saved.serve("web", "192.0.2.5", annotations={"metallb.io/allow-shared-ip": "key"})
 
 
+def limit_ttl(saved, **spec):
+    saved.bgp("frr-k8s", bfdProfile="near", **spec)
+    saved.make("metallb.io/v1beta1", "BFDProfile", "near", spec={"minimumTtl": 254})
+
+
 CORDONED = node("n1") | {"spec": {"unschedulable": True}}
 PROBLEMS = [
     ("tooOld", "ConfigMap", lambda s: s.images("metallb/{}:v0.12.1")),
@@ -180,6 +185,7 @@ REMARKS = [
         "Flux",
         lambda s: s.workload()["metadata"]["labels"].update({"helm.toolkit.fluxcd.io/name": "lb"}),
     ),
+    ("bfdMinimumTtl", "minimumTtl 254", lambda s: limit_ttl(s, ebgpMultiHop=True)),
     ("sameRouter", "10.0.0.1", lambda s: s.bgp("frr-k8s").frr("mine")),
     ("sameRouter", "one session", lambda s: s.bgp("native").frr("mine")),
     ("sameRouter", "kubectl edit", lambda s: s.bgp("native").frr("metallb-receive")),

@@ -41,6 +41,7 @@ class Obstacle(StrEnum):
     ALERT_WITHOUT_METRIC = "alertWithoutMetric"
     FRR_UNUSED = "frrUnused"
     BFD_PORTS_TAKEN = "bfdPortsTaken"
+    BFD_MINIMUM_TTL = "bfdMinimumTtl"
     BGP_EXTRAS = "bgpExtras"
     PEER_FIELD_APPLIES = "peerFieldApplies"
     SAME_ROUTER = "sameRouter"

@@ -29,6 +29,7 @@ _CHECKS: Final = (
     (services.configuration, (POOL_KIND,)),
     (routing.frr_mode, ()),
     (routing.peer_fields, ()),
+    (routing.minimum_ttl, ()),
     (routing.same_routers, ()),
     (routing.definition, ()),
     (surroundings.alerts, ()),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.answer import advice, name_some
-from ferrolb.config import PEER_KIND, frr_endpoints
+from ferrolb.config import BFD_PROFILE_KIND, PEER_KIND, frr_endpoints, read_bfd_profile, read_peer
 from ferrolb.explain import kubectl
 from ferrolb.explain.finding import Finding
 from ferrolb.explain.migration.installed import Obstacle, ref_to, remark
@@ -71,6 +71,26 @@ def peer_fields(migration: Migration) -> Iterator[Finding]:
                 f"{' and '.join(fields)} of BGPPeer {quote_short(ref.name)} would take effect: "
                 "the session restarts, and the router may refuse it",
                 (kubectl.patch_spec(ref, dict.fromkeys(fields)),),
+            )
+
+
+def minimum_ttl(migration: Migration) -> Iterator[Finding]:
+    """Yield each `minimumTtl` that FRR overrides for BGP's sessions, and the speakers enforce."""
+    snapshot = migration.snapshot
+    if not snapshot.installation.bgp_type.startswith("frr"):
+        return
+    peers = [read_peer(one)[0] for one in snapshot.own(PEER_KIND)]
+    multihop = [one for one in peers if one.address and (one.is_ebgp_multihop or one.is_internal)]
+    for one in snapshot.own(BFD_PROFILE_KIND):
+        profile = read_bfd_profile(one)[0]
+        names = sorted(peer.name for peer in multihop if peer.bfd_profile == profile.name)
+        if names and (profile.minimum_ttl or 1) > 1:
+            yield remark(
+                Obstacle.BFD_MINIMUM_TTL,
+                f"minimumTtl {profile.minimum_ttl} of BFDProfile {quote_short(profile.name)} is "
+                "enforced once the speakers run BFD in place of FRR, which ignores it: multihop "
+                f"BFD with {name_some(names)} stays down if packets arrive with a lower TTL",
+                kubectl.patch_spec(ref_to(BFD_PROFILE_KIND, one), {"minimumTtl": None}),
             )
 
 

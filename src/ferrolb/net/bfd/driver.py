@@ -16,10 +16,12 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.bfd import (
     ECHO_PORT,
+    MULTIHOP_PORT,
     TTL,
     BfdError,
     Session,
     State,
+    control_port,
     decode_control,
     encode_control,
     encode_echo,
@@ -66,6 +68,10 @@ class Driver:
         self._state = self._session.state
         self._sockets = ExitStack()
         self._route: Route | None = None
+        self._is_multihop = path.is_multihop
+        """As the route says, or as an iBGP router on a single-hop route does."""
+        self._multihop_listener: ExitStack | None = None
+        """Open while a single-hop session may follow its router to multihop, or has done so."""
         self._sender: socket.socket | None = None
         self._echo_sender: socket.socket | None = None
         self._reopen_at = -inf
@@ -90,7 +96,8 @@ class Driver:
         try:
             if self._session.state is State.DOWN and now >= self._reopen_at:
                 self._reopen_at = now + REOPEN_S
-                self._open(find_route(self.path))
+                self._open(route := find_route(self.path))
+                self._listen_for_multihop(route)
             if profile.is_echo and self._route is not None and self._echo_sender is None:
                 self._open_echo(self._route)
         except OSError as error:
@@ -98,8 +105,11 @@ class Driver:
             # without a route or an address BGP fails too, and reports that
             self._fault = self._error if error.errno == errno.EADDRINUSE else ""
         if self._route is not None:
-            usable = profile if self._echo_sender else replace(profile, is_echo=False)
-            self._session.configure(settings_of(usable, is_multihop=self._route.is_multihop))
+            if not self._session.remote.my_discriminator:
+                self._is_multihop = self._route.is_multihop
+            self._apply_profile(is_multihop=self._is_multihop)
+        if self._session.state is State.UP and not self._is_multihop:
+            self._close_multihop_listener()
         self._schedule()
 
     def shut_down(self, *, now: float) -> None:
@@ -109,6 +119,7 @@ class Driver:
 
     def close(self) -> None:
         """Close the sockets."""
+        self._close_multihop_listener()
         self._sockets.close()
         self._route = self._sender = self._echo_sender = None
 
@@ -118,7 +129,8 @@ class Driver:
         session.on_deadline(now=read_until)
         for packet in session.packets_to_send(now=now):
             if route and self._sender:
-                sent = self._send(self._sender, encode_control(packet), route.port)
+                port = control_port(is_multihop=self._is_multihop)
+                sent = self._send(self._sender, encode_control(packet), port)
                 self._packets["control_packet_output"] += sent
         if session.take_echo(now=now) and route and self._echo_sender:
             echo = encode_echo(route.local, session.discriminator)
@@ -127,7 +139,7 @@ class Driver:
 
     def report(self) -> BfdReport:
         """Return the current state."""
-        is_multihop = (self._route or self.path).is_multihop
+        is_multihop = self._is_multihop
         status = status_of(self._session, self._packets, is_multihop=is_multihop, error=self._error)
         failed_after = self._session.failed_after
         return BfdReport(
@@ -140,7 +152,9 @@ class Driver:
         self.close()
         listen = self._receiver.listen
         with ExitStack() as sockets:
-            sockets.enter_context(listen(route, route.port, handler=self._on_control))
+            port = control_port(is_multihop=route.is_multihop)
+            on_control = partial(self._on_control, is_multihop=route.is_multihop)
+            sockets.enter_context(listen(route, port, handler=on_control))
             if not route.is_multihop:
                 reflector = sockets.enter_context(open_sender(route, ttl=TTL - 1))
                 reflect = partial(self._reflect, reflector)
@@ -148,6 +162,25 @@ class Driver:
             self._sender = sockets.enter_context(open_sender(route))
             self._sockets = sockets.pop_all()
         self._route, self._error, self._fault = route, "", ""
+        self._is_multihop = route.is_multihop
+
+    def _listen_for_multihop(self, route: Route) -> None:
+        may_follow = self.path.is_internal and not (route.is_multihop or route.is_unnumbered)
+        if not may_follow or self._multihop_listener is not None:
+            return
+        on_control = partial(self._on_control, is_multihop=True)
+        with suppress(OSError), ExitStack() as opened:  # single hop works without this port
+            opened.enter_context(self._receiver.listen(route, MULTIHOP_PORT, handler=on_control))
+            self._multihop_listener = opened.pop_all()
+
+    def _close_multihop_listener(self) -> None:
+        if self._multihop_listener is not None:
+            self._multihop_listener.close()
+            self._multihop_listener = None
+
+    def _apply_profile(self, *, is_multihop: bool) -> None:
+        usable = self.profile if self._echo_sender else replace(self.profile, is_echo=False)
+        self._session.configure(settings_of(usable, is_multihop=is_multihop))
 
     def _open_echo(self, route: Route) -> None:
         if route.is_multihop or route.local.is_link_local:
@@ -161,13 +194,18 @@ class Driver:
             self._sockets.push(sockets.pop_all())
         self._echo_sender = sender
 
-    def _on_control(self, data: bytes, ttl: int) -> None:
+    def _on_control(self, data: bytes, ttl: int, *, is_multihop: bool) -> None:
+        if is_multihop != self._is_multihop:
+            if not self._session.may_switch(to_multihop=is_multihop):
+                return
+            self._apply_profile(is_multihop=is_multihop)
         try:
             self._session.on_packet(decode_control(data), ttl=ttl, now=time.monotonic())
         except BfdError as error:
             self._error = f"a packet of the router was discarded: {error}"
+            self._apply_profile(is_multihop=self._is_multihop)
             return
-        self._error = ""
+        self._is_multihop, self._error = is_multihop, ""
         self._packets["control_packet_input"] += 1
         self._schedule()
 

@@ -24,6 +24,8 @@ class BfdPath(msgspec.Struct, frozen=True, kw_only=True):
     source_address: str = ""
     is_multihop: bool = False
     """False: only if the route has a gateway."""
+    is_internal: bool = False
+    """The router is an iBGP peer. It may use multihop on a shared link, as BIRD does by default."""
 
 
 class Order(msgspec.Struct, frozen=True, kw_only=True):

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.bfd import CONTROL_PORT, ECHO_PORT, MULTIHOP_PORT, TTL
+from ferrolb.bfd import CONTROL_PORT, ECHO_PORT, TTL
 from ferrolb.net import bpf
 from ferrolb.net.address import socket_address
 from ferrolb.net.netlink import decode_route, encode_route_request
@@ -42,9 +42,9 @@ class Route:
     is_multihop: bool
 
     @property
-    def port(self) -> int:
-        """The port of control packets."""
-        return MULTIHOP_PORT if self.is_multihop else CONTROL_PORT
+    def is_unnumbered(self) -> bool:
+        """Whether the peer's address is link-local, which rules out multihop."""
+        return _is_unnumbered(self.peer)
 
 
 def find_route(path: BfdPath) -> Route:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.bfd import CONTROL_PORT, MULTIHOP_PORT, Diagnostic, State
+from ferrolb.bfd import Diagnostic, State, control_port
 from ferrolb.net.bfd.messages import BfdCounters, BfdDiagnostic, BfdStatus
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def status_of(
         counters=BfdCounters(
             session_up_events=session.up_events, session_down_events=session.down_events, **packets
         ),
-        remark=error or _remark(session, MULTIHOP_PORT if is_multihop else CONTROL_PORT),
+        remark=error or _remark(session, control_port(is_multihop=is_multihop)),
     )
 
 

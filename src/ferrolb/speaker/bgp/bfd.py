@@ -170,6 +170,7 @@ def _path_of(router: Router) -> BfdPath:
         device=peer.interface or peer.vrf,
         source_address=str(peer.source_address or ""),
         is_multihop=peer.is_ebgp_multihop,
+        is_internal=peer.is_internal,
     )
 
 

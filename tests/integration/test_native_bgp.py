@@ -117,14 +117,14 @@ async def test_a_router_sees_the_identity_that_its_peer_object_gives() -> None:
 
 @pytest.mark.rule("B-67")
 @pytest.mark.parametrize("theirs", [64512, DynamicAsn.INTERNAL])
-async def test_a_router_of_the_same_as_sees_the_real_number(theirs: int | DynamicAsn) -> None:
-    """As through frr-k8s, which has no other one within an AS."""
+async def test_a_router_of_the_same_as_sees_the_local_number_too(theirs: int | DynamicAsn) -> None:
     async with router() as a:
         same = {"my_asn": 64512, "peer_asn": theirs, "local_asn": 64515}
         bgp = speaker(peer("a", a, **same))
+        bgp.set_routes(WEB, told(ONE))
         async with in_background(bgp.run()):
-            await until(lambda: a.opens)
-    assert struct.unpack_from("!H", a.opens[0], 1) == (64512,)
+            await until(lambda: knows(a, ONE))
+    assert struct.unpack_from("!H", a.opens[0], 1) == (64515,)
 
 
 async def test_times_that_bgp_cannot_have_are_taken_for_the_nearest_ones() -> None:

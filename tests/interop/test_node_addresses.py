@@ -1,4 +1,4 @@
-"""What routers know of a node whose addresses change while its sessions are up."""
+"""The next hops, router ID and AS number that routers see, also after addresses change."""
 
 import re
 
@@ -98,6 +98,13 @@ def test_a_source_address_stays_the_next_hop(scene):
     scene.node.ask(node=["fd00:99::77"])
     scene.connect(ROUTER6, sourceAddress=NODE6)
     scene.wait_hop(SIX, NODE6)
+
+
+@pytest.mark.rule("B-67")
+@pytest.mark.parametrize("kind", [Frr])
+def test_a_local_as_number_makes_a_session_within_one_as_external(scene):
+    scene.connect(ROUTER, myASN=64512, localASN=64513)
+    scene.router.wait_for(4, FOUR, words='"string": "64513"')
 
 
 @pytest.mark.parametrize("kind", [Frr])

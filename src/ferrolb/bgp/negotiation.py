@@ -38,6 +38,9 @@ class PeerSettings:
     asn: int
     """Ours, as this peer sees it."""
     peer_asn: int | DynamicAsn
+    real_asn: int | None = None
+    """Ours, where `asn` stands in for it. `DynamicAsn.INTERNAL` accepts a peer in either AS,
+    because FRR's releases disagree on which one is meant."""
     router_id: IPv4Address | None = None
     """None: the own IPv4 address of the connection."""
     node_id: IPv4Address = _NODE_ID
@@ -184,7 +187,7 @@ def _keepalive_time(settings: PeerSettings, hold_time_s: int) -> float:
 def _is_expected(settings: PeerSettings, asn: int) -> bool:
     match settings.peer_asn:
         case DynamicAsn.INTERNAL:
-            return asn == settings.asn
+            return asn in (settings.asn, settings.real_asn)
         case DynamicAsn.EXTERNAL:
             return asn != settings.asn
         case number:

@@ -92,12 +92,8 @@ class BgpPeer:
 
     @property
     def shown_asn(self) -> int:
-        """Our AS number as the router sees it.
-
-        A local one counts only towards another AS, as routers themselves have it.
-        """
-        is_internal = self.peer_asn in (self.my_asn, DynamicAsn.INTERNAL)
-        return self.my_asn if self.local_asn is None or is_internal else self.local_asn
+        """Our AS number as the router sees it. As in FRR, it decides between iBGP and eBGP."""
+        return self.local_asn or self.my_asn
 
     @property
     def is_internal(self) -> bool:

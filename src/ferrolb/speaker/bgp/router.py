@@ -308,6 +308,7 @@ def settings_of(peer: BgpPeer) -> PeerSettings:
     return PeerSettings(
         asn=peer.shown_asn,
         peer_asn=peer.peer_asn,
+        real_asn=peer.my_asn,
         router_id=peer.router_id,
         families=frozenset(one for one in AddressFamily if peer.carries(one.version)),
         hold_time_s=int(min(hold_time_s, HOLD_TIME_MAX_S)),

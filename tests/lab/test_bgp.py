@@ -51,6 +51,20 @@ def test_clients_reach_a_service_through_the_router(cluster: RoutedCluster) -> N
     cluster.wait_led(ip)
 
 
+@pytest.mark.rule("B-78")
+def test_a_missing_secret_is_told_from_one_of_another_type(cluster: RoutedCluster) -> None:
+    def wait_summary(text: str) -> None:
+        where = ("configurationstate", "speaker-n1", "-n=metallb-system")
+        wait_until(text, lambda: text in cluster.get(*where)["status"].get("errorSummary", ""))
+
+    cluster.apply(peer_object("signed", "10.99.0.8", passwordSecret={"name": "key"}))
+    wait_summary('error: parsing peer signed secret ref not found for peer config "metallb-system"')
+    literal = "--from-literal=password=word"
+    cluster.kubectl("create", "secret", "generic", "key", literal, "-n=metallb-system")
+    wait_summary('error: parsing peer signed secret type mismatch on "metallb-system"/"key"')
+    cluster.kubectl("delete", "bgppeer/signed", "secret/key", "-n=metallb-system")
+
+
 @pytest.mark.rule("B-3", "B-21")
 def test_with_local_traffic_only_nodes_with_an_endpoint_lead_there(cluster: RoutedCluster) -> None:
     cluster.apply(web("local", externalTrafficPolicy="Local"))

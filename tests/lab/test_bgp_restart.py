@@ -263,6 +263,8 @@ def test_an_unnumbered_peer_with_bfd_gets_both_families(network: Network) -> Non
     network.apply(unnumbered("p2p", peerASN=64512, bfdProfile="patient"))
     network.wait_both_led(f"{P2P_NODE}%p2p")
     network.wait_bfd(1)
+    neighbor = network.ask(frr="show bgp neighbors p2p", bird="show protocols all bgp1")
+    assert re.search(rf"(remote router ID|Neighbor ID:) +{N1}\b", neighbor)
     shown = network.lab.exec("n1", (sys.executable, "-m", "ferrolb", "bgp")).stdout
     assert f"{P2P_ROUTER}%p2p" in shown
     missing = 'interface \\"p2p\\" does not exist'

@@ -15,7 +15,7 @@ from ferrolb.config.bgp_advertisements import (
 )
 from ferrolb.config.conflicts import Candidate, DraftT, resolve_conflicts
 from ferrolb.config.errors import ConfigError, Issue, errors_of
-from ferrolb.config.passwords import missing_password, read_passwords
+from ferrolb.config.passwords import find_password
 from ferrolb.config.peers import (
     PEER_KIND,
     conflicting_peer,
@@ -60,7 +60,7 @@ class BgpObjects:
     communities: Mapping[str, Community] = field(default_factory=lambda: MappingProxyType({}))
     """By alias."""
     secrets: Sequence[Json] | None = None
-    """Those with passwords; None: they are not judged."""
+    """Those that peers may name; None: they are not judged."""
     names_secrets: bool = False
     """Another program reads the passwords: those of peers stay out of here."""
     node_labels: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
@@ -125,12 +125,11 @@ def parse_bgp(objects: BgpObjects, *, accepted: AcceptedBgp) -> BgpConfig:
         _Independent,
     )
     known_profiles = {one.name for one in profiles.values()}
-    passwords = None if objects.secrets is None else read_passwords(objects.secrets)
+    listed = objects.secrets
+    secrets = None if listed is None else {object_name(raw)[1]: raw for raw in listed}
     reads = not objects.names_secrets
     all_peers = [
-        _candidate(
-            PEER_KIND, raw, _completed(read_peer(raw), known_profiles, passwords, reads=reads)
-        )
+        _candidate(PEER_KIND, raw, _completed(raw, known_profiles, secrets, reads=reads))
         for raw in objects.peers
     ]
     peers, peer_errors = _resolve(
@@ -213,9 +212,9 @@ def _resolve(
 
 
 def _completed(
-    read: tuple[BgpPeer, list[Issue]],
+    raw: Json,
     profiles: set[str],
-    passwords: Mapping[str, str | None] | None,
+    secrets: Mapping[str, Json] | None,
     *,
     reads: bool,
 ) -> tuple[BgpPeer, list[Issue]]:
@@ -223,14 +222,13 @@ def _completed(
 
     If `reads`, the peer has the password that its Secret holds.
     """
-    peer, issues = read
+    peer, issues = read_peer(raw)
     issues = [*issues, *missing_profile(peer, profiles)]
-    if not peer.password_secret or passwords is None:
+    if not peer.password_secret or secrets is None:
         return peer, issues
-    password = passwords.get(peer.password_secret)
-    if password is None:
-        is_there = peer.password_secret in passwords
-        return peer, [*issues, missing_password(peer, is_there=is_there)]
+    password = find_password(peer, secrets, namespace=object_name(raw)[0])
+    if isinstance(password, Issue):
+        return peer, [*issues, password]
     if not password:  # as if no Secret were named, also for frr-k8s
         return replace(peer, password_secret="", password_secret_namespace=""), issues
     return replace(peer, password=password) if reads else peer, issues

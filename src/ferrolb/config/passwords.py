@@ -7,11 +7,10 @@ import binascii
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.config.errors import Issue
-from ferrolb.config.reading import object_name
 from ferrolb.model import object_at, quote
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Mapping
 
     from ferrolb.model import BgpPeer, Json
 
@@ -27,33 +26,37 @@ def names_password(peer: Json) -> bool:
     return isinstance(spec, dict) and bool(spec.get("passwordSecret"))
 
 
-def read_passwords(secrets: Iterable[Json]) -> dict[str, str | None]:
-    """Return by name of the Secret its password; None: there is none that can be read.
+def find_password(peer: BgpPeer, secrets: Mapping[str, Json], *, namespace: str) -> str | Issue:
+    """Return the password in a peer's Secret, or what is wrong in MetalLB's words.
 
-    An empty one is a password too: it says that the session has none.
+    An empty password is valid: it says that the session has none.
+
+    Args:
+        peer: names a Secret.
+        secrets: by name.
+        namespace: of the peer and the Secrets.
     """
-    return {
-        object_name(raw)[1]: _password(raw)
-        for raw in secrets
-        if isinstance(raw, dict) and raw.get("type") == PASSWORD_TYPE
-    }
-
-
-def missing_password(peer: BgpPeer, *, is_there: bool) -> Issue:
-    """Return what is wrong where a peer's Secret is not there, or is and has no password."""
-    path = "spec.passwordSecret"
     name = quote(peer.password_secret)
-    if is_there:
-        return Issue(path, f"password not specified in the secret {name}")
-    text = f"secret ref not found for peer config {quote(peer.name)}"
-    cause = (
-        f"there is no Secret {name} of type {PASSWORD_TYPE} in the namespace of the BGPPeer, or it "
-        "may not be read"
-    )
-    return Issue(path, text, transient=True, cause=cause)
+    place = f"{quote(namespace)}/{name}"
+    secret = secrets.get(peer.password_secret)
+    if secret is None:
+        text = f"secret ref not found for peer config {quote(namespace)}/{quote(peer.name)}"
+        cause = (
+            f"there is no Secret {name} of type {PASSWORD_TYPE} in the namespace of the BGPPeer, "
+            "or it may not be read"
+        )
+    elif object_at(secret).get("type") != PASSWORD_TYPE:
+        text = f"secret type mismatch on {place}, type {quote(PASSWORD_TYPE)} is expected "
+        cause = "a Secret's type cannot be changed, so create it again"
+    elif (password := _password(secret)) is None:
+        text, cause = f"password not specified in the secret {place}", ""
+    else:
+        return password
+    message = f"parsing peer {peer.name} {text}\nfailed to parse peer {peer.name} password secret"
+    return Issue("spec.passwordSecret", message, transient=secret is None, cause=cause)
 
 
-def _password(raw: dict[str, Json]) -> str | None:
+def _password(raw: Json) -> str | None:
     written = object_at(raw, "data").get(_KEY)
     if not isinstance(written, str):
         return None

@@ -79,6 +79,7 @@ from ferrolb.kube.objects import (
     decode_service,
 )
 from ferrolb.kube.own_state import OwnPod, OwnState
+from ferrolb.kube.passwords import PASSWORD_CANDIDATES, decode_password_secret
 from ferrolb.kube.pods import each_pod, find_owner, find_pod, list_pods
 from ferrolb.kube.queue import QueueDriver, QueueObserver, RequeueAfter
 from ferrolb.kube.recorder import EventRecorder, RecorderSettings
@@ -176,6 +177,7 @@ __all__ = [
     "NODES",
     "NODE_LABEL",
     "OWN_MANAGER",
+    "PASSWORD_CANDIDATES",
     "PODS",
     "SECRETS",
     "SELF_SUBJECT_ACCESS_REVIEWS",
@@ -282,6 +284,7 @@ __all__ = [
     "decode_l2_status",
     "decode_namespace",
     "decode_node",
+    "decode_password_secret",
     "decode_pod",
     "decode_raw",
     "decode_service",

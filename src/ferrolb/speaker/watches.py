@@ -6,7 +6,7 @@ import asyncio
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.config import EXTRAS_NAME, PASSWORD_TYPE, names_password
+from ferrolb.config import EXTRAS_NAME, names_password
 from ferrolb.kube import (
     BFD_PROFILES,
     BGP_ADVERTISEMENTS,
@@ -18,6 +18,7 @@ from ferrolb.kube import (
     L2_ADVERTISEMENTS,
     NODE_LABEL,
     NODES,
+    PASSWORD_CANDIDATES,
     SECRETS,
     SERVICE_BGP_STATUSES,
     SERVICE_L2_STATUSES,
@@ -42,6 +43,7 @@ from ferrolb.kube import (
     decode_frr_node_state,
     decode_l2_status,
     decode_node,
+    decode_password_secret,
     decode_raw,
 )
 from ferrolb.speaker.service_status_plan import node_label
@@ -76,7 +78,7 @@ class Watches(ConfigurationCaches):
     """That of the own node, where frr-k8s speaks BGP; not waited for."""
     bfd_profiles: Cache[RawObject] = field(default_factory=Cache)
     secrets: Cache[RawObject] = field(default_factory=Cache)
-    """Those with passwords of BGP sessions."""
+    """Those with passwords of BGP sessions; of the others, name and type."""
     passwords_known: asyncio.Event = field(default_factory=asyncio.Event)
     """Set once Secrets have been listed, or no BGPPeer names one."""
     bgp_extras: Cache[RawObject] = field(default_factory=Cache)
@@ -159,9 +161,9 @@ class Watches(ConfigurationCaches):
             self.passwords_known.set()
             await is_named.wait()
         with_passwords = ReflectorOptions(
-            namespace=namespace, field_selector=f"type={PASSWORD_TYPE}", optional=True
+            namespace=namespace, field_selector=PASSWORD_CANDIDATES, optional=True
         )
-        follower.follow(SECRETS, self.secrets, decode_raw, with_passwords)
+        follower.follow(SECRETS, self.secrets, decode_password_secret, with_passwords)
         await self.secrets.synced.wait()
         self.passwords_known.set()
 

@@ -163,15 +163,21 @@ def test_a_password_comes_from_its_secret_or_somebody_else_reads_that() -> None:
     assert (found.password, found.password_secret) == ("", "key")
 
 
+NO_KEY = 'password not specified in the secret "metallb-system"/"key"'
+WRONG_TYPE = (
+    'secret type mismatch on "metallb-system"/"key", type "kubernetes.io/basic-auth" is expected '
+)
+
+
 @pytest.mark.rule("B-78")
 @pytest.mark.parametrize(
     ("secrets", "text", "is_transient"),
     [
-        ([], "secret ref not found", True),
-        ([secret(kind="Opaque", password=WORD)], "secret ref not found", True),
-        ([secret(username="me")], "password not specified", False),
-        ([{**secret(), "data": {"password": "no base64"}}], "password not specified", False),
-        ([{**secret(), "data": {"password": "/w=="}}], "password not specified", False),
+        ([], 'secret ref not found for peer config "metallb-system"/"router"', True),
+        ([secret(kind="Opaque", password=WORD)], WRONG_TYPE, False),
+        ([secret(username="me")], NO_KEY, False),
+        ([{**secret(), "data": {"password": "no base64"}}], NO_KEY, False),
+        ([{**secret(), "data": {"password": "/w=="}}], NO_KEY, False),
     ],
 )
 def test_a_secret_without_a_password_is_an_error(
@@ -180,7 +186,8 @@ def test_a_secret_without_a_password_is_an_error(
     peer = peer_object(passwordSecret={"name": "key"})
     found = parse_routing(peer, *secrets, reads_secrets=True)
     (error,) = found.errors
-    assert error.message.startswith(text)
+    context = "failed to parse peer router password secret"
+    assert error.message == f"parsing peer router {text}\n{context}"
     assert error.transient is is_transient
     assert found.peers == ()
 

@@ -80,8 +80,7 @@ class BgpSession:
         """
         self.peer = peer
         self._endpoint = endpoint
-        self.addresses: Sequence[IPAddress] = (endpoint.address,)
-        """Where the peer may be. Attempts take turns, beginning with the last session's address."""
+        self._addresses: Sequence[IPAddress] = (endpoint.address,)
         self.remote = endpoint.address
         """The peer's address in the last session; before the first, the endpoint's."""
         self._attempts = 0
@@ -105,6 +104,10 @@ class BgpSession:
     def local_addresses(self) -> set[IPAddress]:
         """The own ends of the connections."""
         return {stream.local for stream in self._streams.values()}
+
+    def set_addresses(self, addresses: Sequence[IPAddress]) -> None:
+        """Try these addresses of the peer in turn, beginning with that of the last session."""
+        self._addresses = addresses
 
     def update_next_hops(self) -> None:
         """Choose the next hops again, because the node's addresses have changed.
@@ -219,7 +222,7 @@ class BgpSession:
 
     def _next_endpoint(self) -> BgpEndpoint:
         """Move on to the address whose turn it is."""
-        turns = sorted(self.addresses, key=lambda one: one != self.remote)
+        turns = sorted(self._addresses, key=lambda one: one != self.remote)
         self._endpoint = replace(self._endpoint, address=turns[self._attempts % len(turns)])
         self._attempts += 1
         return self._endpoint

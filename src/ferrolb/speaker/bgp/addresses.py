@@ -15,13 +15,20 @@ if TYPE_CHECKING:
 
 
 class NodeAddresses:
-    """What the kernel and the Node object say; the owner keeps both attributes up to date."""
+    """The addresses that the kernel and the Node object list."""
 
     def __init__(self, node: NodeName) -> None:
         self._node = node
         self.links: Mapping[int, Link] = {}
         self.of_node: tuple[IPAddress, ...] = ()
-        """The addresses in the Node's status."""
+
+    def set_links(self, links: Mapping[int, Link]) -> None:
+        """Take the node's current interfaces."""
+        self.links = links
+
+    def set_of_node(self, addresses: tuple[IPAddress, ...]) -> None:
+        """Take the addresses in the Node's status."""
+        self.of_node = addresses
 
     def beside(self, local: IPAddress) -> list[IPAddress]:
         """Return a connection's possible next hops, the best first; none if `local` is gone."""

@@ -64,15 +64,7 @@ class Bgp:
         self._publish = peers.publish_sessions
         self._statuses = self._make_statuses(shared)
         self._reports = self._make_reports(shared)
-        self._native = NativeBgp(
-            node=shared.node,
-            listen_port=options.bgp_listen_port,
-            changed=self._on_backend,
-            decided=shared.decided,
-            will_return=self._will_return,
-            record=shared.recording.on_session,
-            has_frr_k8s=lambda: not shared.watches.frr_configurations.is_absent,
-        )
+        self._native = self._make_native(shared)
         self._frr = FrrBackend(shared, links, changed=self._on_backend, reload=reload)
         self._backend = self._frr if options.is_frr_k8s else self._native
         self._routes = RouteAnnouncer(shared, self._backend, self._reports)
@@ -87,6 +79,17 @@ class Bgp:
         shared.watches.frr_configurations.subscribe(self._on_frr_configuration)
         follow_bgp(shared.registry, self.sessions)
         follow_bfd(shared.registry, self._native.bfd.samples)
+
+    def _make_native(self, shared: Shared) -> NativeBgp:
+        return NativeBgp(
+            node=shared.node,
+            listen_port=shared.options.bgp_listen_port,
+            changed=self._on_backend,
+            decided=shared.decided,
+            will_return=self._will_return,
+            record=shared.recording.on_session,
+            has_frr_k8s=lambda: not shared.watches.frr_configurations.is_absent,
+        )
 
     def _make_statuses(self, shared: Shared) -> ServiceStatusReconciler:
         return ServiceStatusReconciler(

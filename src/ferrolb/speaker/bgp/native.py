@@ -102,7 +102,7 @@ class NativeBgp:
 
     def set_links(self, links: Mapping[int, Link]) -> None:
         """Use these interfaces for next hops and unnumbered peers."""
-        self._addresses.links = links
+        self._addresses.set_links(links)
         self._follow_addresses()
         if any(peer.interface for peer in self._peers.values()):
             self._changed.set()
@@ -110,7 +110,7 @@ class NativeBgp:
     def set_node_addresses(self, addresses: tuple[IPAddress, ...]) -> None:
         """Prefer these addresses, from the Node's status, as next hops and router ID."""
         if addresses != self._addresses.of_node:
-            self._addresses.of_node = addresses
+            self._addresses.set_of_node(addresses)
             self._follow_addresses()
 
     def _follow_addresses(self) -> None:

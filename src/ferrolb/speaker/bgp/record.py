@@ -46,6 +46,10 @@ class SessionRecord:
         self.since, self.session, self._reason = now, session, ""
         self._logged.clear()
 
+    def changed(self, session: Session) -> None:
+        """Take note that the session continues with other next hops."""
+        self.session = session
+
     def failed(self, error: str, *, now: float, reason: str = "") -> None:
         """Take note of why a session has ended, or could not begin.
 

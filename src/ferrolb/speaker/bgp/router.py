@@ -195,7 +195,8 @@ class Router:
 
     def set_addresses(self, addresses: Sequence[IPAddress]) -> None:
         """Try these addresses of the router from the next attempt on."""
-        self._addresses = self._session.addresses = addresses
+        self._addresses = addresses
+        self._session.set_addresses(addresses)
 
     def follow_addresses(self) -> None:
         """Bring the session up to date with the node's addresses."""
@@ -230,7 +231,7 @@ class Router:
             addresses_beside=self._host.addresses.beside,
             is_unnumbered=self.peer.address is None,
         )
-        session.addresses = self._addresses
+        session.set_addresses(self._addresses)
         return session
 
     def _announce(self, machine: Peer, route: Route) -> None:
@@ -287,7 +288,7 @@ class Router:
                 pass  # of two connections, the other has become the session
 
     def _use(self, session: Session) -> None:
-        self.record.session = session
+        self.record.changed(session)
         self.versions = frozenset(family.version for family in session.next_hops)
         self._host.changed()
 

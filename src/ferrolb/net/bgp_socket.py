@@ -37,6 +37,9 @@ _IPV6_MINHOPCOUNT: Final = 73
 _INTERNETWORK_CONTROL: Final = 0xC0
 """Traffic class CS6, by which routers keep BGP alive on full links."""
 
+_TCP_NOTSENT_LOWAT: Final = 25
+"""From linux/tcp.h; conda's Python lacks the name."""
+
 _TTL: Final = 255
 """A router with TTL security drops what began with less (RFC 5082); no other minds."""
 
@@ -112,7 +115,7 @@ def _open_tcp(version: int) -> socket.socket:
     tcp.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, ASK_S)
     tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, ASK_S)
-    tcp.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, UNSENT_BYTES)
+    tcp.setsockopt(socket.IPPROTO_TCP, _TCP_NOTSENT_LOWAT, UNSENT_BYTES)
     if is_ipv4:
         tcp.setsockopt(socket.IPPROTO_IP, socket.IP_TOS, _INTERNETWORK_CONTROL)
         tcp.setsockopt(socket.IPPROTO_IP, socket.IP_TTL, _TTL)

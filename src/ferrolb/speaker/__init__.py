@@ -7,6 +7,8 @@ protocols themselves are in the pure rooms `announce`, `l2`, `gossip` and `bgp`.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from ferrolb.speaker.options import (
     BGP_TYPES,
     DEFAULT_GOSSIP_PORT,
@@ -17,7 +19,9 @@ from ferrolb.speaker.options import (
     GossipOptions,
     SpeakerOptions,
 )
-from ferrolb.speaker.program import run_speaker
+
+if TYPE_CHECKING:
+    from ferrolb.speaker.program import run_speaker
 
 __all__ = [
     "BGP_TYPES",
@@ -30,3 +34,12 @@ __all__ = [
     "SpeakerOptions",
     "run_speaker",
 ]
+
+
+def __getattr__(name: str) -> object:
+    """Load the program only when it is used: `migrate check` needs the options on any system."""
+    if name != "run_speaker":
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from ferrolb.speaker.program import run_speaker  # noqa: PLC0415 - it imports only on Linux
+
+    return run_speaker

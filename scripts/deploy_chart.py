@@ -9,7 +9,13 @@ from deploy_components import COMPONENTS, DEPLOY, MONITORING, documents, generat
 from deploy_schema import LISTED_KINDS, values_schema
 
 from ferrolb.crds import crd_names, crd_text
-from ferrolb.rbac import Program, frr_k8s_manifest, roles_manifest, view_manifest
+from ferrolb.rbac import (
+    Program,
+    frr_k8s_manifest,
+    roles_manifest,
+    troubleshoot_manifest,
+    view_manifest,
+)
 
 CHART: Final = DEPLOY.parent / "charts" / "ferrolb"
 DATA: Final = CHART / "generated"
@@ -57,6 +63,7 @@ def _rules() -> dict[str, Any]:
     rules["frrk8s"]["namespace"] += [
         rule for rule in rules["speaker"]["namespace"] if rule["apiGroups"] == ["frrk8s.metallb.io"]
     ]
+    rules["troubleshoot"] = _by_scope(documents(troubleshoot_manifest()))
     return rules | {"view": _by_scope(documents(view_manifest()))}
 
 

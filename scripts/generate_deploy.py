@@ -22,6 +22,7 @@ from ferrolb.rbac import (
     frr_k8s_table,
     markdown_table,
     roles_manifest,
+    troubleshoot_manifest,
     view_manifest,
 )
 
@@ -58,6 +59,7 @@ def wanted() -> dict[Path, str]:
     texts |= {ROLES / f"{program}.yaml": roles_manifest(program) for program in Program}
     texts[ROLES / _NAMESPACE_FILE] = _read(ROLES / _NAMESPACE_FILE)
     texts[ROLES / "view.yaml"] = view_manifest()
+    texts[ROLES / "troubleshoot.yaml"] = troubleshoot_manifest()
     texts |= chart_files()
     texts |= component_files()
     texts |= observer_files()

@@ -448,6 +448,152 @@ frrk8s:
     verbs:
     - list
     - watch
+troubleshoot:
+  cluster:
+  - apiGroups:
+    - metallb.io
+    resources:
+    - ipaddresspools
+    - addresspools
+    - l2advertisements
+    - bgpadvertisements
+    - communities
+    - bfdprofiles
+    - configurationstates
+    - servicel2statuses
+    - servicebgpstatuses
+    - bgppeers
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - ''
+    resources:
+    - services
+    - nodes
+    - namespaces
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - discovery.k8s.io
+    resources:
+    - endpointslices
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - ''
+    resources:
+    - pods
+    - events
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - admissionregistration.k8s.io
+    resources:
+    - validatingwebhookconfigurations
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - networking.k8s.io
+    resources:
+    - servicecidrs
+    verbs:
+    - list
+  - apiGroups:
+    - apps
+    resources:
+    - daemonsets
+    verbs:
+    - list
+  - apiGroups:
+    - ''
+    resources:
+    - configmaps
+    resourceNames:
+    - kube-proxy
+    verbs:
+    - get
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resources:
+    - clusterroles
+    - clusterrolebindings
+    verbs:
+    - list
+  - apiGroups:
+    - monitoring.coreos.com
+    resources:
+    - prometheusrules
+    verbs:
+    - list
+  - apiGroups:
+    - frrk8s.metallb.io
+    resources:
+    - frrconfigurations
+    verbs:
+    - list
+  - apiGroups:
+    - apiextensions.k8s.io
+    resources:
+    - customresourcedefinitions
+    resourceNames:
+    - bgppeers.metallb.io
+    verbs:
+    - get
+  namespace:
+  - apiGroups:
+    - apps
+    resources:
+    - deployments
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - coordination.k8s.io
+    resources:
+    - leases
+    verbs:
+    - get
+    - list
+    - watch
+  - apiGroups:
+    - ''
+    resources:
+    - pods/log
+    verbs:
+    - get
+  - apiGroups:
+    - rbac.authorization.k8s.io
+    resources:
+    - roles
+    - rolebindings
+    verbs:
+    - list
+  - apiGroups:
+    - apps
+    resources:
+    - replicasets
+    - controllerrevisions
+    verbs:
+    - list
+  - apiGroups:
+    - ''
+    resources:
+    - configmaps
+    resourceNames:
+    - bgpextras
+    verbs:
+    - list
 view:
   cluster:
   - apiGroups:

@@ -30,5 +30,15 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 {{ include "ferrolb.metadata" (dict "root" . "suffix" ":view" "clusterScoped" true "labels" (dict "rbac.authorization.k8s.io/aggregate-to-view" "true")) }}
 rules: {{- toYaml $rules.view.cluster | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+{{ include "ferrolb.metadata" (dict "root" . "suffix" ":troubleshoot" "clusterScoped" true) }}
+rules: {{- toYaml $rules.troubleshoot.cluster | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+{{ include "ferrolb.metadata" (dict "root" . "suffix" "-troubleshoot") }}
+rules: {{- toYaml $rules.troubleshoot.namespace | nindent 2 }}
 {{- end }}
 {{- end }}

@@ -11,6 +11,7 @@ from ferrolb.rbac.manifest import (
     frr_k8s_table,
     markdown_table,
     roles_manifest,
+    troubleshoot_manifest,
     view_manifest,
 )
 from ferrolb.rbac.rights import Right, right_of
@@ -40,5 +41,6 @@ __all__ = [
     "right_of",
     "roles_manifest",
     "stands_for",
+    "troubleshoot_manifest",
     "view_manifest",
 ]

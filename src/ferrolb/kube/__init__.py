@@ -51,11 +51,13 @@ from ferrolb.kube.errors import (
     GoneError,
     InvalidError,
     KubeError,
+    LoginError,
     NotFoundError,
     ServerError,
     SilentError,
     TooManyRequestsError,
     UnauthorizedError,
+    UnendedLineError,
     UnreachableError,
     is_outage,
     is_refusal,
@@ -66,6 +68,7 @@ from ferrolb.kube.frr_form import FrrForm
 from ferrolb.kube.frr_node_state import FrrNodeStateObject, decode_frr_node_state
 from ferrolb.kube.frr_writer import FrrConfigurationWriter
 from ferrolb.kube.jitter import half_to_full
+from ferrolb.kube.key_pair import load_key_pair
 from ferrolb.kube.lease import LeaseStore
 from ferrolb.kube.managers import OWN_MANAGER, WrittenField
 from ferrolb.kube.objects import (
@@ -229,6 +232,7 @@ __all__ = [
     "LabelledMeta",
     "LeaseStore",
     "ListOptions",
+    "LoginError",
     "NamespaceObject",
     "Need",
     "NodeObject",
@@ -267,6 +271,7 @@ __all__ = [
     "StatusWriter",
     "TooManyRequestsError",
     "UnauthorizedError",
+    "UnendedLineError",
     "UnreachableError",
     "UserInfo",
     "WatchOptions",
@@ -301,6 +306,7 @@ __all__ = [
     "key_of",
     "list_pods",
     "load_access",
+    "load_key_pair",
     "may_get",
     "node_from",
     "parse_object",

@@ -15,6 +15,7 @@ from ferrolb.kube.credentials import PluginAuth, TokenAuth, TokenFileAuth
 from ferrolb.kube.errors import ConfigError, CredentialsError
 from ferrolb.kube.exec_plugin import ExecPlugin
 from ferrolb.kube.kubeconfig import Cluster, Login, User, read_kubeconfig
+from ferrolb.kube.oidc import OidcLogin
 from ferrolb.kube.proxies import proxy_variable
 
 if TYPE_CHECKING:
@@ -74,20 +75,22 @@ def load_access(
     environ: Mapping[str, str],
     service_account: Path = SERVICE_ACCOUNT_DIR,
     context: str = "",
+    is_attended: bool = False,
 ) -> Access:
     """Find the cluster: `kubeconfig`, else `$KUBECONFIG`, else the in-cluster account.
 
     Never `~/.kube/config`: a daemon must not pick up an administrator's cluster by accident.
+    `is_attended` says that a person runs this, who may be asked to log in.
 
     Raises:
         ConfigError: there is none, or the first one found is not usable.
     """
     if kubeconfig is not None:
-        return _from_files([kubeconfig], environ, context)
+        return _from_files([kubeconfig], environ, context, is_attended=is_attended)
     files = [Path(text) for text in environ.get("KUBECONFIG", "").split(os.pathsep) if text]
     if files:
         present = [path for path in files if path.exists()]
-        return _from_files(present or files, environ, context)
+        return _from_files(present or files, environ, context, is_attended=is_attended)
     if (
         not context
         and "KUBERNETES_SERVICE_HOST" in environ
@@ -97,10 +100,12 @@ def load_access(
     raise ConfigError(_NO_CONFIG)
 
 
-def _from_files(paths: list[Path], environ: Mapping[str, str], context: str) -> Access:
+def _from_files(
+    paths: list[Path], environ: Mapping[str, str], context: str, *, is_attended: bool
+) -> Access:
     login = read_kubeconfig(paths, context=context)
     try:
-        return _access(login, environ)
+        return _access(login, environ, is_attended=is_attended)
     except ConfigError as error:
         names = ", ".join(str(path) for path in paths)
         raise ConfigError(f"kubeconfig {names}: {error}") from error
@@ -121,12 +126,12 @@ def _from_service_account(directory: Path, environ: Mapping[str, str]) -> Access
         raise ConfigError(f"in-cluster account {directory}: {error}") from error
 
 
-def _access(login: Login, environ: Mapping[str, str]) -> Access:
-    cluster, user, namespace = login
+def _access(login: Login, environ: Mapping[str, str], *, is_attended: bool = False) -> Access:
+    cluster, user, namespace, _ = login
     server = _server(cluster)
     is_https = server.startswith("https:")
-    auth = _auth(login, environ, is_https=is_https)
-    source: TlsSource | None = auth if isinstance(auth, PluginAuth) else None
+    auth = _auth(login, environ, is_https=is_https, is_attended=is_attended)
+    source: TlsSource | None = auth if isinstance(auth, PluginAuth) and user.exec else None
     if is_https and source is None and user.client_certificate and user.client_key:
         source = CertificateFiles(cluster, user)
     tls = None
@@ -158,20 +163,27 @@ def _server(cluster: Cluster) -> str:
     return server
 
 
-def _auth(login: Login, environ: Mapping[str, str], *, is_https: bool) -> httpx2.Auth | None:
+def _auth(
+    login: Login, environ: Mapping[str, str], *, is_https: bool, is_attended: bool
+) -> httpx2.Auth | None:
     """Return the credentials for each request; a plugin runs only where nothing else does."""
-    cluster, user, _ = login
+    cluster, user, _, entry = login
     if user.token_file:
         return TokenFileAuth(Path(user.token_file))
     if user.token:
         return TokenAuth(user.token)
     if user.username or user.password:
         return httpx2.BasicAuth(user.username or "", user.password or "")
+    if user.auth_provider is not None and user.auth_provider.name and entry is not None:
+        provider = OidcLogin(entry, lambda url: _proxy(Cluster(), url, environ))
+        return PluginAuth(provider.run, None, is_attended=is_attended)
     if user.exec is None or user.client_certificate or user.client_certificate_data:
         return None
-    plugin = ExecPlugin(user.exec, cluster, environ)
+    plugin = ExecPlugin(user.exec, cluster, environ, is_attended=is_attended)
     return PluginAuth(
-        plugin.run, (lambda shown: client_context(cluster, shown)) if is_https else None
+        plugin.run,
+        (lambda shown: client_context(cluster, shown)) if is_https else None,
+        is_attended=is_attended,
     )
 
 

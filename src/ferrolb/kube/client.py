@@ -1,7 +1,8 @@
-"""Requests to the API: bytes out and in, errors by status, nothing decoded, nothing retried.
+"""Requests to the API: bytes out and in, errors by status, nothing decoded.
 
-Retrying is the queue's and the reflector's business; only they know whether the request is still
-wanted. There is no client-side rate limit: the API server's own fairness decides.
+In the programs, retrying is the queue's and the reflector's business; only they know whether the
+request is still wanted. The commands set `ClientSettings.busy_retries`. There is no client-side
+rate limit: the API server's own fairness decides.
 """
 
 from __future__ import annotations
@@ -22,13 +23,17 @@ import msgspec
 from ferrolb import __version__
 from ferrolb.kube.access import AUTH_ERRORS, Access, load_access
 from ferrolb.kube.connections import address_request, connect_http2, new_lane
-from ferrolb.kube.credentials import PluginAuth
+from ferrolb.kube.credentials import TIME_LIMITS, PluginAuth
 from ferrolb.kube.errors import (
     ApiError,
     BadAnswerError,
     CredentialsError,
     ForbiddenError,
+    LoginError,
+    ServerError,
     SilentError,
+    TooManyRequestsError,
+    UnendedLineError,
     UnreachableError,
     error_from_answer,
 )
@@ -37,7 +42,7 @@ from ferrolb.kube.multiplexer import Multiplexer
 from ferrolb.kube.rights import Rights, refused_right
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator, AsyncIterator, Callable, Mapping
+    from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
     from pathlib import Path
     from types import TracebackType
 
@@ -64,6 +69,9 @@ _HEADERS: Final = (
 _CONNECTING: Final = 0.5
 """The part of a request's time that connecting may take."""
 
+_MAX_RETRY_AFTER_S: Final = 60.0
+"""A request fails at once if the server asks for a longer wait; API servers ask for up to 32 s."""
+
 
 class PatchType(StrEnum):
     """Content types of a PATCH."""
@@ -89,6 +97,8 @@ class ClientSettings:
     ping_s: float = 8.0
     """Between pings on the connection that all requests share. Balancers cut those that are silent
     for 10 s or more. Both directions carry something by it; it costs both sides some 0.1 ms."""
+    busy_retries: int = 0
+    """How often a read is repeated after a 429, or a 5xx with `Retry-After`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -241,13 +251,14 @@ class ApiClient:
         Raises:
             ApiError: as for every method here, a child of it by status.
         """
-        return await self._send(self._http.build_request("GET", path))
+        return await self._patiently(lambda: self._send(self._http.build_request("GET", path)))
 
     async def list_page(self, path: ApiPath, options: ListOptions | None = None) -> bytes:
         """Read one page of a collection."""
         params = (options or ListOptions()).params()
-        request = self._http.build_request("GET", path, params=params)
-        return await self._send(request, timeout_s=self._settings.list_timeout_s)
+        build = partial(self._http.build_request, "GET", path, params=params)
+        timeout_s = self._settings.list_timeout_s
+        return await self._patiently(lambda: self._send(build(), timeout_s=timeout_s))
 
     async def create(self, path: ApiPath, body: JsonObject | bytes) -> bytes:
         """Create an object in a collection; return it as stored."""
@@ -306,18 +317,37 @@ class ApiClient:
         self, path: ApiPath, params: Mapping[str, str], *, silence_s: float
     ) -> AsyncIterator[AsyncIterator[bytes]]:
         """Like `stream_watch`, for any response that consists of lines."""
-        request = self._http.build_request(
-            "GET", path, params=params, timeout=self._limits(silence_s)
-        )
-        response = await self._open(request, self._settings.request_timeout_s)
+        response = await self._patiently(lambda: self._open_stream(path, params, silence_s))
         try:
-            if response.status_code >= 300:
-                raise self._error(response, await response.aread())
-            self._granted(request)
             async with aclosing(_lines(response)) as lines:
                 yield lines
         finally:
             await response.aclose()
+
+    async def _open_stream(
+        self, path: ApiPath, params: Mapping[str, str], silence_s: float
+    ) -> httpx2.Response:
+        request = self._http.build_request(
+            "GET", path, params=params, timeout=self._limits(silence_s)
+        )
+        response = await self._open(request, self._settings.request_timeout_s)
+        if response.status_code >= 300:
+            async with aclosing(response):
+                raise self._error(response, await response.aread())
+        self._granted(request)
+        return response
+
+    async def _patiently(self, read: Callable[[], Awaitable[T]]) -> T:
+        """Repeat a read while the server says that it is busy, after the time that it names."""
+        for _ in range(self._settings.busy_retries):
+            try:
+                return await read()
+            except (TooManyRequestsError, ServerError) as error:
+                wait_s = error.retry_after_s or (1.0 if error.code == 429 else 0.0)
+                if not 0 < wait_s <= _MAX_RETRY_AFTER_S:
+                    raise
+            await asyncio.sleep(wait_s)
+        return await read()
 
     async def _write(
         self,
@@ -342,7 +372,8 @@ class ApiClient:
     async def _send(self, request: httpx2.Request, *, timeout_s: float = 0.0) -> bytes:
         timeout_s = timeout_s or self._settings.request_timeout_s
         try:
-            async with asyncio.timeout(timeout_s):
+            async with asyncio.timeout(timeout_s) as limit:
+                request.extensions[TIME_LIMITS] = [limit]
                 response = await self._open(request, timeout_s)
                 try:
                     content = await response.aread()
@@ -378,7 +409,8 @@ class ApiClient:
         """Send the request and wait for the head of the answer."""
         address_request(request, self._access)
         try:
-            async with asyncio.timeout(timeout_s):
+            async with asyncio.timeout(timeout_s) as limit:
+                request.extensions.setdefault(TIME_LIMITS, []).append(limit)
                 response = await self._http.send(request, stream=True)
         except TimeoutError as error:
             raise UnreachableError(_describe(request, f"no answer in {timeout_s:g} s")) from error
@@ -388,8 +420,8 @@ class ApiClient:
         except AUTH_ERRORS as error:
             # only our own texts are known to hold no secret
             cause = error if isinstance(error, CredentialsError) else type(error).__name__
-            text = f"no credentials: {cause}"
-            raise UnreachableError(_describe(request, text)) from error
+            text = _describe(request, f"no credentials: {cause}")
+            raise LoginError(text, cause=str(cause)) from error
         self._date = (response.headers.get("date", ""), asyncio.get_running_loop().time())
         return response
 
@@ -457,7 +489,8 @@ async def _lines(response: httpx2.Response) -> AsyncGenerator[bytes, None]:
     except httpx2.HTTPError as error:
         raise UnreachableError(_describe(response.request, type(error).__name__)) from error
     if pending:
-        raise UnreachableError(_describe(response.request, "the watch ended inside a line"))
+        text = _describe(response.request, "the watch ended inside a line")
+        raise UnendedLineError(text, rest=b"".join(pending))
 
 
 def _describe(request: httpx2.Request, text: str) -> str:

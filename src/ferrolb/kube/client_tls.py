@@ -1,20 +1,16 @@
-"""TLS towards the API server: the trusted authorities and the client certificate.
-
-Certificates are handed to OpenSSL without a file on disk, so a read-only root file system is
-enough.
-"""
+"""TLS towards the API server: the trusted authorities and the client certificate."""
 
 from __future__ import annotations
 
 import base64
-import os
 import ssl
 import time
-from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.kube.errors import ConfigError
+from ferrolb.kube.key_pair import load_key_pair
+from ferrolb.kube.kubeconfig import read_small_file
 from ferrolb.telemetry import get_logger
 
 if TYPE_CHECKING:
@@ -121,15 +117,14 @@ def _trust_as_client_go(context: ssl.SSLContext) -> None:
 
 
 def _show(context: ssl.SSLContext, certificate: Certificate) -> None:
-    with ExitStack() as stack:
-        chain, key = (_memory_file(stack, content) for content in certificate)
-        try:
-            # an empty password: without one, OpenSSL asks for it at the terminal, and waits
-            context.load_cert_chain(chain, key, password="")
-        except ssl.SSLError:
-            raise ConfigError(
-                "client-certificate and client-key are no certificate with its unencrypted key"
-            ) from None
+    try:
+        load_key_pair(context, chain=certificate.chain, key=certificate.key)
+    except ssl.SSLError:
+        raise ConfigError(
+            "client-certificate and client-key are no certificate with its unencrypted key"
+        ) from None
+    except OSError as error:
+        raise ConfigError(f"client-certificate needs a temporary file: {error.strerror}") from error
 
 
 def _content(name: str, data: str | None, path: str | None) -> bytes:
@@ -142,17 +137,9 @@ def _content(name: str, data: str | None, path: str | None) -> bytes:
     if not path:
         return b""
     try:
-        content = Path(path).read_bytes()
+        content = read_small_file(Path(path))
     except OSError as error:
         raise ConfigError(f"{name} {path}: {error.strerror}") from error
     if not content:
         raise ConfigError(f"{name} {path}: the file is empty")
     return content
-
-
-def _memory_file(stack: ExitStack, content: bytes) -> str:
-    """Return the name of a file in memory; OpenSSL reads client certificates from files only."""
-    descriptor = os.memfd_create("ferrolb-certificate")
-    stack.callback(os.close, descriptor)
-    os.write(descriptor, content)
-    return f"/proc/self/fd/{descriptor}"

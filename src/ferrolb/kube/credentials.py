@@ -1,9 +1,10 @@
-"""Credentials that change over time: a token's file, or a plugin's answer."""
+"""Credentials that change over time: a token's file, or the answer of a plugin or provider."""
 
 from __future__ import annotations
 
 import asyncio
 import time
+from contextlib import contextmanager
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
@@ -12,11 +13,12 @@ from typing_extensions import override
 
 from ferrolb.kube.client_tls import REREAD_S
 from ferrolb.kube.errors import ConfigError, CredentialsError
+from ferrolb.kube.kubeconfig import read_small_file
 from ferrolb.telemetry import get_logger
 
 if TYPE_CHECKING:
     import ssl
-    from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
+    from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, Sequence
     from pathlib import Path
 
     from ferrolb.kube.client_tls import Certificate
@@ -26,6 +28,9 @@ PLUGIN_REST_S: Final = 5.0
 """How long a plugin's answer or failure stands, whatever becomes of it. Every watch tries again
 within so many seconds, and each would start the plugin where its answers are refused, or expired
 because a clock is wrong."""
+
+TIME_LIMITS: Final = "ferrolb.time_limits"
+"""The extension of a request that lists the `asyncio.Timeout`s under which it is sent."""
 
 _UNAUTHORIZED: Final = 401
 
@@ -75,7 +80,7 @@ class TokenFileAuth(httpx2.Auth):
     def _read(self) -> None:
         self._due = self._clock() + REREAD_S
         try:
-            token = self._path.read_text().strip()
+            token = read_small_file(self._path).decode().strip()
         except OSError as error:
             if not self._token:
                 raise CredentialsError(f"token file {self._path}: {error.strerror}") from error
@@ -90,7 +95,8 @@ class TokenFileAuth(httpx2.Auth):
 class PluginAuth(httpx2.Auth):
     """What a plugin answers, until that expires or the server refuses it.
 
-    However many requests need it, the plugin runs once.
+    However many requests need it, the plugin runs once. If `is_attended`, a person may be logging
+    in, and that time does not count towards the requests' time limits.
     """
 
     def __init__(
@@ -99,7 +105,9 @@ class PluginAuth(httpx2.Auth):
         new_context: Callable[[Certificate | None], ssl.SSLContext] | None,
         *,
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
+        is_attended: bool = False,
     ) -> None:
+        self._is_attended = is_attended
         self._run = run
         self._new_context = new_context
         self._now = now
@@ -122,13 +130,16 @@ class PluginAuth(httpx2.Auth):
         self, request: httpx2.Request
     ) -> AsyncGenerator[httpx2.Request, httpx2.Response]:
         credentials = self._credentials
+        limits = request.extensions.get(TIME_LIMITS, ()) if self._is_attended else ()
         if credentials is None or credentials.is_expired(now=self._now()):
-            credentials = await self._renewed(credentials)
+            with _paused(limits):
+                credentials = await self._renewed(credentials)
         _authorize(request, credentials)
         response = yield request
         if response.status_code != _UNAUTHORIZED:
             return
-        renewed = await self._renewed(credentials)
+        with _paused(limits):
+            renewed = await self._renewed(credentials)
         if renewed is not credentials:
             _authorize(request, renewed)
             yield request
@@ -163,6 +174,22 @@ class PluginAuth(httpx2.Auth):
 
     def _forget(self) -> None:
         self._running = None
+
+
+@contextmanager
+def _paused(limits: Sequence[asyncio.Timeout]) -> Iterator[None]:
+    """Postpone the time limits by as long as the block takes."""
+    loop = asyncio.get_running_loop()
+    left = [
+        (one, when - loop.time()) for one in limits if (when := one.when()) and not one.expired()
+    ]
+    for one, _ in left:
+        one.reschedule(None)
+    try:
+        yield
+    finally:
+        for one, left_s in left:
+            one.reschedule(loop.time() + left_s)
 
 
 def _authorize(request: httpx2.Request, credentials: Credentials) -> None:

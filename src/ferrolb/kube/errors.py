@@ -66,6 +66,22 @@ class SilentError(UnreachableError):
     default_reason = "Silent"
 
 
+class LoginError(UnreachableError):
+    """The request was not sent for lack of credentials; `cause` says why, without a secret."""
+
+    def __init__(self, message: str, *, cause: str) -> None:
+        super().__init__(message)
+        self.cause = cause
+
+
+class UnendedLineError(UnreachableError):
+    """A response ended in order, but `rest` has no line end: a fault, unless it is a Pod's log."""
+
+    def __init__(self, message: str, *, rest: bytes) -> None:
+        super().__init__(message)
+        self.rest = rest
+
+
 class BadAnswerError(ApiError):
     """The answer is not what the API promises: retry, something between us may be broken."""
 

@@ -7,12 +7,13 @@ import base64
 import os
 import shutil
 import signal
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated, Final
 
 import msgspec
+from typing_extensions import override
 
 from ferrolb.kube.client_tls import Certificate, authority_pem
 from ferrolb.kube.errors import ConfigError, CredentialsError
@@ -25,12 +26,13 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 RUN_S: Final = 60.0
-"""How long a plugin may take: it may ask a provider far away, but not hang for ever."""
+"""How long a plugin may take if no person is there: it may ask a provider far away."""
+
+_GRACE_S: Final = 1.0
+"""After Ctrl-C, which a plugin at the terminal gets too: its time to switch the echo back on."""
 
 MAX_ANSWER_BYTES: Final = 1024 * 1024
 """A token and some certificates have a few kB; beyond, it is no answer."""
-
-_PIECE_BYTES: Final = 65536
 
 _CONFIG: Final = f"{EXEC_GROUP}/exec"
 """The cluster's extension that holds what the plugin is to know of it."""
@@ -64,18 +66,57 @@ class _ExecCredential(msgspec.Struct):
 _ANSWER: Final = msgspec.json.Decoder(_ExecCredential)
 
 
+class _Output(asyncio.SubprocessProtocol):
+    """Collects what a process prints."""
+
+    def __init__(self) -> None:
+        self.data = bytearray()
+        self.has_exited = asyncio.Event()
+        self.is_complete = asyncio.Event()
+        """The process has exited and its output has ended, or the output is too long."""
+
+    @override
+    def pipe_data_received(self, fd: int, data: bytes) -> None:
+        if len(self.data) <= MAX_ANSWER_BYTES:
+            self.data += data
+        if len(self.data) > MAX_ANSWER_BYTES:
+            self.is_complete.set()
+
+    @override
+    def process_exited(self) -> None:
+        self.has_exited.set()
+
+    @override
+    def connection_lost(self, exc: Exception | None) -> None:
+        self.is_complete.set()
+
+
 class ExecPlugin:
     """One plugin, with all that it is given. What it writes to stderr goes to ours.
 
+    If `is_attended`, a person may have to log in: the plugin has unlimited time and shares our
+    terminal. It gets standard input if that is a terminal, unless its `interactiveMode` is `Never`.
+
     Raises:
-        ConfigError: there is no such program.
+        ConfigError: there is no such program, or it needs a terminal and there is none.
     """
 
-    def __init__(self, config: ExecConfig, cluster: Cluster, environ: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        config: ExecConfig,
+        cluster: Cluster,
+        environ: Mapping[str, str],
+        *,
+        is_attended: bool = False,
+    ) -> None:
+        self._is_attended = is_attended
+        self._is_interactive = is_attended and config.interactiveMode != "Never" and os.isatty(0)
+        if config.interactiveMode == "Always" and not self._is_interactive:
+            raise ConfigError("exec.interactiveMode 'Always' needs a terminal as standard input")
         self._command = config.command or ""
         self._arguments = config.args or []
         self._version = config.apiVersion
-        spec: JsonObject = {"interactive": False}
+        spec: JsonObject = {"interactive": self._is_interactive}
         if config.provideClusterInfo:
             spec["cluster"] = _cluster_info(cluster)
         info = {"kind": "ExecCredential", "apiVersion": self._version, "spec": spec}
@@ -84,7 +125,9 @@ class ExecPlugin:
             **{variable.name: variable.value for variable in config.env or ()},
             "KUBERNETES_EXEC_INFO": msgspec.json.encode(info).decode(),
         }
-        if shutil.which(self._command, path=self._environment.get("PATH")) is None:
+        # the full name: on Windows it may end in .cmd, which only this search tries
+        self._program = shutil.which(self._command, path=self._environment.get("PATH")) or ""
+        if not self._program:
             hint = " ".join((config.installHint or "").split())
             raise ConfigError(f"exec.command {self._command!r} is not there. {hint}".rstrip(". "))
 
@@ -95,7 +138,7 @@ class ExecPlugin:
             CredentialsError: it cannot be run, fails, or answers nothing of use.
         """
         try:
-            async with asyncio.timeout(RUN_S):
+            async with asyncio.timeout(None if self._is_attended else RUN_S):
                 output = await self._output()
         except TimeoutError:
             raise self._error(f"has not answered in {RUN_S:g} s") from None
@@ -104,29 +147,39 @@ class ExecPlugin:
         return self._read(output)
 
     async def _output(self) -> bytes:
-        process = await asyncio.create_subprocess_exec(
-            self._command,
+        process, output = await asyncio.get_running_loop().subprocess_exec(
+            _Output,
+            self._program,
             *self._arguments,
             env=self._environment,
-            stdin=asyncio.subprocess.DEVNULL,
-            stdout=asyncio.subprocess.PIPE,
-            start_new_session=True,  # it may start others, which would end with it
+            stdin=None if self._is_interactive else asyncio.subprocess.DEVNULL,
+            stderr=None,
+            # a session of its own has no terminal, and can be ended with all that it has started
+            start_new_session=not self._is_attended,
         )
-        output = bytearray()
         try:
-            while process.stdout is not None and (piece := await process.stdout.read(_PIECE_BYTES)):
-                output += piece
-                if len(output) > MAX_ANSWER_BYTES:
-                    raise self._error(f"answered more than {MAX_ANSWER_BYTES} bytes")
-            status = await process.wait()
+            await output.is_complete.wait()
         finally:
-            if process.returncode is None:
-                with suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
-                await process.communicate()  # this closes the pipe
-        if status != 0:
+            with closing(process):
+                await self._end(process, output)
+        if len(output.data) > MAX_ANSWER_BYTES:
+            raise self._error(f"answered more than {MAX_ANSWER_BYTES} bytes")
+        if status := process.get_returncode():
             raise self._error(f"ended with status {status}")
-        return bytes(output)
+        return bytes(output.data)
+
+    async def _end(self, process: asyncio.SubprocessTransport, output: _Output) -> None:
+        if self._is_attended:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(output.has_exited.wait(), _GRACE_S)
+        if output.has_exited.is_set():
+            return
+        with suppress(ProcessLookupError):
+            if self._is_attended or not hasattr(os, "killpg"):
+                process.kill()
+            else:
+                os.killpg(process.get_pid(), signal.SIGKILL)
+        await output.has_exited.wait()
 
     def _read(self, output: bytes) -> Credentials:
         try:

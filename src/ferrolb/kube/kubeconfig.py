@@ -6,6 +6,9 @@ quotes a file, for it holds secrets.
 
 from __future__ import annotations
 
+import errno
+import os
+from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 import msgspec
@@ -25,6 +28,9 @@ EXEC_GROUP: Final = "client.authentication.k8s.io"
 
 EXEC_VERSIONS: Final = tuple(f"{EXEC_GROUP}/{version}" for version in ("v1", "v1beta1", "v1alpha1"))
 """client-go has given up the last one; its answers look the same."""
+
+MAX_FILE_BYTES: Final = 16 << 20
+"""Of a kubeconfig, certificate or token. A kubeconfig with a thousand clusters has 6 MB."""
 
 _SECTIONS: Final = {"clusters": "cluster", "users": "user", "contexts": "context"}
 """The lists of a kubeconfig, and the field that holds the content of their entries."""
@@ -70,6 +76,13 @@ class ExecConfig(msgspec.Struct):
     interactiveMode: str | None = None
 
 
+class AuthProvider(msgspec.Struct):
+    """A way to log in that is built into kubectl; only `oidc` is left."""
+
+    name: str = ""
+    config: dict[str, str | None] | None = None
+
+
 class User(msgspec.Struct, rename="kebab"):
     """Our identity, and the identity to impersonate."""
 
@@ -82,7 +95,7 @@ class User(msgspec.Struct, rename="kebab"):
     username: str | None = None
     password: str | None = None
     exec: ExecConfig | None = None
-    auth_provider: Any = None
+    auth_provider: AuthProvider | None = None
     impersonated: str | None = msgspec.field(name="as", default=None)
     as_uid: str | None = None
     as_groups: list[str] | None = None
@@ -97,22 +110,30 @@ class Context(msgspec.Struct):
     namespace: str | None = None
 
 
+class UserEntry(NamedTuple):
+    """Where a user is defined."""
+
+    file: Path
+    name: str
+
+
 class Login(NamedTuple):
     """What is needed to speak to one server."""
 
     cluster: Cluster
     user: User
     namespace: str
+    entry: UserEntry | None = None
 
 
 _Entry = TypeVar("_Entry", Cluster, User, Context)
 
 
 class _Found(NamedTuple):
-    """An entry of a list, and the folder that its relative file names begin at."""
+    """An entry of a list, and the file that has it."""
 
     content: Json
-    folder: Path
+    file: Path
 
 
 def read_kubeconfig(paths: Sequence[Path], *, context: str = "") -> Login:
@@ -121,27 +142,46 @@ def read_kubeconfig(paths: Sequence[Path], *, context: str = "") -> Login:
     Raises:
         ConfigError: a file cannot be read, or asks for what we do not do.
     """
-    found: dict[str, dict[str, _Found]] = {section: {} for section in _SECTIONS}
-    current: Json = context
-    for path in paths:
-        document = _read(path)
-        current = current or document.get("current-context")
-        for section, inner in _SECTIONS.items():
-            for entry in array_at(document, section):
-                if isinstance(entry, dict) and isinstance(name := entry.get("name"), str):
-                    found[section].setdefault(
-                        name, _Found(entry.get(inner), path.absolute().parent)
-                    )
+    documents = [(path, _read(path)) for path in paths]
+    named = (document.get("current-context") for _, document in documents)
     try:
-        return _login(found, current)
+        return _login(_entries(documents), context or next(filter(None, named), None))
     except ConfigError as error:
         names = ", ".join(str(path) for path in paths)
         raise ConfigError(f"kubeconfig {names}: {error}") from None
 
 
+def read_provider_config(entry: UserEntry) -> dict[str, str]:
+    """Return the `auth-provider.config` that a user has now; raise `ConfigError` if unreadable."""
+    user, _ = _entry(_entries([(entry.file, _read(entry.file))]), "users", entry.name, User)
+    config = (user.auth_provider or AuthProvider()).config or {}
+    return {name: value for name, value in config.items() if value}
+
+
+def read_small_file(path: Path) -> bytes:
+    """Return a file's content; raise `OSError` also if it exceeds `MAX_FILE_BYTES`."""
+    content = bytearray()
+    with path.open("rb") as file:
+        while piece := file.read(1 << 16):
+            content += piece
+            if len(content) > MAX_FILE_BYTES:
+                raise OSError(errno.EFBIG, f"larger than {MAX_FILE_BYTES >> 20} MiB")
+    return bytes(content)
+
+
+def _entries(documents: Sequence[tuple[Path, JsonObject]]) -> dict[str, dict[str, _Found]]:
+    found: dict[str, dict[str, _Found]] = {section: {} for section in _SECTIONS}
+    for path, document in documents:
+        for section, inner in _SECTIONS.items():
+            for entry in array_at(document, section):
+                if isinstance(entry, dict) and isinstance(name := entry.get("name"), str):
+                    found[section].setdefault(name, _Found(entry.get(inner), path.absolute()))
+    return found
+
+
 def _read(path: Path) -> JsonObject:
     try:
-        content = yaml.safe_load(path.read_bytes())
+        content = yaml.safe_load(read_small_file(path))
     except OSError as error:
         raise ConfigError(f"kubeconfig {path}: {error.strerror}") from error
     except (yaml.YAMLError, ValueError, LookupError, AttributeError, RecursionError) as error:
@@ -160,18 +200,19 @@ def _login(found: dict[str, dict[str, _Found]], current: Json) -> Login:
     if not isinstance(current, str) or not current:
         raise ConfigError("current-context is not set")
     context, _ = _entry(found, "contexts", current, Context)
-    cluster, folder = _entry(found, "clusters", context.cluster or "", Cluster)
+    cluster, file = _entry(found, "clusters", context.cluster or "", Cluster)
     if cluster.certificate_authority:
-        cluster.certificate_authority = str(folder / cluster.certificate_authority)
-    user = User()
+        cluster.certificate_authority = str(file.parent / cluster.certificate_authority)
+    user, entry = User(), None
     if context.user:
-        user, folder = _entry(found, "users", context.user, User)
-        _make_absolute(user, folder)
+        user, file = _entry(found, "users", context.user, User)
+        entry = UserEntry(file, context.user)
+        _make_absolute(user, file.parent)
         try:
             _check(user)
         except ConfigError as error:
             raise ConfigError(f"user {context.user!r}: {error}") from None
-    return Login(cluster, user, context.namespace or "")
+    return Login(cluster, user, context.namespace or "", entry)
 
 
 def _entry(
@@ -179,11 +220,13 @@ def _entry(
 ) -> tuple[_Entry, Path]:
     what = f"{_SECTIONS[section]} {name!r}"
     if name not in found[section]:
-        raise ConfigError(f"there is no {what}")
-    content, folder = found[section][name]
+        similar = get_close_matches(name, found[section], n=1)
+        hint = f" (the most similar is {similar[0]!r})" if similar else ""
+        raise ConfigError(f"there is no {what}{hint}")
+    content, file = found[section][name]
     try:
         # kubectl writes `user: null` for a user without credentials
-        return msgspec.convert({} if content is None else content, kind), folder
+        return msgspec.convert({} if content is None else content, kind), file
     except msgspec.ValidationError as error:
         raise ConfigError(f"{what}: {error}") from None
 
@@ -193,17 +236,27 @@ def _make_absolute(user: User, folder: Path) -> None:
         value = getattr(user, name)
         if value:
             setattr(user, name, str(folder / value))
-    if user.exec is not None and user.exec.command and "/" in user.exec.command:
+    if user.exec is not None and user.exec.command and {"/", os.sep} & set(user.exec.command):
         user.exec.command = str(folder / user.exec.command)
 
 
 def _check(user: User) -> None:
-    if user.auth_provider:
-        raise ConfigError("auth-provider is not supported; use exec")
+    if user.auth_provider is not None and user.auth_provider.name:
+        _check_provider(user.auth_provider)
+        if user.exec is not None:
+            raise ConfigError("auth-provider and exec exclude each other")
     if not user.impersonated and (user.as_uid or user.as_groups or user.as_user_extra):
         raise ConfigError("as-uid, as-groups and as-user-extra need a user named by as")
     if user.exec is not None:
         _check_exec(user.exec)
+
+
+def _check_provider(provider: AuthProvider) -> None:
+    if provider.name != "oidc":
+        raise ConfigError(f"auth-provider is not supported for {provider.name!r}; use exec")
+    for name in ("idp-issuer-url", "client-id"):
+        if not (provider.config or {}).get(name):
+            raise ConfigError(f"auth-provider.config.{name} is missing")
 
 
 def _check_exec(plugin: ExecConfig) -> None:
@@ -213,5 +266,3 @@ def _check_exec(plugin: ExecConfig) -> None:
         raise ConfigError(
             f"exec.apiVersion {plugin.apiVersion!r} is none of {', '.join(EXEC_VERSIONS)}"
         )
-    if plugin.interactiveMode == "Always":
-        raise ConfigError("exec.interactiveMode 'Always' is not supported: there is no terminal")

@@ -23,6 +23,7 @@ from ferrolb.runtime.pages import Page, Pages
 from ferrolb.runtime.pieces import in_pieces
 from ferrolb.runtime.program import StartupError, run_program
 from ferrolb.runtime.readiness import require_definitions
+from ferrolb.runtime.signals import STOP_SIGNALS, on_stop_signal
 from ferrolb.runtime.silence import SilenceTeller
 from ferrolb.runtime.tls import (
     TlsOptions,
@@ -33,6 +34,7 @@ from ferrolb.runtime.tls import (
 
 __all__ = [
     "DEFAULT_NAMESPACE",
+    "STOP_SIGNALS",
     "ConfigurationLog",
     "DecisionLog",
     "EndpointOptions",
@@ -52,6 +54,7 @@ __all__ = [
     "in_pieces",
     "metrics_app",
     "new_server_context",
+    "on_stop_signal",
     "own_namespace",
     "report_lasting",
     "require_definitions",

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import ssl
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.kube import load_key_pair
 from ferrolb.telemetry import get_logger
 
 if TYPE_CHECKING:
@@ -48,21 +48,12 @@ def new_server_context(options: TlsOptions | None = None) -> ssl.SSLContext:
 def show_certificate(context: ssl.SSLContext, certificate: bytes, key: bytes) -> None:
     """Show this certificate (PEM) on every connection that begins from now on.
 
-    Python reads certificates from files only. This one is in memory: a container's disk may be
-    read-only, and a key has no business on any.
-
     Raises:
         ssl.SSLError: certificate and key do not belong together, or cannot be read.
     """
-    handle = os.memfd_create("identity", os.MFD_CLOEXEC)
-    try:
-        with os.fdopen(os.dup(handle), "wb") as file:
-            file.write(certificate.rstrip() + b"\n" + key)
-        # tried first: a context that refuses a pair has lost the one before
-        for each in (ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), context):
-            each.load_cert_chain(f"/proc/self/fd/{handle}", password="")
-    finally:
-        os.close(handle)
+    # tried first: a context that refuses a pair has lost the one before
+    for each in (ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), context):
+        load_key_pair(each, chain=certificate, key=key)
 
 
 async def follow_certificate(

@@ -12,6 +12,7 @@ from ferrolb.kube import (
     BadAnswerError,
     ForbiddenError,
     ListOptions,
+    LoginError,
     NotFoundError,
     UnauthorizedError,
     decode_answer,
@@ -43,7 +44,7 @@ _PAGE: Final = msgspec.json.Decoder(_Page)
 
 
 class ApiSource:
-    """Reads by GET requests, without retries."""
+    """Reads by GET requests."""
 
     def __init__(self, client: ApiClient) -> None:
         self.client = client
@@ -64,6 +65,9 @@ class ApiSource:
         except UnauthorizedError as error:
             text = f"The API server {self.client.server} does not accept your credentials."
             raise SurveyError("unauthorized", text) from error
+        except LoginError as error:
+            text = f"The login to {self.client.server} failed: {error.cause}."
+            raise SurveyError("loginFailed", text) from error
         except ApiError as error:
             if is_outage(error) or isinstance(error, BadAnswerError):
                 text = f"No API server answers at {self.client.server}: {error}."

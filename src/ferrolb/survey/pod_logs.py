@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.answer import name_some
 from ferrolb.history import Log
-from ferrolb.kube import PODS, ApiError, ForbiddenError
+from ferrolb.kube import PODS, ApiError, ForbiddenError, UnendedLineError
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Mapping
@@ -31,6 +31,9 @@ _AT_ONCE: Final = 32
 
 _NO_PREVIOUS: Final = 400
 """The kubelet's status when it has removed the previous container."""
+
+_REMOVED: Final = ("unable to retrieve container logs", "failed to try resolving symlinks")
+"""What it sends instead, with status 200, if the Pod's status still names that container."""
 
 
 async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], list[str]]:
@@ -97,8 +100,16 @@ async def log_lines(
     query = {"container": pod.container, **params}
     async with client.stream_lines(path, query, silence_s=silence_s) as lines:
         yield ""
-        async for line in lines:
-            yield line.decode(errors="replace")
+        try:
+            async for line in lines:
+                yield line.decode(errors="replace")
+        except UnendedLineError as error:
+            # After the status line, the kubelet can only append its error, without a line end.
+            rest = error.rest.decode(errors="replace")
+            if not rest.startswith("{"):
+                code = _NO_PREVIOUS if rest.startswith(_REMOVED) else 0
+                raise ApiError(rest, code=code) from error
+            yield rest  # a record that is still being written
 
 
 def failure_of(error: ApiError, pod: ProgramPod) -> str:

@@ -4,12 +4,13 @@ import asyncio
 from contextlib import asynccontextmanager
 
 import pytest
+from tests.fakes.api_server import Answer, FakeApi
 from tests.fakes.memory_api import MemoryApi
 from tests.fakes.virtual_time import run_virtual
 from tests.night import FAILOVER, line
 
 from ferrolb.history import Subject, explain_past, find_moves, parse_moment
-from ferrolb.kube import ForbiddenError
+from ferrolb.kube import Access, ApiClient, ForbiddenError
 from ferrolb.survey import ApiSource, MoveFeed, Survey, read_pod_logs
 
 pytestmark = pytest.mark.rule("PAST-1")
@@ -88,3 +89,22 @@ def test_the_feed_follows_without_polling_and_keeps_the_moves_of_a_deleted_pod()
     moves = run_virtual(run())
     assert [one.target for one in moves.changes] == ["n2", "n1"]
     assert "you may not get pods/log" in moves.unknown[0]
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize(
+    ("end", "previous", "failure"),
+    [
+        ("", "unable to retrieve container logs for containerd://1f", ""),
+        ("", 'failed to try resolving symlinks in path "/var/log/pods/0.log"', ""),
+        ('{"level":"in', "", ""),
+        ("failed to read log file", "", "failed to read log file"),
+    ],
+)
+async def test_what_the_kubelet_sends_without_a_line_end(end, previous, failure):
+    current = line("03:14:07", **FAILOVER) + end
+    async with FakeApi() as kubelet, ApiClient(Access(server=kubelet.url)) as client:
+        kubelet.answer_next("list", Answer(body=current.encode()), Answer(body=previous.encode()))
+        logs, unknown = await read_pod_logs(Survey(ApiSource(Api("restarted"))), client)
+    assert len(find_moves(logs, ()).changes) == 1
+    assert unknown[:-1] == [f"the log of restarted cannot be read: {failure}"] * bool(failure)

@@ -170,7 +170,7 @@ def test_absent_file_is_named(tmp_path):
         (document(cluster={"certificate-authority-data": data(b"junk")}), "kubeconfig .*config"),
         (document(cluster={"certificate-authority": "absent.crt"}), "No such file"),
         (document(user={"client-certificate-data": data(b"junk")}), "kubeconfig .*config"),
-        (document(user={"auth-provider": {"name": "x"}}), "auth-provider is not supported"),
+        (document(user={"auth-provider": {"name": "x"}}), "auth-provider is not supported for 'x'"),
     ],
 )
 def test_bad_file_is_refused_without_quoting_it(write, content, message):

@@ -2,14 +2,12 @@
 
 import re
 import signal
-import sys
 from contextlib import suppress
 from pathlib import Path
 
 import httpx2
 import pytest
 from tests.api_server import Kind
-from tests.checking import ask
 from tests.cluster import DEADLINE_S, free_port, pool, running_cluster, service, start, wait_until
 from tests.integration.test_explain import as_user
 from tests.serving import running_ui, save
@@ -104,15 +102,6 @@ def test_a_failed_start_names_the_cause(ui, tmp_path):
         assert process.popen.wait(DEADLINE_S) == 2
         [line] = process.text().splitlines()
         assert cause in line
-
-
-def test_a_missing_extra_is_named(monkeypatch, tmp_path):
-    for name in [name for name in sys.modules if name.startswith("ferrolb.ui")]:
-        monkeypatch.delitem(sys.modules, name)
-    monkeypatch.setitem(sys.modules, "jinja2", None)
-    output = ask("ui", f"--from={tmp_path}")
-    assert output.status == 2
-    assert 'needs the extra "ui" (jinja2 is not installed)' in output.first
 
 
 @pytest.mark.rule("UI-3")

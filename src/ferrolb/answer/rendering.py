@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.answer.text import escape
+from ferrolb.model import hanging_lines, table_lines
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,24 +26,32 @@ _MAX_PADDING: Final = 28
 _ABOUT_KIND: Final = re.compile(r"(you may not \w+ |the files have no )(\w+)(.*)")
 
 
-def render_text(answer: Answer, *, is_wide: bool = False) -> list[str]:
-    """Return the escaped lines; unless `is_wide`, causes are left out to fit `MAX_LINES`."""
+def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = None) -> list[str]:
+    """Return the escaped lines; unless `is_wide`, causes are left out to fit `MAX_LINES`.
+
+    The table and the causes are then wrapped to `width`. Commands stay whole, to be copied.
+    """
     limit = None if is_wide else _MAX_LINE_CHARS
-    end = [_line(f"  not known: {merge_unknown(answer.unknown)}", limit)] if answer.unknown else []
+    unknown = [_line(merge_unknown(answer.unknown), limit)] if answer.unknown else []
+    end = []
     if answer.footer:
         end.append(_line(answer.footer, limit))
     if answer.do:
         end += ["Do:", *(f"  {escape(one)}" for one in answer.do)]
-    causes = answer.causes if is_wide else _fitting(answer.causes, MAX_LINES - 1 - len(end))
-    width = min(max((len(escape(one.subject)) for one in causes), default=0), _MAX_PADDING)
-    lines = [_line(answer.verdict, limit), *_table(answer.table)]
+    room = MAX_LINES - 1 - len(unknown) - len(end)
+    causes = answer.causes if is_wide else _fitting(answer.causes, room)
+    padding = min(max((len(escape(one.subject)) for one in causes), default=0), _MAX_PADDING)
+    lines = [_line(answer.verdict, limit), *_table(answer.table, width)]
     for cause in causes:
-        subject = f"{escape(cause.subject):{width}}   " if cause.subject else ""
+        subject = f"{escape(cause.subject):{padding}}   " if cause.subject else ""
         code = f" [{cause.code}]" if is_wide and cause.code else ""
-        lines.append(_line(f"  {subject}{cause.text}{code}", limit))
-        lines += [f"  {'':{width}}   {escape(one)}" for one in cause.do]
+        line, start = _line(f"  {subject}{cause.text}{code}", limit), 2 + len(subject)
+        lines += hanging_lines(line[:start], line[start:], width=width)
+        lines += [f"  {'':{padding}}   {escape(one)}" for one in cause.do]
     if hidden := len(answer.causes) - len(causes):
         lines.append(f"  and {hidden} more: -o wide shows all")
+    for text in unknown:
+        lines += hanging_lines("  not known: ", text, width=width)
     return lines + end
 
 
@@ -88,10 +97,9 @@ def _fitting(causes: Sequence[Cause], room: int) -> Sequence[Cause]:
     return shown
 
 
-def _table(rows: Sequence[Sequence[str]]) -> list[str]:
+def _table(rows: Sequence[Sequence[str]], width: int | None) -> list[str]:
     cells = [[_line(cell, _MAX_LINE_CHARS) for cell in row] for row in rows]
-    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
-    return ["  " + "   ".join(map(str.ljust, row, widths)).rstrip() for row in cells]
+    return table_lines(cells, width=width, indent="  ", gap="   ")
 
 
 def _line(text: str, limit: int | None) -> str:

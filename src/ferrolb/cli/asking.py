@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn
 import click
 
 from ferrolb.answer import Answer, Severity, command, render_json, render_text
-from ferrolb.cli.output import print_object
+from ferrolb.cli.output import print_object, terminal_width
 from ferrolb.kube import ApiClient, ClientSettings, ConfigError, load_access
 from ferrolb.survey import ApiSource, FileSource, Survey, SurveyError
 
@@ -29,8 +29,9 @@ _COLORS: Final = {
     Severity.UNKNOWN: "yellow",
 }
 
-_SETTINGS: Final = ClientSettings(list_timeout_s=20.0)
-"""A person is waiting, so a silent server is given up sooner than by the programs."""
+_SETTINGS: Final = ClientSettings(list_timeout_s=20.0, busy_retries=10)
+"""A person is waiting, so a silent server is given up sooner than by the programs. A busy one
+is asked as often as by kubectl."""
 
 
 def _namespace(_context: click.Context, _option: click.Parameter, text: str) -> str:
@@ -98,6 +99,8 @@ class Asking:
     lb_namespace: str = ""
     saved: Path | None = None
     color: str = "auto"
+    is_attended: bool = True
+    """Whether a credential plugin may ask the user to log in."""
 
     @asynccontextmanager
     async def open(self) -> AsyncIterator[Survey]:
@@ -114,13 +117,26 @@ class Asking:
 
     def connect(self) -> ApiClient:
         """Return a client for the cluster; raise `SurveyError` if none is configured."""
-        path, usual = self.kubeconfig, Path(os.environ.get("HOME", "/"), ".kube", "config")
-        if path is None and not os.environ.get("KUBECONFIG") and os.access(usual, os.F_OK):
-            path = usual
+        path = self.kubeconfig
+        if path is None and not os.environ.get("KUBECONFIG"):
+            path = _usual_kubeconfig()
         try:
-            return ApiClient(load_access(path, environ=os.environ, context=self.context), _SETTINGS)
+            access = load_access(
+                path, environ=os.environ, context=self.context, is_attended=self.is_attended
+            )
+            return ApiClient(access, _SETTINGS)
         except ConfigError as error:
             raise SurveyError("noKubeconfig", f"There is no cluster to ask: {error}.") from error
+
+
+def _usual_kubeconfig() -> Path | None:
+    """Return `.kube/config` of the home directory, which is searched for as by kubectl."""
+    homes = [os.environ.get("HOME", "")]
+    if sys.platform == "win32":
+        drive, path = os.environ.get("HOMEDRIVE"), os.environ.get("HOMEPATH")
+        homes += [drive + path if drive and path else "", os.environ.get("USERPROFILE", "")]
+    paths = (Path(home, ".kube", "config") for home in homes if home)
+    return next((one for one in paths if os.access(one, os.F_OK)), None)
 
 
 def asking_options(function: Callable[..., None]) -> Callable[..., None]:
@@ -199,7 +215,7 @@ def print_answer(asking: Asking, answer: Answer) -> None:
     if asking.output in {"json", "yaml"}:
         print_object(render_json(answer), asking.output)
         return
-    first, *rest = render_text(answer, is_wide=asking.output == "wide")
+    first, *rest = render_text(answer, is_wide=asking.output == "wide", width=terminal_width())
     automatic = False if os.environ.get("NO_COLOR") else None
     text = "\n".join([click.style(first, fg=_COLORS[answer.severity]), *rest])
     encoding = sys.stdout.encoding

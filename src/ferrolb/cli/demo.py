@@ -7,6 +7,7 @@ import sys
 
 import click
 
+from ferrolb.cli.extras import require_devserver
 from ferrolb.cli.lab_options import api_option, find_kube_proxy
 
 
@@ -36,6 +37,8 @@ def command(*, keep: bool, mode: str, api: str) -> None:
     documentation's chapter on MetalLB with kubectl, and shows what kubectl shows. The real API
     server is the binary that `make envtest-build` has built.
     """
+    if api == "dev":
+        require_devserver("demo")
     from ferrolb.sandbox.demo import DemoError, run_bgp_demo, run_demo
     from ferrolb.sandbox.lab import ApiKind, LabOptions, ProxyKind
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import click
 
+from ferrolb.cli.extras import require_devserver
 from ferrolb.cli.listen import LISTEN, ListenAddress
 
 
@@ -66,12 +67,9 @@ def command(ctx: click.Context, /, **_params: object) -> None:
     Real kubectl works with it. It has no nodes and runs no pods, and anyone with its kubeconfig
     may do everything. FerroLB's custom resources are installed.
     """
-    try:
-        from ferrolb.sandbox.devserver import DevServerOptions, Endpoint, serve
-    except ModuleNotFoundError as error:
-        text = f"{error.name} is not installed: pip install 'ferrolb[devserver]'"
-        raise click.ClickException(text) from error
+    require_devserver("devserver")
     from ferrolb.runtime import run_program
+    from ferrolb.sandbox.devserver import DevServerOptions, Endpoint, serve
     from ferrolb.telemetry import LogLevelError, configure_logging
 
     flags = _Flags(**ctx.params)

@@ -15,16 +15,16 @@ from ferrolb.cli.past import at_option, respond_about_past
 from ferrolb.config import explain_address
 from ferrolb.history import Subject
 from ferrolb.model import BadAddress, NodeName, PoolName, ServiceKey, parse_address, quote_short
-from ferrolb.survey import Explainer, Survey, SurveyError
+from ferrolb.survey import Explainer, Survey, SurveyError, did_you_mean
 
 KINDS: Final = {
     word: kind
     for kind, others in {
         "service": ("services", "svc"),
         "address": ("addresses", "ip"),
-        "pool": ("pools", "ipaddresspool", "ipaddresspools"),
-        "node": ("nodes",),
-        "peer": ("peers", "bgppeer", "bgppeers"),
+        "pool": ("pools", "ipaddresspool", "ipaddresspools", "ipaddresspool.metallb.io"),
+        "node": ("nodes", "no"),
+        "peer": ("peers", "bgppeer", "bgppeers", "bgppeer.metallb.io"),
     }.items()
     for word in (kind, *others)
 }
@@ -50,6 +50,7 @@ def _complete(context: click.Context, _argument: click.Parameter, incomplete: st
     epilog="""\b
 Examples:
   ferrolb explain service shop/web
+  ferrolb explain svc/web -n shop
   ferrolb explain 192.0.2.10 --connect
   ferrolb explain service shop/web --at 03:14
   ferrolb explain pool lan --from must-gather/ -o json
@@ -68,31 +69,55 @@ Exit status: 0 nothing is wrong, 1 something is wrong, 2 not known.
 def command(*, asking: Asking, words: tuple[str, ...], connect: bool, at: str | None) -> None:
     """Explain why a Service, address, pool, node or peer works or not, and what to do.
 
-    A single argument is an address, NAMESPACE/NAME of a Service, or the name of any of the kinds.
+    A single argument is an address, KIND/NAME, NAMESPACE/NAME of a Service, or just a name.
     It changes nothing, and also works where MetalLB runs. Unlike `kubectl explain`, which describes
     the fields of a kind, it examines one object.
     """
     words = tuple(word.strip().lower() for word in words)
     if len(words) not in {1, 2} or (len(words) == 2 and words[0] not in KINDS):
-        raise click.UsageError("give one name, or service, address, pool, node or peer and a name")
+        hint = did_you_mean(words[0], KINDS.items()) if len(words) == 2 else ""
+        text = "give one name, or service, address, pool, node or peer and a name"
+        raise click.UsageError(f"{text}.{hint}" if hint else text)
     if connect and asking.saved is not None:
         raise click.UsageError("--connect needs a running cluster, not --from")
 
     if connect and at is not None:
         raise click.UsageError("--connect tests the present, not --at")
 
-    def subject(usual_namespace: str) -> Subject:
+    def readings(usual_namespace: str) -> list[Subject]:
         namespace = (asking.namespace or usual_namespace or "default").strip().lower()
-        kind = KINDS[words[0]] if len(words) == 2 else ""
-        return _parse(words[-1], kind=kind, namespace=namespace)
+        return _readings(words, namespace=namespace, has_namespace=bool(asking.namespace))
 
     async def question(survey: Survey) -> Answer:
-        asked = subject(survey.client.namespace if survey.client else "")
-        return await _explain(Explainer(survey, connects=connect), asked)
+        explainer = Explainer(survey, connects=connect)
+        *literal, asked = readings(survey.client.namespace if survey.client else "")
+        for one in literal:
+            if await explainer.has_service(ServiceKey(one.namespace, one.name)):
+                return await _explain(explainer, one, searches=False)
+        is_qualified = f"{asked.namespace}/{asked.name}" in words[-1]
+        return await _explain(explainer, asked, searches=not (asking.namespace or is_qualified))
 
     if at is not None:
-        respond_about_past(asking, at, subject=subject, fail_on=Severity.WARNING)
+        respond_about_past(asking, at, readings=readings, fail_on=Severity.WARNING)
     respond(asking, question, fail_on=Severity.WARNING)
+
+
+def _readings(words: tuple[str, ...], *, namespace: str, has_namespace: bool) -> list[Subject]:
+    """Return what the words may mean; the first that exists counts, else the last.
+
+    `services/web` is the Service web of the namespace "services", if there is one.
+    """
+    if len(words) == 2:
+        return [_parse(words[1], kind=KINDS[words[0]], namespace=namespace)]
+    first, slash, rest = words[0].partition("/")
+    if not slash or first not in KINDS:
+        return [_parse(words[0], kind="", namespace=namespace)]
+    literal = (
+        [Subject("service", rest, first)] if _NAME.fullmatch(rest) and not has_namespace else []
+    )
+    if KINDS[first] == "address" and not _LIKE_ADDRESS.fullmatch(rest) and literal:
+        return literal
+    return [*literal, _parse(rest, kind=KINDS[first], namespace=namespace)]
 
 
 def _parse(text: str, *, kind: str, namespace: str) -> Subject:
@@ -115,10 +140,12 @@ def _parse(text: str, *, kind: str, namespace: str) -> Subject:
     return Subject(kind, text, namespace)
 
 
-async def _explain(explainer: Explainer, subject: Subject) -> Answer:
+async def _explain(explainer: Explainer, subject: Subject, *, searches: bool) -> Answer:
+    """If `searches`, no namespace was given, and the Service may be in another than the usual."""
     kind, text, namespace = subject
     key = ServiceKey(namespace, text)
-    match kind or await explainer.kind_of(key):
+    located = await explainer.locate(key) if searches and kind in {"", "service"} else key
+    match kind or await explainer.kind_of(key, elsewhere=located):
         case "address":
             return await explainer.address(ip_address(text))
         case "pool":
@@ -128,4 +155,4 @@ async def _explain(explainer: Explainer, subject: Subject) -> Answer:
         case "peer":
             return await explainer.peer(text)
         case _:
-            return await explainer.service(key)
+            return await explainer.service(located)

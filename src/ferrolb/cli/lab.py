@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from ferrolb.cli.extras import require_devserver
 from ferrolb.cli.lab_measure import command as measure
 from ferrolb.cli.lab_options import api_option, find_kube_proxy, find_node_programs
 from ferrolb.cli.lab_output import print_effect, print_status
@@ -164,6 +165,8 @@ def up(ctx: click.Context, /, **_params: object) -> None:
             networks.append(ip_network(text))
         except ValueError as error:
             raise click.BadParameter(f"--service-cidr: {error}") from error
+    if api is ApiKind.DEV:
+        require_devserver("lab")
     options = LabOptions(
         name=flags.name,
         nodes=flags.nodes,

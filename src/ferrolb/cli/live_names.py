@@ -67,7 +67,8 @@ def matching(names: Iterable[str], incomplete: str) -> list[str]:
 
 def _asking(context: click.Context) -> Asking:
     given = context.params
-    return Asking(**{one.name: given[one.name] for one in fields(Asking) if given.get(one.name)})
+    chosen = {one.name: given[one.name] for one in fields(Asking) if given.get(one.name)}
+    return Asking(**chosen, is_attended=False)
 
 
 def _read(context: click.Context, resource: Resource, namespace: str) -> list[JsonObject]:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+import sys
 from typing import TYPE_CHECKING, Final
 
 import click
@@ -27,8 +29,15 @@ def print_object(value: JsonObject, output: str) -> None:
 
 
 def print_table(rows: Sequence[tuple[str, ...]]) -> None:
-    """Print rows, the first of which is the heading."""
-    widths = [max(len(row[column]) for row in rows) for column in range(len(rows[0]))]
-    for row in rows:
-        cells = (cell.ljust(width) for cell, width in zip(row, widths, strict=True))
-        click.echo("  ".join(cells).rstrip())
+    """Print rows, the first of which is the heading, so that they fit the terminal."""
+    from ferrolb.model import table_lines
+
+    click.echo("\n".join(table_lines(rows, width=terminal_width())))
+
+
+def terminal_width() -> int | None:
+    """Return the terminal's width; None for a pipe or file, whose lines stay whole for scripts."""
+    try:
+        return os.get_terminal_size(sys.stdout.fileno()).columns or None
+    except OSError:
+        return None

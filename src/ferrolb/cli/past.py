@@ -18,7 +18,7 @@ from ferrolb.history import MomentError, Subject, explain_past, parse_moment
 from ferrolb.survey import ApiSource, Survey, SurveyError, read_pod_logs, read_saved_logs
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
 at_option: Final = click.option(
     "--at",
@@ -33,13 +33,16 @@ def respond_about_past(
     asking: Asking,
     at: str,
     *,
-    subject: Callable[[str], Subject] = lambda _: Subject(),
+    readings: Callable[[str], Sequence[Subject]] = lambda _: [Subject()],
     ignore: tuple[str, ...] = (),
     fail_on: Severity,
 ) -> NoReturn:
-    """Print the answer and exit with its status; `subject` takes the default namespace."""
+    """Print the answer and exit with its status.
+
+    `readings` takes the default namespace, and returns what may be meant: the first with records.
+    """
     try:
-        answer = asyncio.run(_ask(asking, at, subject, ignore))
+        answer = asyncio.run(_ask(asking, at, readings, ignore))
     except MomentError as error:
         answer = Answer(severity=Severity.UNKNOWN, code="badArgument", verdict=f"{error}.")
     except SurveyError as error:
@@ -49,23 +52,27 @@ def respond_about_past(
 
 
 async def _ask(
-    asking: Asking, at: str, subject_in: Callable[[str], Subject], ignore: tuple[str, ...]
+    asking: Asking, at: str, readings: Callable[[str], Sequence[Subject]], ignore: tuple[str, ...]
 ) -> Answer:
     now, end = datetime.now(UTC), None
     moment = parse_moment(at, now=now, find_zone=_find_zone)
     if asking.saved is None:
         async with asking.connect() as client:
-            subject = subject_in(client.namespace)
+            subjects = readings(client.namespace)
             survey = Survey(ApiSource(client), lb_namespace=asking.lb_namespace)
             logs, unknown = await read_pod_logs(survey, client)
     else:
-        subject = subject_in("")
+        subjects = readings("")
         logs, unknown = read_saved_logs(asking.saved)
         if times := [one for log in logs for one in (log.first, log.last) if one]:
             end = max(times)
             moment = parse_moment(at, now=now, find_zone=_find_zone, saved=(min(times), end))
     is_wide = asking.output != "text"
-    answer = explain_past(logs, subject, moment, unknown=unknown, is_wide=is_wide, ignore=ignore)
+    answers = [
+        explain_past(logs, one, moment, unknown=unknown, is_wide=is_wide, ignore=ignore)
+        for one in subjects
+    ]
+    answer = next((one for one in answers if one.code != "notRecorded"), answers[-1])
     if end is not None and answer.footer:
         return replace(
             answer, footer=f"{answer.footer} Their last line is from {moment.full(end)}."

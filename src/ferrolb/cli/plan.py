@@ -10,7 +10,7 @@ import click
 from ferrolb.cli.asking import asking_options, pipeline_options, respond
 from ferrolb.cli.live_names import complete_node, complete_target
 from ferrolb.plan import CODES, answer_plan
-from ferrolb.survey import Intent, SurveyError, parse_target, read_change, read_manifests
+from ferrolb.survey import Intent, SurveyError, parse_target, read_applied, read_change
 
 if TYPE_CHECKING:
     from ferrolb.answer import Answer, Severity
@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     epilog="""\b
 Examples:
   ferrolb plan -f pool.yaml && kubectl apply -f pool.yaml
-  kubectl kustomize . | ferrolb plan -f - -o json
+  ferrolb plan -k overlays/production
+  helm template shop . | ferrolb plan -f - -o json
   ferrolb plan --delete l2advertisement/lan
   ferrolb plan --drain n1 --fail-on warning
 """,
@@ -34,7 +35,17 @@ Examples:
     "files",
     multiple=True,
     type=click.Path(readable=False, allow_dash=True),
-    help="As for kubectl apply: a file, a directory, or - for standard input.",
+    help="As for kubectl apply: a file, a directory, or - for standard input. "
+    "At most 32 MiB in all.",
+)
+@click.option(
+    "-k",
+    "--kustomize",
+    "kustomizations",
+    multiple=True,
+    type=click.Path(readable=False),
+    metavar="DIR",
+    help="A directory with a kustomization.yaml. Needs kubectl or kustomize.",
 )
 @click.option("-R", "--recursive", is_flag=True, help="Read subdirectories too.")
 @click.option(
@@ -57,6 +68,7 @@ def command(  # noqa: PLR0913
     *,
     asking: Asking,
     files: tuple[str, ...],
+    kustomizations: tuple[str, ...] = (),
     recursive: bool,
     delete: tuple[str, ...],
     drain: tuple[str, ...],
@@ -70,12 +82,12 @@ def command(  # noqa: PLR0913
     """
 
     async def question(survey: Survey) -> Answer:
-        if not (files or delete or drain):
-            raise SurveyError("badArgument", "Name a change with -f, --delete or --drain.")
+        if not (files or kustomizations or delete or drain):
+            raise SurveyError("badArgument", "Name a change with -f, -k, --delete or --drain.")
         if not set(ignore) <= set(CODES):
             raise SurveyError("badArgument", f"--ignore takes one of {', '.join(CODES)}.")
         intent = Intent(
-            applied=[obj for name in files for obj in read_manifests(name, is_recursive=recursive)],
+            applied=read_applied(files, kustomizations, is_recursive=recursive),
             deleted=[parse_target(one) for one in delete],
             drained=drain,
             namespace=asking.namespace,

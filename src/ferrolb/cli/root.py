@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib.util
 import sys
+from difflib import get_close_matches
 from typing import Final
 
 import click
@@ -45,6 +46,21 @@ def _is_installed(program: str) -> bool:
     return importlib.util.find_spec(_COMMANDS[program][0]) is not None
 
 
+def _only_on_linux(program: str) -> click.Command:
+    """Return a stand-in for a program, whose modules cannot even be imported on this system."""
+
+    def refuse() -> None:
+        raise click.ClickException(f"ferrolb {program} runs only on Linux.")
+
+    return click.Command(
+        program,
+        context_settings={"ignore_unknown_options": True, "allow_extra_args": True},
+        callback=refuse,
+        help=_PROGRAMS[program][1],
+        add_help_option=False,
+    )
+
+
 class _Group(click.Group):
     """Loads a program's command, and with it the program, only when it is asked for."""
 
@@ -56,8 +72,21 @@ class _Group(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in _COMMANDS or not _is_installed(cmd_name):
             return super().get_command(ctx, cmd_name)
+        if cmd_name in _PROGRAMS and sys.platform != "linux":
+            return _only_on_linux(cmd_name)
         command = importlib.import_module(_COMMANDS[cmd_name][0]).command
         return command if isinstance(command, click.Command) else None
+
+    @override
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        name = args[0]
+        if not (ctx.resilient_parsing or name.startswith("-") or self.get_command(ctx, name)):
+            similar = get_close_matches(name.lower(), self.list_commands(ctx), n=1)
+            hint = f" Did you mean {similar[0]!r}?" if similar else ""
+            ctx.fail(f"No such command {name!r}.{hint}")
+        return super().resolve_command(ctx, args)
 
     @override
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import signal
 import sys
 from contextlib import aclosing, suppress
 from datetime import UTC, datetime
@@ -78,9 +77,10 @@ class _Display:
         self.answer: Answer | None = None
 
     async def follow(self, question: Callable[[Survey], Awaitable[Answer]]) -> None:
+        from ferrolb.runtime import on_stop_signal
+
         if task := asyncio.current_task():
-            for number in (signal.SIGINT, signal.SIGTERM):
-                asyncio.get_running_loop().add_signal_handler(number, task.cancel)
+            on_stop_signal(task.cancel)
         try:
             async with (
                 self._asking.connect() as client,

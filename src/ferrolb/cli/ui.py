@@ -13,6 +13,7 @@ import click
 
 from ferrolb.answer import escape
 from ferrolb.cli.asking import Asking, cluster_options, for_same_cluster
+from ferrolb.cli.extras import missing_extra
 from ferrolb.survey import SurveyError
 
 
@@ -38,13 +39,9 @@ def command(*, asking: Asking, port: int, no_browser: bool) -> None:
     The page changes nothing and has your rights. It is served only to this machine, at an address
     with a random token. As for `ferrolb status`, -n names the installation's namespace.
     """
-    try:
-        from ferrolb.ui import Origin, serve_page
-    except ModuleNotFoundError as error:
-        _fail(
-            f'ferrolb ui needs the extra "ui" ({error.name} is not installed): '
-            "run pip install '.[ui]' in FerroLB's source folder."
-        )
+    if problem := missing_extra("ui", command="ui"):
+        _fail(problem)
+    from ferrolb.ui import Origin, serve_page
 
     def ready(address: str, once: str) -> None:
         click.echo(f"The page is at {address} until you press Ctrl-C.")
@@ -68,7 +65,7 @@ def command(*, asking: Asking, port: int, no_browser: bool) -> None:
 def _has_browser() -> bool:
     """Without a desktop, Python would start a text browser in this terminal."""
     names = ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY")
-    return any(map(os.environ.get, names)) or sys.platform == "darwin"
+    return any(map(os.environ.get, names)) or sys.platform in {"darwin", "win32"}
 
 
 def _fail(sentence: str) -> NoReturn:

@@ -53,6 +53,7 @@ from ferrolb.model.service import (
     Port,
     Service,
 )
+from ferrolb.model.tables import hanging_lines, table_lines
 from ferrolb.model.takeaway import TAKEAWAY_DELAY_S
 from ferrolb.model.text import quote, quote_list, quote_short, quote_some
 from ferrolb.model.verdict import PoolVerdict, Reason, Verdict
@@ -110,6 +111,7 @@ __all__ = [
     "array_at",
     "family_of",
     "find_old_name",
+    "hanging_lines",
     "is_buggy",
     "is_maintenance",
     "object_at",
@@ -120,5 +122,6 @@ __all__ = [
     "quote_short",
     "quote_some",
     "summarize_range",
+    "table_lines",
     "text_at",
 ]

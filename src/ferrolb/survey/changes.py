@@ -14,9 +14,11 @@ from ferrolb.answer import Cause, Severity, name_some
 from ferrolb.crds import crd_text
 from ferrolb.model import NodeName, ServiceKey, array_at, object_at, quote_short, text_at
 from ferrolb.plan import Change, RefusedError, Step, Target
-from ferrolb.survey.files import parse_documents
+from ferrolb.survey.documents import parse_documents
+from ferrolb.survey.groups import require_groups
 from ferrolb.survey.intent import PLANNED
 from ferrolb.survey.source import Query, SurveyError
+from ferrolb.survey.spelling import did_you_mean
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,6 +48,8 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
         survey.read_configuration(), survey.read_services(), survey.read_endpoints()
     )
     survey.require_installation()
+    if survey.client:
+        await require_groups(survey.client, [one for one in intent.applied if not _is_planned(one)])
     own = survey.snapshot().installation.namespace
     usual = intent.namespace or (survey.client.namespace if survey.client else "") or "default"
     deleted = [
@@ -81,6 +85,11 @@ def _require_one_installation(targets: Sequence[Target], others: frozenset[str])
                 "badArgument",
                 f"{one} belongs to another installation: use --lb-namespace={one.namespace}.",
             )
+
+
+def _argument(target: Target) -> str:
+    """Return the value of `--delete` that names an object."""
+    return "/".join(filter(None, (target.kind.lower(), target.namespace, target.name)))
 
 
 def _is_planned(obj: JsonObject) -> bool:
@@ -139,7 +148,10 @@ class _Draft:
     def delete(self, target: Target) -> None:
         """Delete an object; a Namespace with its content."""
         if target not in self._existing:
-            raise SurveyError("notFound", f"There is no {target} to delete.")
+            known = {*self._existing, *(Target("Service", *key) for key in self._snapshot.services)}
+            others = (one for one in known if one.kind == target.kind)
+            hint = did_you_mean(target.name, ((one.name, _argument(one)) for one in others))
+            raise SurveyError("notFound", f"There is no {target} to delete.{hint}")
         if target.kind == "Namespace":
             services = (Target("Service", *key) for key in self._snapshot.services)
             for one in sorted({*services, *self._existing}):
@@ -167,7 +179,8 @@ class _Draft:
         """Return the whole change."""
         drained = frozenset(NodeName(one.strip().removeprefix("node/")) for one in intent.drained)
         if missing := drained.difference(self._snapshot.nodes):
-            raise SurveyError("notFound", f"There is no node {quote_short(min(missing))}.")
+            hint = did_you_mean(min(missing), ((one, one) for one in self._snapshot.nodes))
+            raise SurveyError("notFound", f"There is no node {quote_short(min(missing))}.{hint}")
         unknown = []
         if kinds := {text_at(one, "kind") for one in intent.applied if not _is_planned(one)}:
             unknown.append(f"the effect of the kinds {name_some(sorted(kinds))}")

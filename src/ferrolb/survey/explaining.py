@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ferrolb import kube
@@ -28,8 +29,11 @@ from ferrolb.model import IPAddress, NodeName, PoolName, ServiceKey, quote, text
 from ferrolb.snapshot import Decisions
 from ferrolb.survey.connecting import connect_to
 from ferrolb.survey.source import Query, SurveyError
+from ferrolb.survey.spelling import did_you_mean
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
     from ferrolb.answer import Answer
     from ferrolb.survey.reading import Survey
 
@@ -41,24 +45,40 @@ class Explainer:
         self._survey = survey
         self._connects = connects
 
-    async def kind_of(self, key: ServiceKey) -> str:
-        """Return whether a name is that of a service, pool, node or peer."""
+    async def has_service(self, key: ServiceKey) -> bool:
+        """Return whether a Service is known to exist."""
+        return key in await self._survey.find_services(key.namespace, name=key.name)
+
+    async def locate(self, key: ServiceKey) -> ServiceKey:
+        """Return the Service that a name without a namespace means; `key` has the usual one.
+
+        If it is not there, that is the only Service of this name, or the only load balancer.
+        """
+        found = await self._survey.find_services(key.namespace, name=key.name)
+        meant = [one for one, is_load_balancer in found.items() if is_load_balancer] or [*found]
+        return meant[0] if key not in found and len(meant) == 1 else key
+
+    async def kind_of(self, key: ServiceKey, *, elsewhere: ServiceKey | None = None) -> str:
+        """Return whether a name is that of a service, pool, node or peer.
+
+        If it is none of them, it may mean the Service `elsewhere`, in another namespace.
+        """
         survey = self._survey
         await asyncio.gather(survey.read_services(key), survey.read_configuration())
         snapshot = survey.snapshot()
-        named = {
-            kind
+        names = {
+            kind: {text_at(one, "metadata", "name") for one in some}
             for kind, some in snapshot.objects.items()
-            for one in some
-            if text_at(one, "metadata", "name") == key.name
         }
-        exists = {
-            "service": key in snapshot.services,
-            "pool": POOL_KIND in named or LEGACY_POOL_KIND in named,
-            "node": key.name in snapshot.nodes,
-            "peer": PEER_KIND in named,
+        existing: dict[str, Collection[str]] = {
+            "service": [key.name] if key in snapshot.services else [],
+            "pool": {*names.get(POOL_KIND, ()), *names.get(LEGACY_POOL_KIND, ())},
+            "node": snapshot.nodes,
+            "peer": names.get(PEER_KIND, ()),
         }
-        kinds = [kind for kind, is_there in exists.items() if is_there]
+        kinds = [kind for kind, some in existing.items() if key.name in some]
+        if not kinds and elsewhere not in {None, key}:
+            return "service"
         if len(kinds) > 1:
             raise SurveyError(
                 "badArgument",
@@ -66,9 +86,12 @@ class Explainer:
             )
         if not kinds:
             survey.require("Service", POOL_KIND, "Node", PEER_KIND)
+            hint = await self._suggest(
+                key, [(one, f"{kind} {one}") for kind, some in existing.items() for one in some]
+            )
             raise SurveyError(
                 "notFound",
-                f"There is no Service {key}, and no pool, node or peer {quote(key.name)}.",
+                f"There is no Service {key}, and no pool, node or peer {quote(key.name)}.{hint}",
             )
         return kinds[0]
 
@@ -79,7 +102,8 @@ class Explainer:
         survey.require("Service")
         service = survey.snapshot().services.get(key)
         if service is None:
-            return explain_service(self._decisions(), key)
+            answer = explain_service(self._decisions(), key)
+            return replace(answer, verdict=answer.verdict + await self._suggest(key))
         if service.unknown_annotations:
             await survey.read_objects(kube.SERVICES, Query(namespace=key.namespace, name=key.name))
         connections = await self._read_around([key])
@@ -123,6 +147,11 @@ class Explainer:
         await self._survey.read_configuration()
         self._survey.require(PEER_KIND, "Node")
         return explain_peer(self._decisions(), name)
+
+    async def _suggest(self, key: ServiceKey, others: Iterable[tuple[str, str]] = ()) -> str:
+        """Return a question that names Services, or others, with the same or a similar name."""
+        services = await self._survey.find_services(key.namespace)
+        return did_you_mean(key.name, [*((one.name, one) for one in services), *others])
 
     def _decisions(self) -> Decisions:
         return Decisions(self._survey.snapshot())

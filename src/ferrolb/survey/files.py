@@ -3,68 +3,32 @@
 from __future__ import annotations
 
 import json
-import re
 from typing import TYPE_CHECKING, Final
 
 import msgspec
-import yaml
 
-from ferrolb.model import array_at, object_at, text_at
+from ferrolb.model import object_at, text_at
+from ferrolb.survey.documents import parse_documents
+from ferrolb.survey.inputs import MAX_SAVED_JSON_BYTES, read_file
 from ferrolb.survey.source import Listing, SurveyError
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from ferrolb.kube import Resource
-    from ferrolb.model import Json, JsonObject
+    from ferrolb.model import JsonObject
     from ferrolb.survey.source import Query
 
 _SUFFIXES: Final = frozenset({".yaml", ".yml", ".json"})
-_LOADER: Final = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
-
-_NOT_SPACE: Final = re.compile(r"\S")
-
-_MAX_DEPTH: Final = 200
-"""Nesting of YAML. The C loader recurses without a limit; a CRD has about 30 levels."""
-
-_MAX_ALIASED: Final = 1_000_000
-"""Values that YAML aliases may add to a file; nested aliases grow exponentially."""
-
-
-def parse_documents(data: bytes, name: str) -> list[JsonObject]:
-    """Return the objects in YAML or JSON, with lists flattened; `name` is for errors.
-
-    Raises:
-        SurveyError: it is neither.
-    """
-    try:
-        documents = _parse(data)
-    except (
-        yaml.YAMLError,
-        ValueError,
-        TypeError,
-        LookupError,
-        AttributeError,
-        RecursionError,
-    ) as error:
-        # PyYAML raises built-in errors for a value that does not fit its tag;
-        # the library's text quotes the line, which may hold a password
-        mark = getattr(error, "problem_mark", None)
-        where = f" (line {mark.line + 1})" if mark else ""
-        raise SurveyError("badFile", f"{name} is not valid YAML or JSON{where}.") from error
-    return [obj for document in documents for obj in _flatten(document)]
 
 
 def read_documents(path: Path) -> list[JsonObject]:
-    """Return the objects in a file.
+    """Return the objects in a saved file.
 
     Raises:
-        SurveyError: it cannot be read.
+        SurveyError: it cannot be read, or is too large.
     """
-    try:
-        return parse_documents(path.read_bytes(), str(path))
-    except OSError as error:
-        raise SurveyError("badFile", f"{path} cannot be read: {error.strerror}.") from error
+    return parse_documents(read_file(path, json_limit=MAX_SAVED_JSON_BYTES), str(path))
 
 
 class FileSource:
@@ -116,54 +80,6 @@ class FileSource:
             self._objects.setdefault((group, kind), {})[
                 text_at(obj, "metadata", "namespace"), name
             ] = obj
-
-
-def _parse(data: bytes) -> list[Json]:
-    try:
-        return _parse_json(data.decode(json.detect_encoding(data)))
-    except ValueError:
-        _check_size(data)
-        documents: list[Json] = msgspec.to_builtins(
-            list(yaml.load_all(data, _LOADER)), str_keys=True
-        )
-        return documents
-
-
-def _parse_json(text: str) -> list[Json]:
-    """Parse one value, or several in a row as jq writes them."""
-    documents, end, decoder = [], 0, json.JSONDecoder()
-    while start := _NOT_SPACE.search(text, end):
-        document, end = decoder.raw_decode(text, start.start())
-        documents.append(document)
-    return documents
-
-
-def _check_size(data: bytes) -> None:
-    """Raise `ValueError` for YAML that would exhaust the stack or the memory."""
-    sizes: dict[str | None, int] = {}
-    opened: list[tuple[str | None, int]] = []
-    aliased = 0
-    for count, event in enumerate(yaml.parse(data, _LOADER)):
-        if isinstance(event, yaml.CollectionStartEvent):
-            opened.append((event.anchor, count + aliased))
-        elif isinstance(event, yaml.CollectionEndEvent):
-            anchor, start = opened.pop()
-            sizes[anchor] = count + aliased - start
-        elif isinstance(event, yaml.AliasEvent):
-            aliased += sizes.get(event.anchor, 1)
-        if len(opened) > _MAX_DEPTH or aliased > _MAX_ALIASED:
-            raise ValueError("nested too deeply")
-
-
-def _flatten(document: Json) -> list[JsonObject]:
-    kind = text_at(document, "kind")
-    if not kind.endswith("List"):
-        return [document] if isinstance(document, dict) else []
-    implied: JsonObject = {
-        "kind": kind.removesuffix("List"),
-        "apiVersion": text_at(document, "apiVersion"),
-    }
-    return [implied | object_at(item) for item in array_at(document, "items")]
 
 
 def _is_selected(obj: JsonObject, query: Query) -> bool:

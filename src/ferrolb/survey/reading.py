@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -146,6 +147,22 @@ class Survey:
         self._add_services(await self._read(kube.SERVICES, query, kube.decode_service))
         if key is None and kube.SERVICES.kind not in self._unread:
             self._snapshot = replace(self._snapshot, has_all_services=True)
+
+    async def find_services(self, namespace: str, *, name: str = "") -> dict[ServiceKey, bool]:
+        """Return Services, each with whether it is a load balancer; the snapshot stays as it is.
+
+        Without the right to list all namespaces, only `namespace` is searched.
+        """
+        query = Query(name=name).as_list()
+        listing = await self._source.read(kube.SERVICES, query)
+        if listing.failure:
+            listing = await self._source.read(kube.SERVICES, replace(query, namespace=namespace))
+        found = {}
+        for item in listing.items:
+            with suppress(msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+                service = kube.service_from(kube.decode_service(item))
+                found[service.key] = service.is_load_balancer
+        return found
 
     async def read_services_at(self, ips: Iterable[IPAddress]) -> None:
         """Read the Services that mention one of the addresses; the others are not decoded."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import gzip
 import io
 import json
@@ -11,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.history import Log, Moves, find_moves
+from ferrolb.survey.inputs import MAX_INPUT_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -75,4 +77,9 @@ def _lines(path: Path) -> Iterator[str]:
         data = gzip.GzipFile(fileobj=file) if file.peek(2).startswith(b"\x1f\x8b") else file
         encoding = json.detect_encoding(data.peek(4)[:4])
         with io.TextIOWrapper(data, encoding, errors="replace") as text:
-            yield from iter(partial(text.readline, _MAX_LINE), "")
+            length = 0
+            for piece in iter(partial(text.readline, _MAX_LINE), ""):
+                length = 0 if piece.endswith("\n") else length + len(piece)
+                if length > MAX_INPUT_BYTES:
+                    raise OSError(errno.EFBIG, f"a line is longer than {MAX_INPUT_BYTES >> 20} MiB")
+                yield piece

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import multiprocessing
+import multiprocessing.connection
 import os
 import signal
 import threading
@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from ferrolb.answer import Answer, Severity
-from ferrolb.runtime import StartupError, bind_socket
+from ferrolb.runtime import STOP_SIGNALS, StartupError, bind_socket, on_stop_signal
 from ferrolb.survey import SurveyError
 from ferrolb.ui.guard import Keys
 from ferrolb.ui.reader import Reader
@@ -22,13 +22,13 @@ from ferrolb.ui.rendering import render
 from ferrolb.ui.server import Server
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Callable
     from multiprocessing.connection import Connection
 
     from ferrolb.ui.reader import Origin
 
 _HOST: Final = "127.0.0.1"
-_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
 
 _NICENESS: Final = 5
 """On a machine with few cores, server and browser run before the next reading."""
@@ -41,7 +41,7 @@ _DEFECT: Final = Answer(
 
 
 def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) -> None:
-    """Serve until SIGINT or SIGTERM. This forks, so call it before any thread or event loop runs.
+    """Serve until SIGINT or SIGTERM. Call it in the main thread.
 
     `ready` gets the page's address, and an address for a browser's command line that works once.
 
@@ -55,17 +55,16 @@ def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) 
     base, keys = f"http://{_HOST}:{listener.getsockname()[1]}", Keys()
     updates, server_updates = multiprocessing.Pipe()
     questions, server_questions = multiprocessing.Pipe()
-
-    def serve() -> None:
-        for number in _SIGNALS:
-            signal.signal(number, signal.SIG_IGN)  # it ends when the reader's pipe closes
-        updates.close()
-        questions.close()
-        asyncio.run(Server(server_updates, server_questions).run(listener, keys))
-
-    server = multiprocessing.get_context("fork").Process(target=serve)
+    # not forked: Windows cannot, and macOS's libraries do not survive it
+    server = multiprocessing.get_context("spawn").Process(
+        target=_serve, args=(server_updates, server_questions, listener, keys)
+    )
     with listener, server_updates, server_questions:
-        server.start()
+        usual = signal.signal(signal.SIGINT, signal.SIG_IGN)  # inherited, for while it starts
+        try:
+            server.start()
+        finally:
+            signal.signal(signal.SIGINT, usual)
     reader = Reader(origin, lambda update: updates.send_bytes(msgspec.msgpack.encode(update)))
     threading.Thread(target=_reply, args=(questions, reader), daemon=True).start()
     try:
@@ -83,21 +82,33 @@ def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) 
         raise SurveyError("notServed", f"The page's server ended with status {server.exitcode}.")
 
 
+def _serve(updates: Connection, questions: Connection, listener: socket.socket, keys: Keys) -> None:
+    """Run the server's process; it ends when the reader's pipe closes."""
+    for number in STOP_SIGNALS:
+        signal.signal(number, signal.SIG_IGN)
+    asyncio.run(Server(updates, questions).run(listener, keys))
+
+
 async def _read(reader: Reader, sentinel: int, ready: Callable[[], None]) -> None:
     """Run until a signal, or the end of the server's process, cancels this task."""
     loop, task = asyncio.get_running_loop(), asyncio.current_task()
 
     def stop() -> None:
-        if loop.remove_reader(sentinel) and task:
+        if task and not task.cancelling():
             task.cancel()
 
-    def on_ready() -> None:
-        for number in _SIGNALS:
-            loop.add_signal_handler(number, stop)
-        ready()
-        os.nice(_NICENESS)  # only now, or the browser would inherit it
+    def watch_server() -> None:
+        multiprocessing.connection.wait([sentinel])
+        with suppress(RuntimeError):  # the loop has ended first
+            loop.call_soon_threadsafe(stop)
 
-    loop.add_reader(sentinel, stop)
+    def on_ready() -> None:
+        on_stop_signal(stop)
+        ready()
+        if hasattr(os, "nice"):
+            os.nice(_NICENESS)  # only now, or the browser would inherit it
+
+    threading.Thread(target=watch_server, daemon=True).start()
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # a handler would wait until all files are parsed
     await reader.run(on_ready)
     await asyncio.Event().wait()

@@ -161,7 +161,7 @@ def test_a_directory_is_read_like_kubectl_reads_it(saved, tmp_path):
         (pool("Spare", "198.51.100.0/24"), 1, "a name consists of"),
         (service("new", ports=[{"port": "80"}]), 1, "spec.ports[0].port"),
         (SHRUNK | {"metadata": []}, 2, "has no metadata.name"),
-        ({"apiVersion": "kustomize.config.k8s.io/v1beta1", "kind": "Kustomization"}, 2, "pipe"),
+        ({"apiVersion": "kustomize.config.k8s.io/v1beta1", "kind": "Kustomization"}, 2, "with -k"),
         (service("web", type="Loadbalancer"), 1, "spec.type must be"),
         (service("web", loadBalancerClass="a.io/b"), 1, "cannot be changed"),
         (service("new", ipFamilyPolicy="RequireDualStack"), 1, "family IPv6"),

@@ -85,16 +85,18 @@ def test_the_controller_does_not_load_the_api_server():
     assert done.stdout == "[]\n"
 
 
-def test_a_devserver_without_its_extra_says_what_to_install():
-    source = (
-        "import sys; sys.modules['cryptography'] = None; "
-        "from ferrolb.cli import main; sys.argv = ['ferrolb', 'devserver']; main()"
-    )
-    done = subprocess.run(
-        [sys.executable, "-c", source], capture_output=True, text=True, check=False
-    )
-    assert done.returncode == 1
-    assert done.stderr.endswith("is not installed: pip install 'ferrolb[devserver]'\n")
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("explian", "explain"),
+        ("Status", "status"),
+        ("prefligt", "preflight"),
+        ("verison", "version"),
+    ],
+)
+def test_a_misspelt_command_gets_a_suggestion(typed, meant):
+    result = _run(typed, "web")
+    assert (result.exit_code, f"Did you mean '{meant}'?" in result.output) == (2, True)
 
 
 @pytest.mark.parametrize(

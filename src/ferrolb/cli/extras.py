@@ -1,0 +1,56 @@
+"""Whether the libraries of an extra are installed, and the command that installs them."""
+
+from __future__ import annotations
+
+import platform
+import re
+import shlex
+import shutil
+import sys
+from importlib.util import find_spec
+from typing import Final
+
+import click
+
+EXTRAS: Final = {
+    "devserver": {"cel_expr_python": "cel-expr-python>=0.1.3", "starlette": "starlette>=0.45"},
+    "ui": {"jinja2": "jinja2>=3.1.6", "starlette": "starlette>=0.49.1"},
+}
+"""The modules of each extra, with their requirements as in pyproject.toml."""
+
+NEWEST_FOR_CEL: Final = (3, 14)
+"""The newest Python for which cel-expr-python is built. It has no source distribution."""
+
+
+def missing_extra(extra: str, *, command: str) -> str:
+    """Return a line that says what `command` lacks and how to get it; "" if it lacks nothing."""
+    missing = [module for module in EXTRAS[extra] if find_spec(module) is None]
+    if not missing:
+        return ""
+    if "cel_expr_python" in missing and sys.version_info[:2] > NEWEST_FOR_CEL:
+        newest = ".".join(map(str, NEWEST_FOR_CEL))
+        return (
+            f"ferrolb {command} needs Python {newest} or older, because the library "
+            f"cel-expr-python is not built for Python {platform.python_version()}."
+        )
+    # the libraries by name, because FerroLB is not on PyPI and its source may be gone
+    wanted = " ".join(f'"{EXTRAS[extra][module]}"' for module in missing)
+    return f'ferrolb {command} needs the extra "{extra}". Run: {_installer()} {wanted}'
+
+
+def require_devserver(command: str) -> None:
+    """Raise `click.ClickException` unless the development API server can run."""
+    if problem := missing_extra("devserver", command=command):
+        raise click.ClickException(problem)
+
+
+def _installer() -> str:
+    """Return the command that installs into this Python; uv's environments have no pip."""
+    python = sys.executable
+    if not re.fullmatch(r"[\w./:\\-]+", python):
+        python = f'"{python}"' if sys.platform == "win32" else shlex.quote(python)
+    if find_spec("pip") is not None:
+        return f"{python} -m pip install"
+    if shutil.which("uv"):
+        return f"uv pip install --python {python}"
+    return f"{python} -m ensurepip && {python} -m pip install"

@@ -12,9 +12,10 @@ ARGS ?=
 ARCH ?=
 PYTHON ?= python3
 OLDEST := 1.34.3
+PYTHONS ?= 3.11 3.15
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
 
-.PHONY: help can-run-nodes setup run test test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-observer test-switch test-oldest envtest envtest-build cluster check soak bench bench-failover image push release hooks schemas deploy docs lock clean
+.PHONY: help can-run-nodes setup run test test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check soak bench bench-failover image push release hooks schemas deploy docs lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -84,6 +85,9 @@ test-switch: can-run-nodes envtest-build $(IMAGE) ## from MetalLB in FERROLB_MET
 test-oldest: ## envtest, test-nodes and test-kubernetes on the oldest supported Kubernetes (as root, long, needs micromamba)
 	FERROLB_KUBERNETES=$(OLDEST) FERROLB_ENVTEST_DIR=$(HOME)/.cache/ferrolb/envtest-$(OLDEST) \
 	  $(MAKE) envtest test-nodes test-kubernetes
+
+test-pythons: $(STAMP) ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
+	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/test_pythons.sh $(PYTHONS)
 
 check: $(STAMP) ## format, lint, import contracts, types, generated files, links of the documentation
 	$(BIN)/ruff format --check .

@@ -78,7 +78,8 @@ def start(
     own_group: bool = False,
 ) -> Process:
     """Start `ferrolb NAME ARGUMENTS`."""
-    popen = starter().start(
+    python = os.environ.get("FERROLB_TEST_SERVER_PYTHON")  # see scripts/test_pythons.sh
+    popen = (starter(python) if python and name == "devserver" else starter()).start(
         [name, *arguments], log=log, env={**os.environ, **(env or {})}, own_group=own_group
     )
     return Process(name=name, popen=popen, log=log)

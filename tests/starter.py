@@ -54,13 +54,13 @@ class Program:
 class Starter:
     """The process that forks, and what it has said."""
 
-    def __init__(self) -> None:
+    def __init__(self, python: str = sys.executable) -> None:
         self._lock = threading.Lock()
         self._started: list[int] = []
         self._ended: dict[int, int] = {}
         self._rest = b""
         self._popen = subprocess.Popen(
-            [sys.executable, "-m", "tests.fakes.forking_programs"],
+            [python, "-m", "tests.fakes.forking_programs"],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             cwd=Path(__file__).parents[1],
@@ -123,6 +123,6 @@ class Starter:
 
 
 @cache
-def starter() -> Starter:
+def starter(python: str = sys.executable) -> Starter:
     """Return the one of this process, which ends with it."""
-    return Starter()
+    return Starter(python)

@@ -1,5 +1,7 @@
 """A dev API server of its own for tests, with real kubectl and a plain HTTP client beside it."""
 
+from __future__ import annotations
+
 import asyncio
 import contextlib
 import json
@@ -7,14 +9,16 @@ import os
 import ssl
 import subprocess
 import threading
-from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
-from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import httpx2
 
-from ferrolb.sandbox.devserver import DevServerOptions, Endpoint, serve
+if TYPE_CHECKING:  # every test loads this file, also with a Python that cannot run the server
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from ferrolb.sandbox.devserver import DevServerOptions, Endpoint
 
 DEADLINE_S: Final = 30.0
 """For anything to happen; only a broken server comes near it."""
@@ -117,6 +121,8 @@ def http_client(endpoint: Endpoint) -> httpx2.Client:
 @contextlib.contextmanager
 def run_devserver(directory: Path, options: DevServerOptions | None = None) -> Iterator[DevServer]:
     """Run a server on a thread of this process, with its files in a directory."""
+    from ferrolb.sandbox.devserver import DevServerOptions  # noqa: PLC0415
+
     wanted = options or DevServerOptions()
     wanted = replace(wanted, kubeconfig=directory / "kubeconfig")
     with _served(wanted) as endpoint:
@@ -130,6 +136,8 @@ def run_devserver(directory: Path, options: DevServerOptions | None = None) -> I
 @contextlib.contextmanager
 def _served(options: DevServerOptions) -> Iterator[Endpoint]:
     is_ready = threading.Event()
+    from ferrolb.sandbox.devserver import serve  # noqa: PLC0415
+
     found: list[Endpoint] = []
     failures: list[BaseException] = []
     loops: list[tuple[asyncio.AbstractEventLoop, asyncio.Task[None]]] = []

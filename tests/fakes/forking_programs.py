@@ -11,13 +11,16 @@ import os
 import runpy
 import signal
 import sys
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
 import ferrolb.controller
-import ferrolb.sandbox.devserver.server
 import ferrolb.sandbox.envtest
-import ferrolb.speaker  # noqa: F401 - what is forked finds it loaded
+import ferrolb.speaker.program
+
+if find_spec("cel_expr_python"):  # the newest Python may lack it
+    import ferrolb.sandbox.devserver.server  # noqa: F401 - what is forked finds it loaded
 
 
 def main() -> None:

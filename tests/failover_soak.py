@@ -14,6 +14,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from tests.failover_world import HANDOVER_S, FailoverWorld
+from tests.two_card_world import TwoCardWorld
 
 if TYPE_CHECKING:
     from ferrolb.model import IPAddress
@@ -46,6 +47,9 @@ HEARD_S = 0.1
 
 KILLED_S = 0.06
 """From a kill to the first frame of a next owner that has a lifeline, if nothing is lost."""
+
+UNPLUGGED_S = 0.1
+"""From the loss of a carrier to the next node's answers, if the gossip works and loses nothing."""
 
 PROGRESS_S = 600.0
 
@@ -85,6 +89,8 @@ FAULTS = ("freeze", "freeze", "crash", "crash", "start alone", "bursts", *CUTS)
 KILLS = ("kill", "kill", "kill with unread data", "kill with a late FIN")
 FIREWALLS = ("lost conntrack entries", "reject with tcp reset", "FIN of a middlebox")
 
+CARD_FAULTS = ("carrier", "carrier, then a restart", "carrier of the other card", "reboot")
+
 
 def run(seed: int, only: str = "", faults: tuple[str, ...] = FAULTS) -> tuple[list[str], list[str]]:
     """Run one seed; return what must not have been, and the whole story."""
@@ -110,6 +116,37 @@ def run(seed: int, only: str = "", faults: tuple[str, ...] = FAULTS) -> tuple[li
 def run_with_kills(seed: int) -> tuple[list[str], list[str]]:
     """Mix killed processes and misleading firewalls with the other faults; return the same."""
     return run(seed, faults=(*FAULTS, *3 * KILLS, *3 * FIREWALLS))
+
+
+def run_with_cards(seed: int) -> tuple[list[str], list[str]]:
+    """Let nodes with two cards lose a carrier, and return before their proxy; return the same."""
+    random = Random(seed)
+    count = random.choice([2, 3, 3, 4, 5])
+    loss = random.choice([0.0, 0.0, 0.1])
+    world = TwoCardWorld(
+        seed,
+        nodes=count + 1,
+        loss=loss,
+        frame_loss=loss,
+        excluded=(count + 1,),
+        has_ipv6=random.random() < 0.3,
+        client_card=random.choice([1, 2, 2]),
+        has_subnet=random.random() < 0.5,
+    )
+    world.start(count + 1)
+    world.run(0.3)
+    world.say(f"{count} nodes, {loss:.0%} lost, clients at card {world.client_card}")
+    for _ in range(FAULTS_PER_SEED):
+        fault = random.choice([*CARD_FAULTS, *CARD_FAULTS, "freeze", "crash", "kill"])
+        if fault == "kill":
+            _kill(world, random, count, fault)
+        elif fault == "reboot":
+            _reboot(world, random, count)
+        elif fault in CARD_FAULTS:
+            _unplug(world, random, count, fault)
+        else:
+            _strike(world, random, count, fault)
+    return world.breaches, world.trace
 
 
 def run_many(seed: int) -> tuple[list[str], list[str]]:
@@ -241,6 +278,62 @@ def _kill(world: FailoverWorld, random: Random, count: int, fault: str) -> None:
     _judge(world, began, answered_by_two_until=began)
 
 
+def _unplug(world: TwoCardWorld, random: Random, count: int, fault: str) -> None:
+    struck = random.randrange(1, count + 1)
+    others = [number for number in range(1, count + 2) if number != struck]
+    is_serving = fault != "carrier of the other card"
+    card = world.client_card if is_serving else 3 - world.client_card
+    world.run(random.uniform(0, 0.05))
+    began, before = world.now, world.owners()
+    world.unplug(struck, card)
+    world.run(random.uniform(*random.choice([(0.05, 0.3), (0.3, 1.5), (1.5, 8.0)])))
+    if is_serving and card != 1 and not world.loss and world.silence(began) > UNPLUGGED_S:
+        world.breaches.append(f"nobody answers for {world.silence(began):.2f} s without a carrier")
+    if fault == "carrier, then a restart" and card != 1:
+        world.run(0.3)
+        world.kill(struck)
+        world.run(random.choice([START_S, 8.0]))
+        restarted = world.now
+        world.boot(struck, join=others, ready_s=random.uniform(0.2, 2.5))
+        world.run(4)
+        _judge_absence(world, struck, since=restarted, lacking="carrier")
+    world.plug(struck, card)
+    plugged = world.now
+    world.run(3)
+    _judge(world, began, answered_by_two_until=plugged + PLUGGED_IN_S)
+    if not is_serving and not world.loss:
+        world.breaches += [f"moved: {one}" for one in world.moves(began) if card != 1]
+    _judge_return(world, before)
+
+
+def _reboot(world: TwoCardWorld, random: Random, count: int) -> None:
+    struck = random.randrange(1, count + 1)
+    world.run(random.uniform(0, 0.05))
+    began, before = world.now, world.owners()
+    world.crash(struck)
+    world.run(random.choice([START_S, random.uniform(START_S, 8.0)]))
+    booted, node_s, proxy_s = world.now, random.uniform(0, 4), random.uniform(0, 4)
+    world.delay_readiness(struck, node_s=node_s, proxy_s=proxy_s)
+    others = [number for number in range(1, count + 2) if number != struck]
+    world.boot(struck, join=others, ready_s=random.uniform(0.2, 2.5))
+    world.run(max(node_s, proxy_s))
+    _judge_absence(world, struck, since=booted, lacking="proxy")
+    world.run(4)
+    _judge(world, began, answered_by_two_until=began)
+    _judge_return(world, before)
+
+
+def _judge_absence(world: FailoverWorld, number: int, *, since: float, lacking: str) -> None:
+    if taken := {str(ip) for at, node, ip in world.claims if node == number and at > since}:
+        world.breaches.append(f"n{number} takes {sorted(taken)} back without a {lacking}")
+
+
+def _judge_return(world: FailoverWorld, before: "dict[IPAddress, set[int]]") -> None:
+    for ip, owners in world.owners().items():
+        if owners and before[ip] and owners != before[ip]:
+            world.breaches.append(f"{ip} stays with {owners}, not with {before[ip]}")
+
+
 def _disturb_connections(world: FailoverWorld, random: Random, count: int, fault: str) -> None:
     struck = random.randrange(1, count + 1)
     world.run(random.uniform(0, 0.05))
@@ -319,10 +412,12 @@ def main() -> int:
     parser.add_argument("--many", action="store_true", help=f"with --seed: of {MANY} speakers")
     parser.add_argument("--overloaded", action="store_true", help="with --seed: with pauses")
     parser.add_argument("--kills", action="store_true", help="with --seed: with killed processes")
+    parser.add_argument("--cards", action="store_true", help="with --seed: with two cards a node")
     arguments = parser.parse_args()
     if arguments.seed is not None:
         scenario = run_overloaded if arguments.overloaded else run
         scenario = run_with_kills if arguments.kills else scenario
+        scenario = run_with_cards if arguments.cards else scenario
         breaches, trace = (run_many if arguments.many else scenario)(arguments.seed)
         _tell(*trace, *breaches)
         return bool(breaches)
@@ -343,6 +438,7 @@ def _search(first: int, end: float) -> int:
         "--seed": run,
         "--overloaded --seed": run_overloaded,
         "--kills --seed": run_with_kills,
+        "--cards --seed": run_with_cards,
     }
     seed, findings = first, 0
     progress_at = time.monotonic()

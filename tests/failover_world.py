@@ -44,7 +44,7 @@ from ferrolb.l2 import (
     encode_nd,
     solicited_node_group,
 )
-from ferrolb.model import IPAddress, MacAddress, NodeName, Service, ServiceKey
+from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName, Service, ServiceKey
 from ferrolb.speaker.layer2.yielding import Yielding, patience_s
 from ferrolb.speaker.peers.takeover import Claimant, Takeover
 
@@ -62,8 +62,20 @@ READY_S = 0.05
 """Between the start of a speaker and its first decision: it knows the others by then."""
 
 
-def mac_of(number: int) -> MacAddress:
-    return MacAddress(b"\x02\0\0\0" + number.to_bytes(2, "big"))
+def mac_of(number: int, card: int = 1) -> MacAddress:
+    return MacAddress(bytes((2, card - 1, 0, 0)) + number.to_bytes(2, "big"))
+
+
+def interface_of(number: int, card: int = 1) -> Interface:
+    """Return a node's card. All nodes' cards of one number are on one segment."""
+    return Interface(
+        index=card,
+        name=f"eth{card - 1}",
+        mac=mac_of(number, card),
+        link_local=IPv6Address(f"fe80::{card - 1}:{number}"),
+        has_arp=True,
+        has_ndp=True,
+    )
 
 
 def number_of(mac: bytes) -> int:
@@ -132,8 +144,8 @@ class Speaker:
     suspects: frozenset[NodeName] = frozenset()
     passes: set[ServiceKey] = field(default_factory=set)
     pass_at: float | None = None
-    frames: list[bytes] = field(default_factory=list)
-    """What came in while it was frozen."""
+    frames: list[tuple[bytes, int]] = field(default_factory=list)
+    """What came in while it was frozen, and through which card."""
     frozen_at: float = 0.0
     yielding: Yielding = field(default_factory=Yielding)
     must_reassert: bool = False
@@ -190,6 +202,8 @@ class FailoverWorld(GossipNetwork):
         """When which node has concluded from a FIN that which other has crashed."""
         self.ask_s = ASK_S
         """How often the client asks for each address."""
+        self.client_card = 1
+        """The cards that are on the client's segment."""
         self.switch: Switch | None = None
         """A device that answers for others, if there is one."""
         self._view = make_view(
@@ -266,22 +280,14 @@ class FailoverWorld(GossipNetwork):
         name = f"n{number}"
         host = self.add(number, join=join)
         announcer = Announcer(refresh_s=0)
-        interface = Interface(
-            index=1,
-            name="eth0",
-            mac=mac_of(number),
-            link_local=IPv6Address(f"fe80::{number}"),
-            has_arp=True,
-            has_ndp=True,
-        )
-        announcer.set_interfaces({1: interface}, now=self.now)
+        announcer.set_interfaces({1: interface_of(number)}, now=self.now)
         chance = Random(self._random.random()).random
         speaker = Speaker(
             number,
             host.membership,
             announcer,
             Takeover(
-                Succession(NodeName(name), chance=chance),
+                Succession(NodeName(name), chance=chance, reach=announcer.reach),
                 announcer,
                 _Surroundings(self, number),
                 chance=chance,
@@ -327,8 +333,8 @@ class FailoverWorld(GossipNetwork):
         self._touched.add(f"n{number}")
         if stood_s > STALLED_S:
             speaker.takeover.on_stalled(now=self.now)
-        for frame in frames:
-            self._judge(speaker, frame, is_stale=stood_s > STALLED_S)
+        for frame, card in frames:
+            self._judge(speaker, frame, card, is_stale=stood_s > STALLED_S)
         super().thaw(number)
 
     def overload(self, number: int, *, until: float, pause_s: float) -> None:
@@ -368,14 +374,14 @@ class FailoverWorld(GossipNetwork):
 
     # --- the wire
 
-    def transmit(self, sender: int, frame: bytes) -> None:
-        """Put a frame on the segment."""
+    def transmit(self, sender: int, frame: bytes, card: int = 1) -> None:
+        """Put a frame on the segment of a card."""
         if sender in self._excluded:
             self.breaches.append(f"n{sender} may not send anything")
         answer = None if self.switch is None else self.switch.answer(frame)
         if answer is not None:
             if sender:
-                arrive = functools.partial(self._arrive, f"n{sender}", answer)
+                arrive = functools.partial(self._arrive, f"n{sender}", answer, card)
             else:
                 arrive = functools.partial(self._answered, number_of(answer[6:12]), answer)
             self._later(0.0001, arrive)
@@ -385,31 +391,31 @@ class FailoverWorld(GossipNetwork):
         destination = frame[:6]
         for name, speaker in self.speakers.items():
             number = speaker.number
-            is_meant = destination[0] & 1 or destination == mac_of(number)
-            if number != sender and is_meant and self._passes(sender, number):
-                arrive = functools.partial(self._arrive, name, frame)
+            is_meant = destination[0] & 1 or destination == mac_of(number, card)
+            if number != sender and is_meant and self._passes(sender, number, card):
+                arrive = functools.partial(self._arrive, name, frame, card)
                 self._later(0.0001 + 0.0001 * self._chance.random(), arrive)
-        if destination == CLIENT and self._passes(sender, 0):
+        if destination == CLIENT and self._passes(sender, 0, card):
             self._later(0.0001, functools.partial(self._answered, sender, frame))
 
-    def _passes(self, sender: int, receiver: int) -> bool:
+    def _passes(self, sender: int, receiver: int, card: int) -> bool:
         if (sender, receiver) in self._wire_cuts:
             return False
         if sender in self._bursts:
             return not self._bursts[sender].loses(self.now)
         return self._chance.random() >= self.frame_loss
 
-    def _arrive(self, name: str, frame: bytes) -> None:
+    def _arrive(self, name: str, frame: bytes, card: int) -> None:
         host, speaker = self.hosts[name], self.speakers[name]
         if host.is_frozen:
-            speaker.frames.append(frame)
+            speaker.frames.append((frame, card))
         elif host.is_up:
-            self._judge(speaker, frame, is_stale=False)
+            self._judge(speaker, frame, card, is_stale=False)
 
-    def _judge(self, speaker: Speaker, frame: bytes, *, is_stale: bool) -> None:
+    def _judge(self, speaker: Speaker, frame: bytes, card: int, *, is_stale: bool) -> None:
         self._touched.add(f"n{speaker.number}")
         judge = speaker.announcer.on_stale_frame if is_stale else speaker.announcer.on_frame
-        outcome = judge(1, frame, now=self.now)
+        outcome = judge(card, frame, now=self.now)
         reply = outcome if isinstance(outcome, Reply) else None
         if isinstance(outcome, Found):
             speaker.takeover.on_found(outcome, now=self.now)
@@ -420,7 +426,7 @@ class FailoverWorld(GossipNetwork):
             if not speaker.announcer.holders(outcome.ip):
                 reply = None  # it is given back, and its new owner must not hear otherwise
         if reply is not None and not is_stale:
-            self.transmit(speaker.number, reply.frame)
+            self.transmit(speaker.number, reply.frame, card)
 
     def _on_claim(self, speaker: Speaker, claim: Claimed) -> None:
         if keys := speaker.yielding.on_claim(claim.ip, now=self.now):
@@ -445,7 +451,7 @@ class FailoverWorld(GossipNetwork):
             question = Question(self.now, ip)
             self.questions.append(question)
             self._open[ip.packed] = question
-            self.transmit(0, question_of_client(ip))
+            self.transmit(0, question_of_client(ip), self.client_card)
         self._later(self.ask_s, self._ask)
 
     def _answered(self, sender: int, frame: bytes) -> None:
@@ -496,7 +502,7 @@ class FailoverWorld(GossipNetwork):
             self._flush(name)
         for frame in speaker.announcer.frames_to_send(now=self.now):
             self.claims.append((self.now, speaker.number, frame.ip))
-            self.transmit(speaker.number, frame.frame)
+            self.transmit(speaker.number, frame.frame, frame.index)
         self._touched.add(name)
 
     def _make_passes(self, speaker: Speaker) -> None:
@@ -524,6 +530,8 @@ class FailoverWorld(GossipNetwork):
         ip = self.services[key].ingress[0].ip
         patience = patience_s(decision, NodeName(f"n{speaker.number}"))
         if ip not in speaker.announcer.addresses or not patience:
+            return False
+        if speaker.announcer.reach.is_stranded((ip,), InterfaceRule()):
             return False
         until = speaker.yielding.go_on(key, (ip,), patience_s=patience, now=self.now)
         if until is not None:
@@ -653,15 +661,15 @@ class _Surroundings:
 
     def search(self, ip: IPAddress) -> None:
         for frame in self._speaker.announcer.searches(ip):
-            self._world.transmit(self._number, frame.frame)
+            self._world.transmit(self._number, frame.frame, frame.index)
 
     def ask(self, ip: IPAddress) -> None:
         for frame in self._speaker.announcer.questions(ip):
-            self._world.transmit(self._number, frame.frame)
+            self._world.transmit(self._number, frame.frame, frame.index)
 
     def challenge(self, ip: IPAddress, mac: MacAddress) -> None:
         for frame in self._speaker.announcer.challenges(ip, mac):
-            self._world.transmit(self._number, frame.frame)
+            self._world.transmit(self._number, frame.frame, frame.index)
 
     def objects(self, name: NodeName) -> bool:
         return self._world.speakers[name].is_quick

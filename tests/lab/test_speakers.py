@@ -23,9 +23,9 @@ from tests.lab_cluster import (
     restricting,
 )
 
-from ferrolb.announce import HOLD_S
+from ferrolb.announce import ADVERTISEMENT_HOLD_S
 from ferrolb.election import elect
-from ferrolb.model import TAKEAWAY_DELAY_S, NodeName
+from ferrolb.model import NodeName
 from ferrolb.sandbox.lab import Judge, Lab, silences
 
 V4 = "192.168.100.0/25"
@@ -155,7 +155,7 @@ def test_address_without_advertisement_gets_a_not_announced_event(cluster, judge
     cluster.wait_silent(ip)
     expect(judge, (), ip)
     last = max(span.last for span in judge.witness.timeline(before)[ip_address(ip)] if span.nodes)
-    assert before + TAKEAWAY_DELAY_S < last < deleted + HOLD_S + 1.0
+    assert before + ADVERTISEMENT_HOLD_S - 1.0 < last < deleted + ADVERTISEMENT_HOLD_S + 1.0
 
 
 @pytest.mark.parametrize(

@@ -16,10 +16,11 @@ from ferrolb.announce.decision import (
     WithholdReason,
     addresses_of,
     decide,
+    failed_interfaces,
     is_moved,
 )
 from ferrolb.announce.delivery import Delivery, Obstacle, deliver, explain_undelivered
-from ferrolb.announce.former import HOLD_S, MAX_FORMER, Former, remember
+from ferrolb.announce.former import ADVERTISEMENT_HOLD_S, HOLD_S, MAX_FORMER, Former, remember
 from ferrolb.announce.notes import (
     IPVS_INTERFACE,
     address_claimed,
@@ -28,10 +29,19 @@ from ferrolb.announce.notes import (
     announce_failed,
     node_assigned,
     not_announced,
+    proxy_not_healthy,
     same_subnet,
 )
 from ferrolb.announce.other_nodes import OtherNodes, Sessions, session_id
 from ferrolb.announce.outages import Outages
+from ferrolb.announce.reporting import (
+    HEAD_START_S,
+    PROXY_WAIT_S,
+    Awaited,
+    Proxy,
+    Reporter,
+    is_recovery,
+)
 from ferrolb.announce.rivals import Rival
 from ferrolb.announce.route_table import RouteTable
 from ferrolb.announce.routes import (
@@ -46,16 +56,20 @@ from ferrolb.announce.succession import Succession
 from ferrolb.announce.unrouted import explain_unrouted
 from ferrolb.announce.usable import node_matters, unusable
 from ferrolb.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts
-from ferrolb.announce.view import Standing, View
+from ferrolb.announce.view import Standing, View, interfaces_of
 
 __all__ = [
+    "ADVERTISEMENT_HOLD_S",
     "DELAY_S",
+    "HEAD_START_S",
     "HOLD_S",
     "IPVS_INTERFACE",
     "MAX_FORMER",
+    "PROXY_WAIT_S",
     "TOLD_AT_ONCE",
     "Advertise",
     "Announce",
+    "Awaited",
     "Delivery",
     "Former",
     "LateClaims",
@@ -66,6 +80,8 @@ __all__ = [
     "Occupied",
     "OtherNodes",
     "Outages",
+    "Proxy",
+    "Reporter",
     "Rival",
     "RouteTable",
     "Sessions",
@@ -88,13 +104,17 @@ __all__ = [
     "explain_unannounced",
     "explain_undelivered",
     "explain_unrouted",
+    "failed_interfaces",
     "find_silence",
+    "interfaces_of",
     "is_giving_way",
     "is_moved",
+    "is_recovery",
     "merge_routes",
     "node_assigned",
     "node_matters",
     "not_announced",
+    "proxy_not_healthy",
     "remember",
     "routes_by_peer",
     "same_subnet",

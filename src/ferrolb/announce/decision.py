@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.announce.former import HOLD_S, TOGETHER_S
+from ferrolb.announce.former import ADVERTISEMENT_HOLD_S, HOLD_S, TOGETHER_S
 from ferrolb.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts
 from ferrolb.announce.view import Hindrance, interfaces_of
 from ferrolb.election import elect
@@ -23,10 +23,10 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Mapping
 
     from ferrolb.announce.view import Standing, View
-    from ferrolb.model import Endpoints
+    from ferrolb.model import Endpoints, FailedInterface
 
 
 class WithholdReason(StrEnum):
@@ -85,6 +85,8 @@ class Announce:
     """When this ends without anything having changed: it is held over. None: never."""
     occupied: tuple[Occupied, ...] = ()
     """Addresses of the Service that are left out since other hosts have them."""
+    successor: NodeName | None = None
+    """The elected node, if this one only answers until that one does."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -171,6 +173,18 @@ def is_shared(service: Service) -> bool:
     return name.stable in service.annotations or name.legacy in service.annotations
 
 
+def failed_interfaces(
+    service: Service, addresses: tuple[IPAddress, ...], standing: Standing
+) -> dict[NodeName, FailedInterface]:
+    """Return the candidates that the Service avoids because an interface has failed there.
+
+    Services that share their first address must elect the same node, whatever else they have.
+    """
+    if not standing.failed:
+        return {}
+    return standing.failed_for(addresses[:1] if is_shared(service) else addresses)
+
+
 def unfit_reason(service: Service, view: View) -> WithholdReason | None:
     """Return why no node may announce the Service, whatever is configured.
 
@@ -205,7 +219,7 @@ def _judge(
         pool=pool,
         advertisements=advertisements,
         standing=standing,
-        verdict=_elect(service, addresses[0], endpoints, standing, view),
+        verdict=_elect(service, addresses, endpoints, standing, view),
     )
 
 
@@ -217,18 +231,24 @@ def _judge_former(
     *,
     now: float,
 ) -> _Judgement | None:
-    """Elect a node for an address whose configuration was removed less than `HOLD_S` ago.
+    """Elect a node for an address whose configuration was removed a moment ago.
 
     All former advertisements count together: which of the states in between a node has seen does
     not matter then, and all nodes elect the same.
     """
-    found = [
-        (former, judged)
-        for former, one in zip(view.former, view.former_views(), strict=True)
-        if now < former.ends_at
-        and (judged := _judge(service, addresses, endpoints, one)).verdict.leader is not None
-    ]
-    if not found or now >= (until := found[-1][0].replaced_at + HOLD_S):
+    has_pool = view.pool_of(service, addresses) is not None
+    found: list[tuple[float, _Judgement]] = []
+    for former, one in zip(view.former, view.former_views(), strict=True):
+        if now >= former.ends_at:
+            continue
+        judged = _judge(service, addresses, endpoints, one)
+        lacks_only_pool = not has_pool and any(
+            each.name not in former.deleted for each in judged.advertisements
+        )
+        ends_at = former.replaced_at + (HOLD_S if lacks_only_pool else ADVERTISEMENT_HOLD_S)
+        if judged.verdict.leader is not None and now < ends_at + TOGETHER_S:
+            found.append((ends_at, judged))
+    if not found or now >= (until := found[-1][0]):
         return None
     advertisements: list[L2Advertisement] = []
     for _, judged in found:
@@ -239,8 +259,8 @@ def _judge_former(
         pool=found[-1][1].pool,
         advertisements=together,
         standing=standing,
-        verdict=_elect(service, addresses[0], endpoints, standing, view),
-        recheck_at=min(until, found[0][0].ends_at),
+        verdict=_elect(service, addresses, endpoints, standing, view),
+        recheck_at=min(until, *(ends_at + TOGETHER_S for ends_at, _ in found)),
     )
 
 
@@ -252,21 +272,24 @@ def _judge_with_gone(
     *,
     now: float,
 ) -> _Judgement | None:
-    """Elect a node, counting advertisements that were deleted less than `HOLD_S` ago.
+    """Elect a node, counting advertisements that were deleted a moment ago.
 
     While one of several is replaced, the address stays where it is, and connections with it.
     """
     if view.is_mixed or view.members is None:
         return None
+    # earlier releases count them for longer, and all speakers must elect the same node
+    hold_s = HOLD_S if view.fitness.has_earlier_release else ADVERTISEMENT_HOLD_S
     gone: dict[str, L2Advertisement] = {}
     times: list[float] = []
     for former, one in zip(view.former, view.former_views(), strict=True):
-        pool = one.pool_of(service, addresses) if former.gone and now < former.ends_at else None
+        counts = former.gone and now < former.replaced_at + hold_s + TOGETHER_S
+        pool = one.pool_of(service, addresses) if counts else None
         found = () if pool is None else one.advertisements_of(pool, service.labels)
         if lately := {each.name: each for each in found if each.name in former.gone}:
             gone |= lately
             times.append(former.replaced_at)
-    if not gone or now >= (until := times[-1] + HOLD_S):
+    if not gone or now >= (until := times[-1] + hold_s):
         return None
     judged = _judge(service, addresses, endpoints, view)
     together = (*judged.advertisements, *(gone[name] for name in sorted(gone)))
@@ -277,8 +300,8 @@ def _judge_with_gone(
         judged,
         advertisements=together,
         standing=standing,
-        verdict=_elect(service, addresses[0], endpoints, standing, view),
-        recheck_at=min(until, times[0] + HOLD_S + TOGETHER_S),
+        verdict=_elect(service, addresses, endpoints, standing, view),
+        recheck_at=min(until, times[0] + hold_s + TOGETHER_S),
     )
 
 
@@ -289,7 +312,11 @@ def _lost(node: NodeName, standing: Standing | None) -> WithholdReason:
 
 
 def _elect(
-    service: Service, first: IPAddress, endpoints: Endpoints, standing: Standing, view: View
+    service: Service,
+    addresses: tuple[IPAddress, ...],
+    endpoints: Endpoints,
+    standing: Standing,
+    view: View,
 ) -> NodeVerdicts:
     candidates, excluded = standing.candidates, standing.excluded
     if service.is_local:
@@ -298,16 +325,21 @@ def _elect(
         if without:
             candidates = tuple(n for n in candidates if n in homes)
             excluded = tuple(sorted((*excluded, *without), key=lambda one: one.node))
-    order = elect(first, candidates, scores=standing.scores)
-    if order and order[0] in standing.hindered:
-        order = _pass_over(order, standing)
+    order = elect(addresses[0], candidates, scores=standing.scores)
+    hindered = standing.hindered
+    if failed := failed_interfaces(service, addresses, standing):
+        hindered = {**hindered, **dict.fromkeys(failed, Hindrance.NO_INTERFACE)}
+    if order and order[0] in hindered:
+        there = frozenset[str]().union(*(one.segments for one in failed.values()))
+        attached = {node for node, some in view.fitness.segments.items() if some & there}
+        order = _pass_over(order, hindered, attached=attached, foreign=standing.foreign)
     if order and order[0] in endpoints.terminating and service.is_local and view.skips_terminating:
-        order = _prefer_ready(order, endpoints.ready, standing)
+        order = _prefer_ready(order, endpoints.ready, hindered)
     return NodeVerdicts(order, excluded)
 
 
 def _prefer_ready(
-    order: tuple[NodeName, ...], ready: frozenset[NodeName], standing: Standing
+    order: tuple[NodeName, ...], ready: frozenset[NodeName], hindered: Mapping[NodeName, Hindrance]
 ) -> tuple[NodeName, ...]:
     """Put the best node with a ready endpoint in front, if such a node can announce.
 
@@ -317,18 +349,32 @@ def _prefer_ready(
         node: hindrance
         for node in order
         if node in ready
-        and (hindrance := standing.hindered.get(node, Hindrance.NONE)) <= Hindrance.MAINTENANCE
+        and (hindrance := hindered.get(node, Hindrance.NONE)) <= Hindrance.MAINTENANCE
     }
     heir = min(able, key=lambda node: able[node], default=order[0])
     return (heir, *(node for node in order if node != heir))
 
 
-def _pass_over(order: tuple[NodeName, ...], standing: Standing) -> tuple[NodeName, ...]:
-    """Put the least hindered node in front, the first of several.
+def _pass_over(
+    order: tuple[NodeName, ...],
+    hindered: Mapping[NodeName, Hindrance],
+    *,
+    attached: Collection[NodeName],
+    foreign: Collection[NodeName],
+) -> tuple[NodeName, ...]:
+    """Put the less hindered nodes in front; equal ones keep their order.
+
+    Where an interface has failed, the nodes that are `attached` to its segment come first: the
+    others may be unreachable for its clients.
 
     MetalLB's speakers still assume that the hindered node owns it, so none of them announces, and
     none of them may be waited for.
     """
-    ours = (node for node in order if node not in standing.foreign)
-    heir = min(ours, key=lambda node: standing.hindered.get(node, Hindrance.NONE))
-    return (heir, *(node for node in order if node != heir))
+
+    def rank(node: NodeName) -> tuple[bool, bool, Hindrance]:
+        hindrance = hindered.get(node, Hindrance.NONE)
+        is_able = hindrance < Hindrance.NO_INTERFACE
+        return not is_able, is_able and node not in attached, hindrance
+
+    heir = min((node for node in order if node not in foreign), key=rank)
+    return (heir, *sorted((node for node in order if node != heir), key=rank))

@@ -24,9 +24,13 @@ if TYPE_CHECKING:
     from ferrolb.model import Node, NodeName, PoolSet
 
 HOLD_S: Final = TAKEAWAY_DELAY_S + 1.0
-"""Seconds for which a node goes on announcing what the configuration gives to no node any more. A
-second longer than the controller goes on giving the address: a status that still names it, or is
-just being written, is never without an answer."""
+"""Seconds for which a node goes on announcing an address whose pool is gone. A second longer than
+the controller goes on giving the address: a status that still names it, or is just being written,
+is never without an answer."""
+
+ADVERTISEMENT_HOLD_S: Final = 2.5
+"""The same for an address whose L2Advertisement is gone, or selects it no more. A forced replace
+takes about a second; MetalLB's own test waits five for the silence."""
 
 TOGETHER_S: Final = 1.0
 """Configurations replaced within so many seconds of each other are forgotten together: an address
@@ -50,8 +54,10 @@ class Former:
     replaced_at: float
     is_common: bool = True
     """No speaker has joined since: all know of it."""
+    deleted: frozenset[str] = frozenset()
+    """Names of its L2Advertisements that are there no more."""
     gone: frozenset[str] = frozenset()
-    """Names of its L2Advertisements that are there no more; empty unless it is common."""
+    """The same as far as all speakers know of it: empty unless it is common."""
 
     @property
     def ends_at(self) -> float:
@@ -64,11 +70,9 @@ class Former:
 
     def beside(self, advertisements: AdvertisementConfig) -> Former:
         """Return the same configuration, with what of it is gone now that these are in force."""
-        if not self.is_common:
-            return self
         present = advertisements.accepted.l2
-        gone = (ref.name for ref in self.advertisements.accepted.l2 if ref not in present)
-        return replace(self, gone=frozenset(gone))
+        deleted = frozenset(r.name for r in self.advertisements.accepted.l2 if r not in present)
+        return replace(self, deleted=deleted, gone=deleted if self.is_common else frozenset())
 
     def kept_private(self) -> Former:
         """Return the same configuration once a speaker has joined that does not know of it."""

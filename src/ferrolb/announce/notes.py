@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.announce.reporting import PROXY_WAIT_S
 from ferrolb.model import EventNote, EventType, quote
 
 if TYPE_CHECKING:
@@ -88,6 +89,17 @@ def address_occupied(address: IPAddress, mac: MacAddress, *, node: NodeName) -> 
         f"another host, with MAC address {mac.hex(':')}, has {quote(address)} already, so node "
         f"{quote(node)} does not announce it. Give the Service another address, or take this one "
         "out of the address pool",
+    )
+
+
+def proxy_not_healthy(port: int) -> EventNote:
+    """Say that a starting speaker has stopped waiting for the service proxy of its node."""
+    return EventNote(
+        EventType.WARNING,
+        "proxyNotHealthy",
+        f"the service proxy was not healthy on port {port} within {PROXY_WAIT_S:.0f} s, so the "
+        "speaker takes its addresses back without it, and requests may fail. Check the Pod of "
+        "kube-proxy, or of its replacement, on this node",
     )
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ferrolb.model import IPAddress, PoolName, PoolSet
+    from ferrolb.model import IPAddress, IPNetwork, PoolName, PoolSet
 
 
 class PoolIndex:
@@ -31,6 +31,12 @@ class PoolIndex:
         if pool is None or any(self._find(address) != pool for address in addresses[1:]):
             return None
         return pool
+
+    def overlaps(self, network: IPNetwork) -> bool:
+        """Return whether any pool has an address in this network."""
+        first = int(network.network_address)
+        at = bisect_right(self._firsts[network.version], first + network.num_addresses - 1) - 1
+        return at >= 0 and self._ranges[network.version][at][1] >= first
 
     def _find(self, address: IPAddress) -> PoolName | None:
         number = int(address)

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from ferrolb.announce.verdict import NodeVerdicts
     from ferrolb.announce.view import View
+    from ferrolb.l2 import Reach
     from ferrolb.model import Endpoints, InterfaceRule, IPAddress, NodeName, Service, ServiceKey
 
 ARRIVED_S: Final = 5.0
@@ -30,6 +31,9 @@ Later it is ready, and a node that loses an election withdraws at once."""
 DOUBTED_S: Final = 1.0
 """For so long after this node stood still, or was suspected, a claim to one of its addresses is
 attributed to an heir that is about to give it back."""
+
+STRANDED_S: Final = 1.0
+"""How often a node that clients cannot reach checks whether their requests arrive again."""
 
 
 class _Taken(NamedTuple):
@@ -42,9 +46,15 @@ class _Taken(NamedTuple):
 class Succession:
     """Decides as `decide` does, and about the addresses of speakers that are in doubt."""
 
-    def __init__(self, node: NodeName, *, chance: Callable[[], float]) -> None:
-        """Start without a doubt about any speaker; `chance` returns a number from 0 to 1."""
+    def __init__(
+        self, node: NodeName, *, chance: Callable[[], float], reach: Reach | None = None
+    ) -> None:
+        """Start without a doubt about any speaker; `chance` returns a number from 0 to 1.
+
+        `reach` knows the node's interfaces; without it, all are assumed to work.
+        """
         self._node = node
+        self._reach = reach
         self._suspects: frozenset[NodeName] = frozenset()
         self._gone: frozenset[NodeName] = frozenset()
         # the view they were made from; without the suspects; with those that are gone
@@ -205,6 +215,12 @@ class Succession:
         if verdict is None or owner is None or owner == self._node:
             self._settle(key)
             return decision
+        if self._is_stranded(decision):
+            # The gossip may have failed with the interface. If this node answered on its other
+            # segments, the next node would take that for a working owner.
+            self._settle(key)
+            recheck_at = now + STRANDED_S
+            return Withhold(reason=WithholdReason.NOT_OWNER, verdict=verdict, recheck_at=recheck_at)
         if self._rivals.is_lost(key) and not was_lost:
             held = ()  # another host has them, though this node has them too
             self.inquiry.on_heard(owner, now=now)
@@ -215,6 +231,10 @@ class Succession:
             return decision
         self._seek(key, missing, decision.interfaces, owner, now=now)
         return Withhold(reason=WithholdReason.NOT_OWNER, verdict=verdict)
+
+    def _is_stranded(self, decision: Announce) -> bool:
+        reach = self._reach
+        return reach is not None and reach.is_stranded(decision.addresses, decision.interfaces)
 
     def _contested(
         self,
@@ -265,7 +285,7 @@ class Succession:
             members = (trusted.members or frozenset()) - absent | {self._node}
             self._without[absent] = replace(trusted, members=members)
         found = decide(service, endpoints, self._without[absent], node=self._node, now=now)
-        if not isinstance(found, Announce):
+        if not isinstance(found, Announce) or self._is_stranded(found):
             return None
         missing = _missing(found, held)
         if missing and key not in self._missing:
@@ -277,7 +297,7 @@ class Succession:
             return replace(decision, recheck_at=self._arrived.get(owner, now) + ARRIVED_S)
         self._settle(key)
         self._taken[key] = _Taken(owner, found.addresses)
-        return found
+        return replace(found, successor=owner)
 
     def _seek(
         self,

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.announce.pool_index import PoolIndex
 from ferrolb.announce.verdict import NodeRule, NodeVerdict
 from ferrolb.model import (
+    FailedInterface,
+    Fitness,
     InterfaceRule,
     IPAddress,
     L2Advertisement,
@@ -21,7 +23,7 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ferrolb.announce.former import Former
 
@@ -37,9 +39,11 @@ class Hindrance(IntEnum):
 
     NONE = 0
     MAINTENANCE = 1
-    NO_INTERFACE = 2
-    """None of the interfaces that the advertisements name can be used on the node."""
-    NOT_READY = 3
+    STARTING = 2
+    """Its speaker waits for the Node to be ready, or for the service proxy."""
+    NO_INTERFACE = 3
+    """None of the named interfaces can be used there, or one that served the address has failed."""
+    NOT_READY = 4
     """Its kubelet is silent, and there is no gossip that would reveal more about the speaker."""
 
 
@@ -61,6 +65,15 @@ class Standing:
     """Candidates that leave what they are elected for to a node that is hindered less."""
     foreign: frozenset[NodeName] = frozenset()
     """Members that do not know which nodes are hindered, and replace no node."""
+    failed: Mapping[NodeName, Sequence[FailedInterface]] = field(
+        default_factory=lambda: MappingProxyType({})
+    )
+    """The candidates' failed interfaces that the advertisements admit."""
+
+    def failed_for(self, addresses: Collection[IPAddress]) -> dict[NodeName, FailedInterface]:
+        """Return the candidates on which an interface has failed that served these addresses."""
+        every = ((node, one) for node, some in self.failed.items() for one in some)
+        return {node: one for node, one in every if one.serves(addresses)}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,6 +104,7 @@ class View:
         default_factory=lambda: MappingProxyType({})
     )
     """Of the interfaces that advertisements name, those that members cannot use."""
+    fitness: Fitness = field(default_factory=Fitness)
     skips_terminating: bool = False
     """Every member passes over nodes whose endpoints are terminating, so this speaker does too."""
     ignores_exclude_label: bool = False
@@ -245,6 +259,11 @@ class View:
             has_selectors=any(one.service_selectors for one in advertisements),
             hindered={node: one for node, one in hindrances.items() if one},
             foreign=self.foreign,
+            failed={
+                node: [one for one in some if interfaces_of(advertisements, node).admits(one.name)]
+                for node, some in self.fitness.failed.items()
+                if node in hindrances
+            },
         )
 
     def _hindrance(self, node: NodeName, advertisements: tuple[L2Advertisement, ...]) -> Hindrance:
@@ -252,6 +271,8 @@ class View:
             names = interfaces_of(advertisements, node).names
             if names is not None and names <= lost:
                 return Hindrance.NO_INTERFACE
+        if node in self.fitness.starting:
+            return Hindrance.STARTING
         found = self.nodes.get(node)
         if found is None:
             return Hindrance.NONE
@@ -262,11 +283,6 @@ class View:
 
 def interfaces_of(advertisements: Sequence[L2Advertisement], node: NodeName) -> InterfaceRule:
     """Return through which interfaces a node announces: the union of what lists the node."""
-    names: set[str] = set()
-    for one in advertisements:
-        if node not in one.nodes:
-            continue
-        if not one.interfaces:
-            return InterfaceRule()
-        names |= one.interfaces
-    return InterfaceRule(frozenset(names))
+    lists = [one.interfaces for one in advertisements if node in one.nodes]
+    names = frozenset[str]().union(*lists)
+    return InterfaceRule(names) if all(lists) else InterfaceRule(preferred=names)

@@ -61,11 +61,13 @@ class InterfaceFacts(_Fact, frozen=True, kw_only=True):
 
 
 class GossipFacts(_Fact, frozen=True, kw_only=True):
-    """The settings of the gossip."""
+    """The speaker's part in the gossip."""
 
     port: int
     is_encrypted: bool = True
     is_fast: bool = True
+    mark: str = ""
+    """Its report about its node, in the words of `election.reports`."""
 
 
 class UnreachedFacts(_Fact, frozen=True, kw_only=True):
@@ -132,6 +134,8 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     interfaces: tuple[InterfaceFacts, ...] = ()
     lost_interfaces: tuple[str, ...] = ()
     """Interfaces that L2Advertisements name and that are unusable here."""
+    awaited: str = ""
+    """What the starting speaker waits for while others are preferred: "node" or "proxy"."""
     unreached: tuple[UnreachedFacts, ...] = ()
     claimants: tuple[ClaimantFacts, ...] = ()
     sessions: tuple[SessionFacts, ...] = ()

@@ -20,20 +20,38 @@ from ferrolb.election.marks import (
     working_sessions,
 )
 from ferrolb.election.order import address_text, digest, elect
+from ferrolb.election.reports import (
+    Report,
+    failure_text,
+    fitness_of,
+    node_id,
+    read_failure,
+    read_report,
+    reports_of,
+    with_report,
+)
 
 __all__ = [
     "DRAINS",
     "LIFELINES",
     "MARK",
     "MARK_WATCHING",
+    "Report",
     "address_text",
     "digest",
     "elect",
+    "failure_text",
+    "fitness_of",
     "is_watching",
     "keeps_lifelines",
     "knows_draining",
     "knows_preferences",
     "lost_interfaces",
+    "node_id",
+    "read_failure",
+    "read_report",
+    "reports_of",
+    "with_report",
     "with_sessions",
     "without_interfaces",
     "working_sessions",

@@ -54,27 +54,27 @@ def without_interfaces(mark: bytes, names: Iterable[str]) -> bytes:
 
     No interface has a space in its name. Those that find no room are left out.
     """
-    return _with_words(mark, b"-", names)
+    return with_words(mark, b"-", names)
 
 
 def lost_interfaces(mark: bytes) -> frozenset[str]:
     """Return the interfaces that the speaker with this mark cannot send through."""
-    return _words(mark, b"-")
+    return words(mark, b"-")
 
 
 def with_sessions(mark: bytes, sessions: Iterable[str]) -> bytes:
     """Return the mark with the working BGP sessions added, as many as fit: about 45."""
-    return _with_words(mark, b"=", sessions)
+    return with_words(mark, b"=", sessions)
 
 
 def working_sessions(mark: bytes) -> frozenset[str]:
     """Return the BGP sessions that the speaker with this mark can announce through."""
-    return _words(mark, b"=")
+    return words(mark, b"=")
 
 
 def knows_draining(mark: bytes) -> bool:
     """Return whether the mark contains `DRAINS`."""
-    return "drain" in _words(mark, b"+")
+    return "drain" in words(mark, b"+")
 
 
 def keeps_lifelines(mark: bytes) -> bool:
@@ -82,8 +82,9 @@ def keeps_lifelines(mark: bytes) -> bool:
     return LIFELINES + b" " in mark + b" " and is_watching(mark)
 
 
-def _with_words(mark: bytes, sign: bytes, words: Iterable[str]) -> bytes:
-    for word in sorted(words):
+def with_words(mark: bytes, sign: bytes, added: Iterable[str]) -> bytes:
+    """Return the mark with as many of these words as fit, each after the sign."""
+    for word in sorted(added):
         longer = mark + b" " + sign + word.encode(errors="replace")
         if len(longer) > MAX_BYTES:
             break
@@ -91,9 +92,10 @@ def _with_words(mark: bytes, sign: bytes, words: Iterable[str]) -> bytes:
     return mark
 
 
-def _words(mark: bytes, sign: bytes) -> frozenset[str]:
+def words(mark: bytes, sign: bytes) -> frozenset[str]:
+    """Return the words of a mark that begin with the sign, without it."""
     found = _MARK.fullmatch(mark)
-    words = b"" if found is None else found[2]
+    every = b"" if found is None else found[2]
     return frozenset(
-        word[1:].decode(errors="replace") for word in words.split(b" ") if word.startswith(sign)
+        word[1:].decode(errors="replace") for word in every.split(b" ") if word.startswith(sign)
     )

@@ -37,6 +37,7 @@ class Code(StrEnum):
     NOT_ANNOUNCED_YET = "notAnnouncedYet"
     NO_ADVERTISEMENT = "noAdvertisement"
     NO_INTERFACE = "noInterface"
+    NODE_STARTING = "nodeStarting"
     WRONG_INTERFACE = "wrongInterface"
     OUTSIDE_SUBNETS = "outsideSubnets"
     SEVERAL_ANNOUNCERS = "severalAnnouncers"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.announce import (
     Announce,
@@ -13,6 +13,7 @@ from ferrolb.announce import (
     WithholdReason,
     addresses_of,
     decide,
+    failed_interfaces,
     unusable,
 )
 from ferrolb.answer import Cause, Severity, advice, name_some
@@ -38,6 +39,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ferrolb.snapshot import Decisions
+
+
+_MAX_PASSED_OVER: Final = 3
+"""Nodes of which an answer says why they are passed over."""
 
 
 class Layer2:
@@ -67,6 +72,8 @@ class Layer2:
         causes = list(segment.questions(facts, self._ips)) if facts else []
         heirs = [one for one in decision.verdict.order if one != node]
         causes.append(Cause("next", f"{name_some(heirs) or 'no other node'}, if {node} fails"))
+        passed_over = (self._unfit(one) for one in heirs)
+        causes += [one.as_cause("passed over") for one in passed_over if one][:_MAX_PASSED_OVER]
         names = self._snapshot.layer2.get(self._service.key, {}).get(node, ())
         if not names and facts:
             names = tuple(
@@ -82,6 +89,13 @@ class Layer2:
 
     def _decide(self, node: NodeName) -> Announce | Withhold:
         return decide(self._service, self._endpoints, self._decisions.view, node=node)
+
+    def _unfit(self, node: NodeName) -> Finding | None:
+        """Return what the speaker of a node reports against announcing this Service there."""
+        standing = self._decisions.view.standing(self._selecting)
+        if failed := failed_interfaces(self._service, self._ips, standing).get(node):
+            return segment.failed_interface(node, failed)
+        return segment.starting(self._decisions, node)
 
     def _ref(self, name: str) -> ObjectRef:
         return kubectl.own_ref(self._snapshot, L2_ADVERTISEMENT_KIND, name)
@@ -173,6 +187,7 @@ class Layer2:
             )
         if facts and leader in nodes:
             yield from (self._unheard(facts, ip, decision.interfaces) for ip in self._ips)
+        yield self._unfit(leader)
 
     def _silent(self, leader: NodeName) -> Finding:
         snapshot = self._snapshot

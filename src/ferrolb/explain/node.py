@@ -80,3 +80,7 @@ def _problems(decisions: Decisions, name: NodeName) -> Iterator[Finding | None]:
                 f"{quote(one.name)} is missing, down or excluded"
             )
             yield Finding(Code.NO_INTERFACE, text, severity=Severity.WARNING)
+    if listing:
+        failed = decisions.view.fitness.failed.get(name, ())
+        yield from (segment.failed_interface(name, one) for one in failed)
+        yield segment.starting(decisions, name)

@@ -5,12 +5,12 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.announce import WithholdReason
+from ferrolb.announce import Awaited, WithholdReason
 from ferrolb.answer import Cause, Severity, advice, count_of, name_some
 from ferrolb.config import BadEntry, InterfaceFacts, NodeFacts, parse_entry
 from ferrolb.explain import kubectl
 from ferrolb.explain.finding import Code, Finding, time_of
-from ferrolb.model import IPAddress, IPNetwork, NodeName, ObjectRef
+from ferrolb.model import FailedInterface, IPAddress, IPNetwork, NodeName, ObjectRef, quote
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -21,6 +21,33 @@ STRICT_ARP_REMEDY: Final = (
     kubectl.edit(ObjectRef("ConfigMap", "kube-system", "kube-proxy"), "set ipvs.strictARP to true"),
     advice("then: kubectl rollout restart -n kube-system daemonset/kube-proxy"),
 )
+
+
+def failed_interface(node: NodeName, failed: FailedInterface) -> Finding:
+    """Return that an interface which served addresses has failed."""
+    return Finding(
+        Code.NO_INTERFACE,
+        f"the interface {quote(failed.name)} of {node}, which served "
+        f"{name_some(map(str, failed.networks))}, has no carrier or is gone",
+        (advice("check its cable and its port on the switch"),),
+        severity=Severity.WARNING,
+    )
+
+
+def starting(decisions: Decisions, node: NodeName) -> Finding | None:
+    """Return what the speaker of a node waits for before it takes addresses from other nodes."""
+    facts = decisions.facts.get(node)
+    if facts is None or not facts.awaited:
+        return None
+    what = "its Node is not ready"
+    if facts.awaited == Awaited.PROXY:
+        what = "its service proxy is not healthy"
+    return Finding(
+        Code.NODE_STARTING,
+        f"the speaker on {node} has started, and {what} yet",
+        (advice(f"if this lasts, check the kubelet and the service proxy of {node}"),),
+        severity=Severity.WARNING,
+    )
 
 
 def other_host(decisions: Decisions, ips: Sequence[IPAddress]) -> Finding | None:

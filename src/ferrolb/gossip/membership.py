@@ -122,8 +122,8 @@ class Membership:
         """Advertise this address instead; only before `start`."""
         self._context.address = address
 
-    def describe(self, meta: bytes, *, now: float) -> None:
-        """Advertise this as `Member.meta` from now on.
+    def describe(self, meta: bytes, *, now: float, is_urgent: bool = False) -> None:
+        """Advertise this as `Member.meta` from now on; if urgent, tell all members at once.
 
         Raises:
             SettingsError: it is longer than memberlist lets it be.
@@ -131,6 +131,8 @@ class Membership:
         _check_meta(meta)
         self._context.meta = meta
         self._roster.describe_self()
+        if is_urgent and len(self._roster) > 1 and not self._context.is_leaving:
+            self._heralds.tell(self._context.name, self._roster.denial, now=now)
         self._arm_gossip(now=now)
 
     def watch(self, is_watcher: Callable[[bytes], bool]) -> None:

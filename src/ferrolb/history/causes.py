@@ -42,6 +42,16 @@ _NODE_FACTS: Final = {
         "{} could use none of the advertised interfaces",
         "the interface of {} was usable again",
     ),
+    "interfaceFailed": (
+        "noInterface",
+        "the interface of {} that served the address had failed",
+        "the interface of {} was usable again",
+    ),
+    "starting": (
+        "nodeStarting",
+        "the speaker on {} waited for its Node or its service proxy",
+        "{} and its service proxy were ready",
+    ),
     "maintenance": ("maintenance", "{} was in maintenance", "the maintenance of {} had ended"),
     "terminating": (
         "localEndpointsTerminating",

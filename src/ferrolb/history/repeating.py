@@ -16,7 +16,9 @@ from ferrolb.model import (
     BgpAdvertisement,
     BgpPeer,
     Endpoints,
+    FailedInterface,
     Family,
+    Fitness,
     Ingress,
     IPFamilyPolicy,
     L2Advertisement,
@@ -90,6 +92,8 @@ def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpo
         interfaces=_INTERFACES,
         preferred={NodeName(name): score for name, score in inputs.scores.items()},
     )
+    networks = tuple(map(ip_network, addresses))
+    failed = FailedInterface(name="recorded", segments=_INTERFACES, networks=networks)
     view = View(
         pools=PoolSet(pools={pool: Pool(name=pool, entries=entries)}),
         advertisements={pool: (advertisement,)},
@@ -97,6 +101,11 @@ def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpo
         members=None if inputs.has("noGossip") else every - having("silent", "stopped"),
         foreign=having("metallb"),
         lost_interfaces=dict.fromkeys(having("noInterface"), _INTERFACES),
+        fitness=Fitness(
+            starting=having("starting"),
+            failed=dict.fromkeys(having("interfaceFailed"), (failed,)),
+            segments=dict.fromkeys(having("attached"), failed.segments),
+        ),
         skips_terminating=not inputs.has("keepsTerminating"),
     )
     endpoints = Endpoints(

@@ -25,6 +25,7 @@ from ferrolb.l2.inquiry import Inquiry
 from ferrolb.l2.interface import Interface
 from ferrolb.l2.ndp import NdMessage, decode_nd, encode_nd, solicited_node_group
 from ferrolb.l2.outcome import Claimed, Drop, DropReason, Found, Gratuitous, Group, Outcome, Reply
+from ferrolb.l2.reach import Reach
 from ferrolb.l2.twins import Twins, TwinWatch
 
 __all__ = [
@@ -55,6 +56,7 @@ __all__ = [
     "Interface",
     "NdMessage",
     "Outcome",
+    "Reach",
     "Reply",
     "TwinWatch",
     "Twins",

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from ipaddress import IPv4Address, IPv6Address
+from ipaddress import IPv6Address, ip_address
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.l2.gratuitous import GratuitousSchedule
 from ferrolb.l2.holdings import Holdings
 from ferrolb.l2.ndp import solicited_node_group
 from ferrolb.l2.outcome import Claimed, DropReason, Found, Gratuitous, Group, Outcome, Reply
-from ferrolb.l2.responder import DROPS, InterfaceResponder
+from ferrolb.l2.reach import Reach
+from ferrolb.l2.responder import DROPS, InterfaceResponder, greeter_of
 from ferrolb.model import MacAddress
 
 if TYPE_CHECKING:
@@ -27,9 +28,6 @@ RETURN_S: Final = 0.03
 """An address that another speaker took over is answered for again after this time: by then that one
 has heard that this one lives, and has withdrawn it."""
 
-_DUMMY: Final = IPv4Address("192.0.0.8")
-"""No host has this address (RFC 7600 section 6), so a probe for it gets no answer."""
-
 _OWN_FRAME: Final = DROPS[DropReason.OWN_FRAME]
 
 
@@ -42,6 +40,8 @@ class Announcer:
 
     def __init__(self, *, refresh_s: float) -> None:
         """Announce each address again every `refresh_s` seconds; 0: never."""
+        self.reach: Final = Reach()
+        """It learns here which addresses are asked for through which interface."""
         self._holdings = Holdings()
         self._schedule = GratuitousSchedule(refresh_s=refresh_s)
         self._responders: dict[int, InterfaceResponder] = {}
@@ -59,9 +59,9 @@ class Announcer:
         self._new: dict[bytes, tuple[IPAddress, InterfaceRule]] = {}
         # addresses held that are not answered for until then
         self._returning: dict[IPAddress, float] = {}
-        # by the index of an interface, the twins that answer in its place
-        self._twins: dict[int, set[int]] = {}
-        self._own_frames: set[tuple[bytes, int]] = set()
+        # by the index of an interface, its twins, and whether each is the first of the two
+        self._twins: dict[int, dict[int, bool]] = {}
+        self._own_frames: set[tuple[int, int]] = set()
 
     @property
     def addresses(self) -> Mapping[IPAddress, int]:
@@ -81,25 +81,26 @@ class Announcer:
         """
         before = self._twin_responders()
         for index in self._responders.keys() - interfaces:
+            self._forget_twins_requests(self._responders[index])
             self._replace_responder(index, None, now=now)
         for index, interface in interfaces.items():
             responder = self._responders.get(index)
             if responder is None or responder.interface != interface:
                 self._replace_responder(index, interface, now=now)
         self._own_macs = frozenset(interface.mac for interface in interfaces.values())
-        self._own_frames = {
-            (mac, index)
-            for mac, index in self._own_frames
-            if mac in self._own_macs and index in interfaces
-        }
+        self._own_frames = {pair for pair in self._own_frames if interfaces.keys() >= set(pair)}
         if before != self._twin_responders():
             self._follow_all(now=now)
 
     def set_twins(self, pairs: Iterable[Twins], *, now: float) -> None:
-        """Keep the second of each pair silent for the addresses that the first can answer for."""
-        twins: dict[int, set[int]] = {}
+        """Let only one interface of each pair answer for an address.
+
+        It is one that an advertisement names, else one in the address's subnet, else the first.
+        """
+        twins: dict[int, dict[int, bool]] = {}
         for first, second in pairs:
-            twins.setdefault(second.index, set()).add(first.index)
+            twins.setdefault(second.index, {})[first.index] = True
+            twins.setdefault(first.index, {})[second.index] = False
         if twins != self._twins:
             self._twins = twins
             self._follow_all(now=now)
@@ -114,10 +115,13 @@ class Announcer:
     def greetings(self, indexes: Iterable[int]) -> list[Gratuitous]:
         """Return a broadcast for each of these interfaces, for `take_own_frames` to report."""
         responders = (self._responders.get(index) for index in indexes)
-        return [one.question(_DUMMY) for one in responders if one and one.interface.has_arp]
+        return [one.greeting() for one in responders if one and one.interface.has_arp]
 
-    def take_own_frames(self) -> Set[tuple[bytes, int]]:
-        """Return, once, which own MAC addresses were heard through which interface index."""
+    def take_own_frames(self) -> Set[tuple[int, int]]:
+        """Return, once, the indexes of sender and receiver of the own frames that were heard.
+
+        The sender is known only for greetings; otherwise both are the receiver's.
+        """
         heard, self._own_frames = self._own_frames, set()
         return heard
 
@@ -165,7 +169,8 @@ class Announcer:
                     return Found(found[0], MacAddress(owned.mac), owned.is_answer)
         outcome = responder.judge(frame, self._held, self._own_macs)
         if outcome is _OWN_FRAME and frame[6:12] in self._own_macs:
-            self._own_frames.add((frame[6:12], index))
+            sender = greeter_of(frame)
+            self._own_frames.add((sender if sender in self._responders else index, index))
         if self._returning and not self._is_back(outcome, now=now):
             return DROPS[DropReason.STALE]
         if isinstance(outcome, Claimed):
@@ -272,7 +277,7 @@ class Announcer:
         return DROPS[DropReason.REPEATED_CLAIM]
 
     def _twin_responders(self) -> list[InterfaceResponder | None]:
-        return [self._responders.get(index) for some in self._twins.values() for index in some]
+        return [self._responders.get(index) for index in self._twins]
 
     def _follow_all(self, *, now: float) -> None:
         for ip in self._holdings.counts:
@@ -300,7 +305,9 @@ class Announcer:
         old = self._responders.pop(index, None)
         kept: set[bytes] = set()
         if interface is not None:
-            new = self._responders[index] = InterfaceResponder(interface)
+            requested = self.reach.requested(interface.name)
+            new = InterfaceResponder(interface, watched=self.reach.watched, requested=requested)
+            self._responders[index] = new
             for packed, ip in self._held.items():
                 if self._admits(new, ip):
                     self._add(new, packed, ip)
@@ -325,10 +332,29 @@ class Announcer:
         ]
 
     def _admits(self, responder: InterfaceResponder, ip: IPAddress) -> bool:
-        for index in self._twins.get(responder.interface.index, ()):
-            if index in self._responders and self._is_allowed(self._responders[index], ip):
-                return False
-        return self._is_allowed(responder, ip)
+        return self._is_allowed(responder, ip) and not any(
+            self._is_allowed(twin, ip) for twin in self._better_twins(responder, ip)
+        )
+
+    def _better_twins(
+        self, responder: InterfaceResponder, ip: IPAddress
+    ) -> Iterator[InterfaceResponder]:
+        """Yield the working twins of an interface that rank before it for an address."""
+        for index, is_first in self._twins.get(responder.interface.index, {}).items():
+            twin = self._responders.get(index)
+            if twin and (*self._rank(twin, ip), is_first) > (*self._rank(responder, ip), False):
+                yield twin
+
+    def _rank(self, responder: InterfaceResponder, ip: IPAddress) -> tuple[bool, bool]:
+        interface = responder.interface
+        is_inside = any(ip in subnet for subnet in interface.subnets)
+        return self._holdings.is_named(ip, interface.name), is_inside
+
+    def _forget_twins_requests(self, responder: InterfaceResponder) -> None:
+        """An interface that only overheard the requests to its twin has not served them."""
+        if responder.interface.index in self._twins:
+            requested = responder.requested
+            requested -= {a for a in requested if any(self._better_twins(responder, ip_address(a)))}
 
     def _is_allowed(self, responder: InterfaceResponder, ip: IPAddress) -> bool:
         return responder.speaks_protocol_of(ip) and self._holdings.admits(

@@ -49,6 +49,10 @@ class Holdings:
         """Return whether the rule of any Service that holds the address admits the interface."""
         return any(rule.admits(name) for rule in self._by_ip.get(ip, {}).values())
 
+    def is_named(self, ip: IPAddress, name: str) -> bool:
+        """Return whether the rule of any Service that holds the address names the interface."""
+        return any(rule.is_named(name) for rule in self._by_ip.get(ip, {}).values())
+
     def _put_one(self, key: ServiceKey, ip: IPAddress, rule: InterfaceRule | None) -> None:
         holders = self._by_ip.setdefault(ip, {})
         if rule is None:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from ipaddress import IPv6Address
 
-    from ferrolb.model import MacAddress
+    from ferrolb.model import IPNetwork, MacAddress
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -24,3 +24,4 @@ class Interface:
     """ARP is wanted here."""
     has_ndp: bool
     """Neighbor Discovery is wanted here."""
+    subnets: frozenset[IPNetwork] = frozenset()

@@ -8,7 +8,7 @@ unreachability probes are answered, and never sent. ARP replies are never broadc
 
 from __future__ import annotations
 
-from ipaddress import IPv6Address
+from ipaddress import IPv4Address, IPv6Address
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.l2.arp import ArpAnswers, ArpPacket, decode_arp, encode_arp, gratuitous_arp
@@ -29,10 +29,21 @@ from ferrolb.l2.outcome import Claimed, Drop, DropReason, Gratuitous, Outcome, R
 from ferrolb.model import IPAddress, MacAddress
 
 if TYPE_CHECKING:
+    from collections.abc import Container
+
     from ferrolb.l2.interface import Interface
 
 DROPS: Final = {reason: Drop(reason) for reason in DropReason}
 """One value for each reason: frames that are dropped come in floods."""
+
+
+_DUMMY: Final = IPv4Address("192.0.0.8")
+"""No host has this address (RFC 7600 section 6), so a probe for it gets no answer."""
+
+_FLOW_LABEL: Final = slice(15, 18)
+_OWN_FLOW: Final = b"\x0f\xe7\x70"
+"""The flow label of speakers' solicitations. They go out through all interfaces, so they must not
+count as a client's. An ARP probe needs no such mark: it has no sender address."""
 
 
 class Owned(NamedTuple):
@@ -46,10 +57,15 @@ class Owned(NamedTuple):
 class InterfaceResponder:
     """An interface with the addresses that are answered through it, keyed as on the wire."""
 
-    __slots__ = ("_arp", "_nd", "addresses", "interface")
+    __slots__ = ("_arp", "_nd", "_watched", "addresses", "interface", "requested")
 
-    def __init__(self, interface: Interface) -> None:
+    def __init__(
+        self, interface: Interface, *, watched: Container[bytes], requested: set[bytes]
+    ) -> None:
+        """Each of the `watched` addresses that a client asks for is added to `requested`."""
         self.interface = interface
+        self._watched = watched
+        self.requested = requested
         self.addresses: dict[bytes, IPAddress] = {}
         self._arp = ArpAnswers(interface.mac) if interface.has_arp else None
         self._nd = (
@@ -89,11 +105,23 @@ class InterfaceResponder:
                     link_layer=mac,
                 )
             )
+            frame = frame[: _FLOW_LABEL.start] + _OWN_FLOW + frame[_FLOW_LABEL.stop :]
         else:
             frame = encode_arp(
                 ArpPacket(BROADCAST, mac, ARP_REQUEST, mac, NO_ADDRESS, NO_MAC, packed)
             )
         return Gratuitous(self.interface.index, ip, frame)
+
+    def greeting(self) -> Gratuitous:
+        """Return a broadcast by which the node's other interfaces recognize this one.
+
+        VLANs of one card share a MAC address, so the unused target MAC address holds the index.
+        """
+        mac, index = self.interface.mac, self.interface.index
+        packet = ArpPacket(
+            BROADCAST, mac, ARP_REQUEST, mac, NO_ADDRESS, index.to_bytes(6), _DUMMY.packed
+        )
+        return Gratuitous(index, _DUMMY, encode_arp(packet))
 
     def probe(self, ip: IPAddress, mac: MacAddress | None = None) -> Gratuitous:
         """Return the frame by which a host finds out whether an address is free.
@@ -178,10 +206,14 @@ class InterfaceResponder:
             answer = DROPS[DropReason.NOT_A_QUESTION]
         elif packet.destination not in (BROADCAST, self.interface.mac):
             answer = DROPS[DropReason.ETHERNET_DESTINATION]
-        elif (ip := self.addresses.get(packet.target_ip)) is None:
-            answer = _not_ours(packet.target_ip, held)
         else:
-            answer = Reply(ip, answers.to(packet.sender_mac, packet.sender_ip, packet.target_ip))
+            target = packet.target_ip
+            if target in self._watched and packet.sender_ip not in (NO_ADDRESS, target):
+                self.requested.add(target)
+            if (ip := self.addresses.get(target)) is None:
+                answer = _not_ours(target, held)
+            else:
+                answer = Reply(ip, answers.to(packet.sender_mac, packet.sender_ip, target))
         claimed = self.addresses.get(packet.sender_ip)
         reply = answer if isinstance(answer, Reply) else None
         if claimed is None or (reply is not None and packet.destination != BROADCAST):
@@ -204,6 +236,9 @@ class InterfaceResponder:
             return DROPS[DropReason.OWN_FRAME]
         ip = self.addresses.get(message.target)
         if message.is_solicitation:
+            is_client = message.source != UNSPECIFIED and frame[_FLOW_LABEL] != _OWN_FLOW
+            if is_client and message.target in self._watched:
+                self.requested.add(message.target)
             return self._answer_nd(message, answers, ip, held)
         if ip is None:
             return DROPS[DropReason.NOT_A_QUESTION]
@@ -230,6 +265,13 @@ class InterfaceResponder:
         ):
             return DROPS[DropReason.NO_SOURCE_LINK_LAYER]
         return Reply(ip, answers.to(message))
+
+
+def greeter_of(frame: bytes) -> int:
+    """Return the index of the interface that sent a greeting; 0 for another frame of this node."""
+    if frame[12:14] != ETHERTYPE_ARP or (packet := decode_arp(frame)).target_ip != _DUMMY.packed:
+        return 0
+    return int.from_bytes(packet.target_mac)
 
 
 def _is_arp_answer(packet: ArpPacket) -> bool:

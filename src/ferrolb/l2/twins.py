@@ -1,62 +1,85 @@
-"""Twins: two interfaces of this node in one subnet. Clients may get an answer from each.
+"""Twins: two interfaces of this node on one segment. Clients would get an answer from each.
 
-Equal subnets can be separate segments, so a twin is silenced only while both receive each other's
-frames. Time passes in rounds; the caller sends a frame through each twin in each round.
+Subnets do not show it: equal ones can be separate segments, and a spare port has none. So a twin
+is silenced only while both receive each other's frames. Time passes in rounds; in each the caller
+sends a greeting through every interface.
 """
 
 from __future__ import annotations
 
-from itertools import combinations
+from itertools import combinations, islice
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable
 
     from ferrolb.l2.interface import Interface
-    from ferrolb.model import IPNetwork
 
 DEAF_ROUNDS: Final = 3
 """Rounds in a row in which twins do not hear each other, after which both answer again."""
 
-MAX_IN_SUBNET: Final = 8
-"""Interfaces of one subnet that are compared; the pairs grow with the square."""
+MAX_COMPARED: Final = 32
+"""Interfaces that are compared; the pairs grow with the square."""
 
 
 class Twins(NamedTuple):
-    """Two interfaces in one subnet."""
+    """Two interfaces that may be on one segment."""
 
     first: Interface
+    """The one that answers where neither an advertisement nor the address's subnet decides."""
     second: Interface
-    """The one to be silenced."""
+
+    @property
+    def share_subnet(self) -> bool:
+        """Whether both have an address in one subnet."""
+        return not self.first.subnets.isdisjoint(self.second.subnets)
 
 
 class TwinWatch:
-    """Knows the twins, and which of them share a segment."""
+    """Knows which interfaces share a segment."""
 
     def __init__(self) -> None:
-        self._deaf_rounds: dict[Twins, int] = {}
+        self._interfaces: dict[int, Interface] = {}
+        # by the indexes of a pair that has heard each other, the lower first
+        self._deaf_rounds: dict[tuple[int, int], int] = {}
+
+    @property
+    def indexes(self) -> list[int]:
+        """The interfaces to send greetings through; none on a node that has only one."""
+        return list(self._interfaces) if len(self._interfaces) > 1 else []
 
     @property
     def pairs(self) -> dict[Twins, bool]:
-        """All twins, and whether they hear each other."""
-        return {pair: rounds < DEAF_ROUNDS for pair, rounds in self._deaf_rounds.items()}
+        """The pairs that share a segment or a subnet, and whether they hear each other."""
+        every = (Twins(*pair) for pair in combinations(self._interfaces.values(), 2))
+        found = {pair: _key(pair) in self._deaf_rounds for pair in every if _can_differ(pair)}
+        return {pair: hears for pair, hears in found.items() if hears or pair.share_subnet}
 
-    def set_subnets(self, subnets: Iterable[tuple[Interface, IPNetwork]]) -> None:
-        """These interfaces are in these subnets; an earlier interface is preferred."""
-        members: dict[IPNetwork, list[Interface]] = {}
-        for interface, subnet in subnets:
-            members.setdefault(subnet, []).append(interface)
-        pairs = (
-            Twins(first, second)
-            for interfaces in members.values()
-            for first, second in combinations(interfaces[:MAX_IN_SUBNET], 2)
-            if first.mac != second.mac
-        )
-        self._deaf_rounds = {pair: self._deaf_rounds.get(pair, DEAF_ROUNDS) for pair in pairs}
+    def set_interfaces(self, interfaces: Iterable[Interface]) -> None:
+        """Compare these from now on; an earlier one is preferred."""
+        self._interfaces = {one.index: one for one in islice(interfaces, MAX_COMPARED)}
+        self._deaf_rounds = {
+            key: rounds
+            for key, rounds in self._deaf_rounds.items()
+            if self._interfaces.keys() >= set(key)
+        }
 
-    def end_round(self, heard: Container[tuple[bytes, int]]) -> None:
-        """Take what was heard in this round: a sender's MAC address with the receiver's index."""
-        for pair, rounds in self._deaf_rounds.items():
-            first, second = pair
-            is_mutual = (first.mac, second.index) in heard and (second.mac, first.index) in heard
-            self._deaf_rounds[pair] = 0 if is_mutual else rounds + 1
+    def end_round(self, heard: Container[tuple[int, int]]) -> None:
+        """Take the greetings of this round: the index of the sender with that of the receiver."""
+        for key in combinations(sorted(self._interfaces), 2):
+            if key in heard and key[::-1] in heard:
+                self._deaf_rounds[key] = 0
+            elif key in self._deaf_rounds:
+                self._deaf_rounds[key] += 1
+                if self._deaf_rounds[key] >= DEAF_ROUNDS:
+                    del self._deaf_rounds[key]
+
+
+def _key(pair: Twins) -> tuple[int, int]:
+    indexes = (pair.first.index, pair.second.index)
+    return min(indexes), max(indexes)
+
+
+def _can_differ(pair: Twins) -> bool:
+    """Return whether a client could tell the answers of the two apart."""
+    return pair.first.mac != pair.second.mac

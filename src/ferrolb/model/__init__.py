@@ -30,6 +30,7 @@ from ferrolb.model.bgp import (
 )
 from ferrolb.model.condition import ADDRESS_ASSIGNED, AddressCondition
 from ferrolb.model.event import EventNote, EventType
+from ferrolb.model.fitness import FailedInterface, Fitness
 from ferrolb.model.json import Json, JsonArray, JsonObject, array_at, object_at, text_at
 from ferrolb.model.layer2 import (
     EXCLUDE_LABEL,
@@ -77,7 +78,9 @@ __all__ = [
     "Endpoints",
     "EventNote",
     "EventType",
+    "FailedInterface",
     "Family",
+    "Fitness",
     "IPAddress",
     "IPFamilyPolicy",
     "IPNetwork",

@@ -41,10 +41,16 @@ class InterfaceRule:
 
     names: frozenset[str] | None = None
     """None: all of them."""
+    preferred: frozenset[str] = frozenset()
+    """Where all may be used: those that an advertisement names nevertheless."""
 
     def admits(self, name: str) -> bool:
         """Return whether the interface of that name may be used."""
         return self.names is None or name in self.names
+
+    def is_named(self, name: str) -> bool:
+        """Return whether an advertisement names the interface."""
+        return name in (self.names or self.preferred)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -24,7 +24,7 @@ from ferrolb.net.errors import (
 from ferrolb.net.frames import FrameDriver, FrameHealth, FrameObserver, SocketFailure
 from ferrolb.net.gossip import GossipBindError, GossipDriver
 from ferrolb.net.groups import GroupMemberships, GroupReport
-from ferrolb.net.links import Link, interface_names, interfaces_for
+from ferrolb.net.links import Link, interface_names, interfaces_down, interfaces_for
 from ferrolb.net.monitor import LinkMonitor
 from ferrolb.net.neighbours import addresses_of
 from ferrolb.net.node_settings import is_wireless, read_rp_filter
@@ -38,10 +38,12 @@ from ferrolb.net.packet import (
 )
 from ferrolb.net.rejoin import REJOIN_S, Rejoin
 from ferrolb.net.router_discovery import DiscoverySocket
+from ferrolb.net.service_proxy import HEALTH_PORT, find_proxy, is_proxy_healthy
 from ferrolb.net.socket_table import ForeignSocket, foreign_sockets
 from ferrolb.net.status_socket import NoStatusError, read_status, serve_status
 
 __all__ = [
+    "HEALTH_PORT",
     "MAX_BFD_SESSIONS",
     "REJOIN_S",
     "AnsweringLoop",
@@ -82,9 +84,12 @@ __all__ = [
     "aes_gcm",
     "answered_by_kernel",
     "answers_for_other_links",
+    "find_proxy",
     "foreign_sockets",
     "interface_names",
+    "interfaces_down",
     "interfaces_for",
+    "is_proxy_healthy",
     "is_wireless",
     "read_arp_ignore",
     "read_rp_filter",

@@ -188,16 +188,27 @@ def interfaces_for(
             link_local=link.link_local,
             has_arp=link.is_broadcast,
             has_ndp=link.link_local is not None,
+            subnets=link.subnets,
         )
         for index, link in links.items()
-        if _is_usable(link) and not _is_excluded(link, excluded)
+        if link.is_up and link.has_carrier and _can_announce(link, excluded)
     }
 
 
-def _is_usable(link: Link) -> bool:
+def interfaces_down(
+    links: Mapping[int, Link], excluded: NamePattern | None
+) -> Mapping[str, frozenset[IPNetwork]]:
+    """Return the subnets of the interfaces that lack only a carrier to be used, by name."""
+    return {
+        link.name: link.subnets
+        for link in links.values()
+        if not (link.is_up and link.has_carrier) and _can_announce(link, excluded)
+    }
+
+
+def _can_announce(link: Link, excluded: NamePattern | None) -> bool:
     return (
-        link.is_up
-        and link.has_carrier
+        not _is_excluded(link, excluded)
         and link.is_ethernet
         and not link.has_master
         and not link.is_noarp

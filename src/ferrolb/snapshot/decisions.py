@@ -33,6 +33,7 @@ from ferrolb.config import (
     review_configuration,
 )
 from ferrolb.converge import Engine
+from ferrolb.election import MARK, fitness_of
 from ferrolb.model import NodeName
 from ferrolb.snapshot.assigning import Assigner
 
@@ -132,6 +133,13 @@ class Decisions:
                 for node, one in self.facts.items()
                 if one.gossip
             },
+            fitness=fitness_of(
+                {
+                    node: one.gossip.mark.encode() or MARK
+                    for node, one in self.facts.items()
+                    if one.gossip
+                }
+            ),
             is_mixed=installation.is_metallb,
             foreign=frozenset(self.snapshot.nodes if installation.is_metallb else ()),
             skips_terminating=installation.has_gossip and not installation.is_metallb,

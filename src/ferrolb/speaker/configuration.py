@@ -20,7 +20,7 @@ from ferrolb.config import (
     used_addresses_condition,
 )
 from ferrolb.kube import IP_ADDRESS_POOLS, L2_ADVERTISEMENTS, contents, node_from
-from ferrolb.model import PoolSet
+from ferrolb.model import Fitness, PoolSet
 from ferrolb.runtime import ConfigurationLog
 from ferrolb.telemetry import get_logger
 
@@ -46,6 +46,8 @@ FACTS: Final = "facts"
 _EVERY_INTERFACE: Final = "/"
 """Published as a lost interface by a speaker that has never seen an L2Advertisement. No interface
 has this name, so earlier releases ignore it."""
+
+_ALL_FIT: Final = Fitness()
 
 _NAMES_SHOWN: Final = 10
 """Speakers named in one line of the log."""
@@ -87,6 +89,7 @@ class ConfigurationReconciler:
         self._members: frozenset[NodeName] | None = None
         self._foreign: frozenset[NodeName] = frozenset()
         self._lost_interfaces: Mapping[NodeName, frozenset[str]] = {}
+        self._fitness = _ALL_FIT
         self._is_mixed = False
         self._skips_terminating = False
         self._view: View | None = None
@@ -179,6 +182,7 @@ class ConfigurationReconciler:
         older: frozenset[NodeName] = frozenset(),
         foreign: frozenset[NodeName] = frozenset(),
         lost_interfaces: Mapping[NodeName, frozenset[str]] = MappingProxyType({}),
+        fitness: Fitness = _ALL_FIT,
         skips_terminating: bool = False,
     ) -> None:
         """Put the members in force; None where there is no gossip.
@@ -189,7 +193,7 @@ class ConfigurationReconciler:
         if members and self._members and not members <= self._members:
             self._former = tuple(one.kept_private() for one in self._former)
         self._members, self._foreign = members, foreign
-        self._lost_interfaces = lost_interfaces
+        self._lost_interfaces, self._fitness = lost_interfaces, fitness
         self._skips_terminating = skips_terminating
         if self._is_mixed != bool(older):
             self._is_mixed = bool(older)
@@ -201,6 +205,7 @@ class ConfigurationReconciler:
                     members=self._electable(),
                     foreign=foreign,
                     lost_interfaces=lost_interfaces,
+                    fitness=fitness,
                     skips_terminating=skips_terminating,
                     is_mixed=self._is_mixed,
                     former=self._former,
@@ -261,6 +266,7 @@ class ConfigurationReconciler:
                 members=self._electable(),
                 foreign=self._foreign,
                 lost_interfaces=self._lost_interfaces,
+                fitness=self._fitness,
                 skips_terminating=self._skips_terminating,
                 is_mixed=self._is_mixed,
                 ignores_exclude_label=self._options.ignores_exclude_label,

@@ -85,19 +85,23 @@ class MaintenanceReporter:
         if note is None or obj is None:
             self._recorder.end(MAINTENANCE_ANNOTATION)
             return
-        subject = EventSubject(
-            api_version=NODES.api_version,
-            kind=NODES.kind,
-            namespace="",
-            name=obj.metadata.name,
-            uid=obj.metadata.uid,
-        )
-        if not self._recorder.keep(MAINTENANCE_ANNOTATION, subject, [note]):
+        if not self._recorder.keep(MAINTENANCE_ANNOTATION, node_subject(obj), [note]):
             return
         is_warning = note.type is EventType.WARNING
         (get_logger().warning if is_warning else get_logger().info)(
             "maintenance", reason=note.reason, message=note.message
         )
+
+
+def node_subject(node: NodeObject) -> EventSubject:
+    """Return a Node as the subject of events."""
+    return EventSubject(
+        api_version=NODES.api_version,
+        kind=NODES.kind,
+        namespace="",
+        name=node.metadata.name,
+        uid=node.metadata.uid,
+    )
 
 
 def explain(text: str, kept: Collection[ServiceKey]) -> EventNote | None:

@@ -203,7 +203,11 @@ class _Speaker:
         """Run everything that needs the API."""
         shared = self._shared
         async with asyncio.TaskGroup() as group:
+            group.create_task(self._layer2.cards.run(), name="cards")
             await self._read_cluster(group)
+            self._configuration.load()
+            freeze_loaded_objects()  # takes a while, and no address is answered yet
+            await self._layer2.fitness.start()
             self._start_passes(group)
             if self._bgp.lacks_sessions():
                 self._health.wait_for(_SESSIONS)
@@ -253,13 +257,12 @@ class _Speaker:
         self._health.done(_MEMBERS)
 
     def _start_passes(self, group: asyncio.TaskGroup) -> None:
-        self._configuration.load()
-        freeze_loaded_objects()  # takes a while, and no address is answered yet
         self._shared.life.on(Input.READY)
         self._shared.recording.start()
         if self._peers.failover is not None:
             self._wire.frames.notice_stalls()
         self._subscribe()
+        self._wake()
         self._reload()
         services = self._layer2.services
         reunion = self._peers.reunion.run(name_heirs=services.name_heirs, reclaim=services.reclaim)
@@ -361,8 +364,10 @@ class _Speaker:
             older=members.older,
             foreign=members.unmarked,
             lost_interfaces=members.lost_interfaces,
+            fitness=members.fitness,
             skips_terminating=members.all_know_draining,
         )
+        self._layer2.fitness.on_members()
 
     # News from the wire
 

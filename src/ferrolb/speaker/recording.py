@@ -10,7 +10,14 @@ import asyncio
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from ferrolb.announce import Advertise, Announce, WithholdReason, addresses_of, is_giving_way
+from ferrolb.announce import (
+    Advertise,
+    Announce,
+    WithholdReason,
+    addresses_of,
+    failed_interfaces,
+    is_giving_way,
+)
 from ferrolb.model import NodeName
 from ferrolb.runtime import DecisionLog
 
@@ -199,16 +206,21 @@ def _describe_layer2(
         return fields
     advertisements = view.advertisements_of(pool, service.labels)
     standing = view.standing(advertisements)
+    cut_off = failed_interfaces(service, addresses_of(service), standing)
     nodes = {}
     for name in sorted({source, *verdict.order[:1], *view.everybody[:_MAX_NODES]} - {_NO_NODE}):
         lost = view.lost_interfaces.get(name)
         own = (one.interfaces for one in advertisements if name in one.nodes)
+        attached = view.fitness.segments.get(name, frozenset())
         is_absent = view.members is not None and name not in view.members
         facts = {
             "silent": name in failed,
             "stopped": is_absent and name not in failed,
             "notSelected": name not in standing.listed,
             "noInterface": lost and all(one and one <= lost for one in own),
+            "interfaceFailed": name in cut_off,
+            "starting": name in view.fitness.starting,
+            "attached": any(one.segments & attached for one in cut_off.values()),
             "metallb": name in view.foreign,
             **_node_facts(name, service, endpoints, view),
         }

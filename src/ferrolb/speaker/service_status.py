@@ -125,6 +125,10 @@ class ServiceStatusReconciler:
         """Return whether an object says that this node announces the Service."""
         return any(obj.status.node == self._node for obj in self._objects(key))
 
+    def is_reported_alone(self, key: ServiceKey) -> bool:
+        """Return whether the Service has an object of this node, and none of another."""
+        return 0 < len(self._own(key)) == len(self._objects(key))
+
     async def run(self, owner: PodOwner | None = None) -> None:
         """Work until cancelled. Start it once it is known what is announced: it deletes the rest.
 

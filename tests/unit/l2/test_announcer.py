@@ -1,7 +1,7 @@
 """The machine through its door: holdings, interfaces, frames and time."""
 
 from dataclasses import replace
-from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
+from ipaddress import IPv4Address, IPv6Address, ip_address
 
 import pytest
 from tests.switches import Kernel, Switch
@@ -17,7 +17,6 @@ from ferrolb.l2 import (
     Interface,
     NdMessage,
     Reply,
-    TwinWatch,
     decode_arp,
     decode_nd,
     encode_arp,
@@ -748,47 +747,3 @@ def test_multicast_group_is_left_with_its_last_address(announcer):
     assert announcer.groups() == {(1, GROUP6)}
     announcer.withdraw(DNS, now=60.0)
     assert announcer.groups() == set()
-
-
-def twins(rule=ALL, second_subnet="10.0.0.0/24") -> tuple[Announcer, TwinWatch]:
-    announcer, watch = announcer_of(ETH1, ETH2), TwinWatch()
-    announcer.announce(ServiceKey("default", "web"), {VIP: rule}, now=0.0)
-    watch.set_subnets([(ETH1, ip_network("10.0.0.0/24")), (ETH2, ip_network(second_subnet))])
-    return announcer, watch
-
-
-def answering(announcer) -> set[int]:
-    return {n for n in (1, 2) if isinstance(announcer.on_frame(n, arp(), now=0.0), Reply)}
-
-
-def greet(announcer, watch, *, heard_from=(1, 2)) -> set[int]:
-    """Make one round, and return the interfaces that answer after it."""
-    for one in announcer.greetings(heard_from):
-        announcer.on_frame(3 - one.index, one.frame, now=0.0)
-    watch.end_round(announcer.take_own_frames())
-    announcer.set_twins([pair for pair, is_joined in watch.pairs.items() if is_joined], now=0.0)
-    return answering(announcer)
-
-
-@pytest.mark.rule("W-20")
-def test_a_twin_is_silent_only_while_both_hear_each_other():
-    node = twins()
-    assert greet(*node, heard_from=[1]) == {1, 2}
-    assert greet(*node) == {1}
-    assert [greet(*node, heard_from=[]) for _ in range(3)] == [{1}, {1}, {1, 2}]
-
-
-@pytest.mark.rule("W-20")
-def test_a_silent_twin_announces_at_once_when_the_other_is_lost():
-    announcer, watch = twins()
-    greet(announcer, watch)
-    announcer.set_interfaces({2: ETH2}, now=0.0)
-    assert {one.index for one in announcer.frames_to_send(now=0.0)} == {2}
-
-
-@pytest.mark.rule("W-20")
-def test_an_interface_that_is_named_or_in_another_subnet_is_not_silenced():
-    announcer, watch = twins(only("eth2"))
-    assert greet(announcer, watch) == {2}
-    assert not any(announcer.allowed_on(*watch.pairs))
-    assert greet(*twins(second_subnet="10.0.1.0/24")) == {1, 2}

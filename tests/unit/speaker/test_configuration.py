@@ -9,9 +9,9 @@ from tests.announcing import A_WINS, B_WINS, A, B, C, ad, match, prefer
 from tests.builders import make_service
 from tests.config_objects import NAMESPACE, pool_object
 
-from ferrolb.announce import HOLD_S, MAX_FORMER, Announce, View, decide
+from ferrolb.announce import ADVERTISEMENT_HOLD_S, HOLD_S, MAX_FORMER, Announce, View, decide
 from ferrolb.kube import ObjectKey, decode_node, decode_raw
-from ferrolb.model import TAKEAWAY_DELAY_S, Endpoints
+from ferrolb.model import TAKEAWAY_DELAY_S, Endpoints, Fitness
 from ferrolb.speaker.configuration import ConfigurationReconciler
 from ferrolb.speaker.options import SpeakerOptions
 from ferrolb.speaker.watches import Watches
@@ -79,8 +79,8 @@ class Speaker:
         self._watches.nodes.put(decode_node(json.dumps({"metadata": metadata}).encode()))
         self._configuration.nodes_changed()
 
-    def set_members(self, *names, older=()):
-        self._configuration.set_members(frozenset(names), older=frozenset(older))
+    def set_members(self, *names, older=(), **more):
+        self._configuration.set_members(frozenset(names), older=frozenset(older), **more)
 
     def decide(self, node, service=None, endpoints=None):
         service = service or make_service(status=B_WINS)
@@ -97,13 +97,17 @@ def test_speakers_hold_longer_than_the_controller():
     assert HOLD_S > TAKEAWAY_DELAY_S
 
 
-@pytest.mark.parametrize("gone", [POOL, ad()], ids=["pool", "advertisement"])
-def test_what_is_deleted_is_announced_for_its_time_and_then_no_longer(gone):
+@pytest.mark.parametrize(
+    ("gone", "hold_s"),
+    [([POOL], 6.0), ([ad()], 2.5), ([POOL, ad()], 2.5)],
+    ids=["pool", "advertisement", "both"],
+)
+def test_what_is_deleted_is_announced_for_its_time_and_then_no_longer(gone, hold_s):
     speaker = Speaker(POOL, ad())
-    speaker.delete(gone)
+    speaker.delete(*gone)
     assert speaker.announcing() == {B}
-    assert speaker.decide(B).recheck_at == AN_HOUR + HOLD_S
-    speaker.now += HOLD_S - 0.01
+    assert speaker.decide(B).recheck_at == AN_HOUR + hold_s
+    speaker.now += hold_s - 0.01
     assert speaker.announcing() == {B}
     speaker.now += 0.01
     assert speaker.announcing() == NOBODY
@@ -203,7 +207,7 @@ def test_nodes_agree_whichever_states_in_between_they_have_seen():
         quick.now += 0.01
         quick.delete(other)
         slow.delete(one, other)
-        while slow.now < AN_HOUR + HOLD_S:
+        while slow.now < AN_HOUR + ADVERTISEMENT_HOLD_S:
             assert slow.announcing(service) == quick.announcing(service) == before
             slow.now += 0.5
             quick.now += 0.5
@@ -223,12 +227,16 @@ def test_replacing_one_of_several_advertisements_moves_nothing():
         speaker.now += 0.6
 
 
-def test_address_moves_when_its_advertisement_has_been_gone_for_its_time():
+@pytest.mark.parametrize("is_upgrading", [False, True])
+def test_address_moves_when_its_advertisement_has_been_gone_for_its_time(is_upgrading):
+    """Earlier releases wait for longer, and two nodes must not answer meanwhile."""
+    hold_s = HOLD_S if is_upgrading else ADVERTISEMENT_HOLD_S
     speaker = Speaker(POOL, ad("one", on=A), ad("other", on=B))
+    speaker.set_members(A, B, fitness=Fitness(has_earlier_release=is_upgrading))
     service = make_service(status=A_WINS)
     speaker.delete(ad("one", on=A))
-    assert speaker.decide(B, service).recheck_at == AN_HOUR + HOLD_S
-    speaker.now += HOLD_S - 0.01
+    assert speaker.decide(B, service).recheck_at == AN_HOUR + hold_s
+    speaker.now += hold_s - 0.01
     assert speaker.announcing(service) == {A}
     speaker.now += 0.01
     assert speaker.announcing(service) == {B}

@@ -16,6 +16,13 @@ def test_random_faults_make_neither_two_owners_nor_a_silence(seed: int) -> None:
 
 
 @pytest.mark.rule("L1", "L2", "L3")
+@pytest.mark.parametrize("seed", range(50) if IS_LONG else (0, 1, 2, 3, 5, 10))
+def test_nor_do_lost_carriers_and_nodes_that_return_before_their_proxy(seed: int) -> None:
+    breaches, trace = failover_soak.run_with_cards(seed)
+    assert breaches == [], "\n".join(trace)
+
+
+@pytest.mark.rule("L1", "L2", "L3")
 @pytest.mark.parametrize("seed", range(1, 50 if IS_LONG else 3))
 def test_nor_do_killed_speakers_and_misleading_firewalls(seed: int) -> None:
     breaches, trace = failover_soak.run_with_kills(seed)

@@ -11,7 +11,7 @@ from tests.announcing_speaker import IP, KEY, NODE, OTHER_IP, AnnouncingSpeaker,
 from tests.config_objects import pool_object
 from tests.fakes.virtual_time import run_virtual
 
-from ferrolb.announce import HOLD_S, Former
+from ferrolb.announce import ADVERTISEMENT_HOLD_S, Former
 from ferrolb.config import AcceptedAdvertisements, AdvertisementObjects, parse_advertisements
 from ferrolb.kube import (
     SERVICES,
@@ -272,9 +272,9 @@ def test_what_only_a_former_configuration_announces_is_looked_at_again_when_it_e
         replaced_at=speaker.now,
     )
     speaker.passes.set_view(replace(before, advertisements={}, former=(former,)))
-    assert speaker.run() == RequeueAfter(HOLD_S)
+    assert speaker.run() == RequeueAfter(ADVERTISEMENT_HOLD_S)
     assert speaker.announcer.addresses == {IP: 1}
-    speaker.now += HOLD_S
+    speaker.now += ADVERTISEMENT_HOLD_S
     assert speaker.run() is None
     assert speaker.announcer.addresses == {}
 

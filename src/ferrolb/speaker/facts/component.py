@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from datetime import UTC, datetime
 from itertools import islice
 from typing import TYPE_CHECKING, Final
@@ -17,6 +18,7 @@ from ferrolb.config import (
     UnreachedFacts,
     facts_condition,
 )
+from ferrolb.election import MARK, with_report
 from ferrolb.speaker.facts.links import LinkFacts, observe_links
 from ferrolb.speaker.facts.onsets import Onsets
 from ferrolb.speaker.facts.publication import Publication
@@ -103,6 +105,7 @@ class Facts:
             has_other_bgp_listener=self._sessions.has_other_listener,
             interfaces=links.interfaces,
             lost_interfaces=tuple(sorted(self._layer2.services.lost_interfaces())),
+            awaited=self._layer2.fitness.awaited or "",
             unreached=self._unreached(),
             claimants=self._claimants(wall),
             sessions=self._sessions.facts(wall),
@@ -126,7 +129,10 @@ class Facts:
         if gossip is None or members is None:
             return None
         return GossipFacts(
-            port=gossip.bind_port, is_encrypted=members.is_encrypted, is_fast=members.is_watching
+            port=gossip.bind_port,
+            is_encrypted=members.is_encrypted,
+            is_fast=members.is_watching,
+            mark=with_report(MARK, replace(members.report, remembered=frozenset())).decode(),
         )
 
     def _unreached(self) -> tuple[UnreachedFacts, ...]:

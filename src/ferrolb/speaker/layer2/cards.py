@@ -1,8 +1,9 @@
-"""Runs `l2.TwinWatch`: reports two network cards in one subnet, and silences one if it can."""
+"""Runs `l2.TwinWatch`: of the node's cards on one segment, only one answers for an address."""
 
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
@@ -22,6 +23,12 @@ if TYPE_CHECKING:
 ROUND_S: Final = 1.0
 """Between two checks whether the cards hear each other."""
 
+QUICK_ROUNDS: Final = 3
+SLOW_EVERY: Final = 15
+"""Cards that share neither a segment nor a subnet are checked so often after a change of the links.
+Later only in one of so many rounds, and only while addresses are announced: each check is a
+broadcast that wakes all other speakers. An own frame that comes back causes a check at once."""
+
 ECHO_S: Final = 0.1
 """Time for a frame to get from one card to the other."""
 
@@ -30,7 +37,7 @@ MAX_REPORTED: Final = 16
 
 
 class Cards:
-    """Does nothing on a node whose interfaces are in different subnets."""
+    """Does nothing on a node with one interface."""
 
     def __init__(
         self,
@@ -44,39 +51,53 @@ class Cards:
         self._wire = wire
         self._users = users
         self._watch = TwinWatch()
+        self._interfaces = wire.interfaces
         self._changed = asyncio.Event()
 
     def on_links(self) -> None:
-        """The node's links have changed."""
-        self._changed.set()
+        """The node's links have changed; those of Pods cause no check."""
+        if self._wire.interfaces != self._interfaces:
+            self._interfaces = self._wire.interfaces
+            self._changed.set()
 
     async def run(self) -> None:
         """Follow the links until cancelled."""
+        rounds = 0
         while True:
+            rounds = 0 if self._changed.is_set() else rounds + 1
             self._changed.clear()
-            self._find()
-            await self._listen()
+            self._rank()
+            if self._is_due(rounds):
+                await self._listen()
             self._report()
-            await asyncio.sleep(ROUND_S)
-            if not self._watch.pairs:
-                await self._changed.wait()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(ROUND_S if self._watch.indexes else None):
+                    await self._changed.wait()
 
-    def _find(self) -> None:
-        """Prefer the card with the Node's address, by which other speakers know this one."""
+    def _is_due(self, rounds: int) -> bool:
+        announcer = self._wire.announcer
+        if announcer.take_own_frames() or self._watch.pairs or rounds < QUICK_ROUNDS:
+            return True
+        return rounds % SLOW_EVERY == 0 and bool(announcer.addresses)
+
+    def _rank(self) -> None:
+        """Prefer the card with the Node's address, then one with any: `rp_filter` may need it."""
         wire = self._wire
         node = self._shared.watches.nodes.get(("", self._shared.node))
         own = frozenset(() if node is None else node.addresses)
         links = sorted(
             (wire.links[index] for index in wire.interfaces),
-            key=lambda link: (own.isdisjoint(map(str, link.addresses)), link.index),
+            key=lambda link: (
+                own.isdisjoint(map(str, link.addresses)),
+                all(ip.is_link_local for ip in link.addresses),
+                link.index,
+            ),
         )
-        self._watch.set_subnets(
-            (wire.interfaces[link.index], subnet) for link in links for subnet in link.subnets
-        )
+        self._watch.set_interfaces(wire.interfaces[link.index] for link in links)
 
     async def _listen(self) -> None:
         announcer, frames = self._wire.announcer, self._wire.frames
-        frames.greet({card.index for pair in self._watch.pairs for card in pair})
+        frames.greet(self._watch.indexes)
         await asyncio.sleep(ECHO_S)
         self._watch.end_round(announcer.take_own_frames())
         joined = [pair for pair, is_joined in self._watch.pairs.items() if is_joined]
@@ -86,6 +107,8 @@ class Cards:
     def _report(self) -> None:
         events = []
         for pair, is_joined in self._watch.pairs.items():
+            if not pair.share_subnet:
+                continue  # a spare port is no mistake
             note = same_subnet(pair, node=self._shared.node, is_silenced=is_joined)
             if ips := set(islice(self._wire.announcer.allowed_on(pair), MAX_REPORTED)):
                 users = islice(self._users(ips), MAX_REPORTED)

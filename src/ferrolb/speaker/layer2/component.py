@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.kube import ServiceStatusWriter
 from ferrolb.speaker.layer2.cards import Cards
 from ferrolb.speaker.layer2.conflicts import Conflicts
+from ferrolb.speaker.layer2.fitness import FitnessReporter
 from ferrolb.speaker.layer2.leftovers import Leftovers
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
 from ferrolb.speaker.layer2.silence import SilenceReporter
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
 
     from ferrolb.announce import View
     from ferrolb.l2 import Claimed
-    from ferrolb.model import IPAddress, MacAddress, NodeName, ServiceKey
+    from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName, ServiceKey
     from ferrolb.speaker.layer2.services import Decide
     from ferrolb.speaker.peers.component import Peers
     from ferrolb.speaker.shared import Shared
@@ -54,7 +55,9 @@ class Layer2:
             users=self.services.users_of,
             is_speaker=peers.is_speaker,
         )
-        self._cards = Cards(shared, wire, users=self.services.users_of)
+        self.cards: Final = Cards(shared, wire, users=self.services.users_of)
+        """It must run before the first address is announced."""
+        self.fitness: Final = FitnessReporter(shared, wire, peers)
         self._leftovers = Leftovers(
             node=shared.node,
             services=shared.watches.services,
@@ -88,9 +91,18 @@ class Layer2:
             writer=ServiceStatusWriter(
                 shared.client, namespace=shared.options.namespace, metrics=shared.client_metrics
             ),
-            announced=self.services.interfaces_of,
+            announced=self._status_of,
             observer=shared.failures,
         )
+
+    def _status_of(self, key: ServiceKey) -> InterfaceRule | None:
+        """A node that only answers until the elected one does never replaces that one's object.
+
+        The other's frames may not arrive here, and the two would replace each other's by turns.
+        """
+        if self.services.has_successor(key) and not self._statuses.is_reported_alone(key):
+            return None
+        return self.services.interfaces_of(key)
 
     def _make_silence(self) -> SilenceReporter:
         shared, members = self._shared, self._peers.members
@@ -108,7 +120,7 @@ class Layer2:
         shared = self._shared
         async with asyncio.TaskGroup() as group:
             group.create_task(self._conflicts.run(), name="conflicts")
-            group.create_task(self._cards.run(), name="cards")
+            group.create_task(self.fitness.run(), name="fitness")
             group.create_task(self._leftovers.run(), name="leftovers")
             group.create_task(self._report_silence(), name="silence")
             await shared.decided.wait()  # until then, objects of an earlier run would be deleted
@@ -136,6 +148,7 @@ class Layer2:
         """Decide and report by this view from now on."""
         self.services.set_view(view)
         self._silence.set_view(view)
+        self.fitness.set_view(view)
         node = self._shared.watches.nodes.get(("", self._shared.node))
         self._leftovers.set_view(view, own=frozenset(() if node is None else node.addresses))
 
@@ -150,7 +163,8 @@ class Layer2:
     def on_links(self) -> bool:
         """Follow the node's links; return whether each Service needs a pass."""
         wire = self._wire
-        self._cards.on_links()
+        self.cards.on_links()
+        self.fitness.publish()
         self._leftovers.set_links(wire.links, wire.interfaces)
         usable = frozenset(one.name for one in wire.interfaces.values())
         return self.services.set_interfaces(wire.interface_names(), usable=usable)

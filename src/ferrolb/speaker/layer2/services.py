@@ -74,6 +74,8 @@ class ServiceAnnouncer:
         # Services that this node is elected for, and withholds because of another host
         self._occupied: set[ServiceKey] = set()
         self._yielding = Yielding()
+        # Services that another node is elected for, and that are announced here until it does
+        self._passing: set[ServiceKey] = set()
         self.view: View | None = None
         """Everything a decision needs besides the Service; None until all of it is known."""
         self._interface_names: Collection[str] = frozenset()
@@ -111,6 +113,10 @@ class ServiceAnnouncer:
         """Return through which interfaces a Service is announced from here; None: it is not."""
         announced = self._announced.get(key)
         return None if announced is None else announced.interfaces
+
+    def has_successor(self, key: ServiceKey) -> bool:
+        """Return whether a Service is announced here only until the elected node announces it."""
+        return key in self._passing
 
     def users_of(
         self, ips: Collection[IPAddress]
@@ -163,12 +169,14 @@ class ServiceAnnouncer:
         if isinstance(decision, Announce) and obj is not None:
             self._yielding.end(service_key)
             self._announce(service_key, obj, decision)
+            self._set_passing(service_key, is_passing=decision.successor is not None)
         elif not isinstance(decision, Announce):
             if self._life.must_reassert and service_key in self._announced:
                 self._given.add(service_key)
             until = self._go_on(service_key, obj, decision)
             if until is None:
                 self._withhold(service_key, decision)
+            self._set_passing(service_key, is_passing=until is not None)
             recheck_at = earliest(recheck_at, until)
         if decision.occupied and obj is not None:
             notes = [address_occupied(ip, mac, node=self._node) for ip, mac in decision.occupied]
@@ -179,7 +187,15 @@ class ServiceAnnouncer:
         self, key: ServiceKey, obj: AnnouncedServiceObject | None, view: View
     ) -> Announce | Withhold:
         service = None if obj is None else announced_service_from(obj)
+        self._announcer.announcer.reach.watch(key, () if service is None else addresses_of(service))
         return self._decision(key, service, self._endpoints.endpoints(key), view)
+
+    def _set_passing(self, key: ServiceKey, *, is_passing: bool) -> None:
+        if is_passing:
+            self._passing.add(key)
+        elif key in self._passing:
+            self._passing.remove(key)
+            self._reports.status_changed(key)
 
     def _announce(self, key: ServiceKey, obj: AnnouncedServiceObject, decision: Announce) -> None:
         rule = decision.interfaces
@@ -208,9 +224,8 @@ class ServiceAnnouncer:
         announced, patience = self._announced.get(key), patience_s(decision, self._node)
         if announced is None or obj is None or not patience:
             return None
-        names = announced.interfaces.names
-        if names is not None and names.isdisjoint(self._usable_interfaces):
-            return None  # no host is heard there, the new owner included
+        if self._announcer.announcer.reach.is_stranded(announced.addresses, announced.interfaces):
+            return None  # no client hears it
         if not set(announced.addresses) <= set(addresses_of(announced_service_from(obj))):
             return None  # the Service has other ones now
         now = self._announcer.now()

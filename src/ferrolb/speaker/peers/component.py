@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.announce import Outages
+from ferrolb.announce import HEAD_START_S, Outages, is_recovery
 from ferrolb.net import addresses_of
 from ferrolb.speaker.peers.failover import Failover
 from ferrolb.speaker.peers.membership import MemberCallbacks, Members
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
     from ferrolb.announce import Announce, Withhold
+    from ferrolb.election import Report
     from ferrolb.l2 import Claimed, Found
     from ferrolb.model import MacAddress, NodeName, ServiceKey
     from ferrolb.speaker.recording import Inputs
@@ -65,7 +67,7 @@ class Peers:
             get_logger().info("no gossip: a speaker is expected to run on every node")
             return None
         callbacks = MemberCallbacks(
-            changed=self._on_members,
+            changed=self.follow_members,
             merged=self.reunion.on_merged,
             revived=self.reunion.on_revived,
             heard=self._on_heard,
@@ -90,7 +92,7 @@ class Peers:
         """Wait until the others are known or have had their time, and report them."""
         if self.members is not None:
             await self.members.joined.wait()
-            self._on_members()
+            self.follow_members()
 
     async def leave(self) -> bool:
         """Say goodbye; return whether there is another speaker that can take over."""
@@ -107,7 +109,16 @@ class Peers:
     def publish_lost(self, interfaces: frozenset[str]) -> None:
         """Report the interfaces that are unusable here to all speakers, this one included."""
         if self.members is not None and self.members.tell_lost(interfaces):
-            self._on_members()
+            self.follow_members()
+
+    def publish_report(self, report: Report) -> None:
+        """Report this node's ability to serve to all speakers, this one included."""
+        members = self.members
+        if members is None or members.report == report or self._shared.life.is_leaving:
+            return
+        delay_s = HEAD_START_S if is_recovery(members.report, report) else 0
+        members.publish_report(report)
+        asyncio.get_running_loop().call_later(delay_s, self.follow_members)
 
     def publish_sessions(self, sessions: frozenset[str]) -> None:
         """Report this node's working BGP sessions to the other speakers."""
@@ -156,7 +167,8 @@ class Peers:
         if self.failover is not None:
             self.failover.on_stalled()
 
-    def _on_members(self) -> None:
+    def follow_members(self) -> None:
+        """Let the election use what the gossip knows now."""
         if self.members is None or self._shared.life.is_leaving:
             return
         self._shared.recording.on_members(

@@ -54,7 +54,8 @@ class Failover:
         self._members = members
         self._reunion = reunion
         self._wake = wake
-        self._takeover = Takeover(Succession(node, chance=chance), announcer, self, chance=chance)
+        succession = Succession(node, chance=chance, reach=announcer.reach)
+        self._takeover = Takeover(succession, announcer, self, chance=chance)
         self._timer: asyncio.TimerHandle | None = None
         self._known: dict[MacAddress, Rival | None] = {}
         self._known_until = float("-inf")

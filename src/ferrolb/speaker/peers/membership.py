@@ -15,12 +15,15 @@ from ferrolb.election import (
     LIFELINES,
     MARK,
     MARK_WATCHING,
+    Report,
+    fitness_of,
     is_watching,
     keeps_lifelines,
     knows_draining,
     knows_preferences,
     lost_interfaces,
-    with_sessions,
+    reports_of,
+    with_report,
     without_interfaces,
     working_sessions,
 )
@@ -70,7 +73,7 @@ if TYPE_CHECKING:
 
     from ferrolb.gossip import Event, GossipSettings, Member
     from ferrolb.kube import ApiClient, PodObject
-    from ferrolb.model import MacAddress
+    from ferrolb.model import Fitness, MacAddress
     from ferrolb.speaker.options import GossipOptions, SpeakerOptions
 
 JOIN_PATIENCE_S: Final = 2.0
@@ -152,6 +155,8 @@ class Members:
         """Whether the members watch each other many times a second."""
         self._mark = (MARK_WATCHING + LIFELINES if self.is_watching else MARK) + DRAINS
         self._lost = self._sessions = frozenset[str]()
+        self.report = Report(is_starting=True)
+        """What this speaker says about its node."""
         keyring = _keyring(gossip)
         self.is_encrypted = keyring is not None
         self._membership = self._make_membership(settings, bind, keyring)
@@ -176,7 +181,7 @@ class Members:
             address=address,
             keyring=keyring,
             random=random.SystemRandom(),
-            meta=self._mark,
+            meta=self._meta(),
         )
         if self.is_watching:
             membership.watch(is_watching)
@@ -210,8 +215,24 @@ class Members:
         if interfaces == self._lost:
             return False
         self._lost = interfaces
-        self._describe()
+        self._describe(is_urgent=True)
         return True
+
+    @property
+    def reports(self) -> dict[NodeName, Report]:
+        """What the members say about their nodes, if they know how to."""
+        return reports_of({one.name: one.meta for one in self._membership.members})
+
+    @property
+    def fitness(self) -> Fitness:
+        """The same, as far as all members elect by it."""
+        return fitness_of({one.name: one.meta for one in self._membership.members})
+
+    def publish_report(self, report: Report) -> None:
+        """Gossip a new report; at once if it can move addresses."""
+        before, self.report = self.report, report
+        moves = (before.is_starting, before.failed) != (report.is_starting, report.failed)
+        self._describe(is_urgent=moves)
 
     @property
     def all_know_draining(self) -> bool:
@@ -230,9 +251,13 @@ class Members:
             self._sessions = sessions
             self._describe()
 
-    def _describe(self) -> None:
-        meta = with_sessions(without_interfaces(self._mark, self._lost), self._sessions)
-        self._membership.describe(meta, now=asyncio.get_running_loop().time())
+    def _meta(self) -> bytes:
+        mark = without_interfaces(self._mark, self._lost)
+        return with_report(mark, self.report, sessions=self._sessions)
+
+    def _describe(self, *, is_urgent: bool = False) -> None:
+        now = asyncio.get_running_loop().time()
+        self._membership.describe(self._meta(), now=now, is_urgent=is_urgent)
         self._driver.wake()
 
     @property

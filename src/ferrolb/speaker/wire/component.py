@@ -6,7 +6,14 @@ import asyncio
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.l2 import Announcer, Claimed, Found, Interface
-from ferrolb.net import FrameDriver, Link, LinkMonitor, interface_names, interfaces_for
+from ferrolb.net import (
+    FrameDriver,
+    Link,
+    LinkMonitor,
+    interface_names,
+    interfaces_down,
+    interfaces_for,
+)
 from ferrolb.speaker.files import excluded_errors, read_excluded
 from ferrolb.speaker.wire.announcer import AnnouncerHandle
 from ferrolb.speaker.wire.frames import FrameObserver
@@ -69,4 +76,9 @@ class Wire:
     def _on_links(self, links: Mapping[int, Link]) -> None:
         self.links, self.interfaces = links, interfaces_for(links, self._excluded)
         self.frames.set_interfaces(self.interfaces)
+        self.announcer.reach.follow(
+            self.interfaces.values(),
+            down=interfaces_down(links, self._excluded),
+            existing={link.name for link in links.values()},
+        )
         self._links_changed()

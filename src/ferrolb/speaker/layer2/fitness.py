@@ -1,0 +1,114 @@
+"""Runs `announce.Reporter`: watches the own Node and its service proxy, and tells the gossip."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.announce import HEAD_START_S, Awaited, Proxy, Reporter, proxy_not_healthy
+from ferrolb.net import HEALTH_PORT, find_proxy, is_proxy_healthy
+from ferrolb.speaker.maintenance import node_subject
+from ferrolb.telemetry import get_logger
+
+if TYPE_CHECKING:
+    from ferrolb.announce import View
+    from ferrolb.kube import NodeObject
+    from ferrolb.model import FailedInterface
+    from ferrolb.speaker.peers.component import Peers
+    from ferrolb.speaker.shared import Shared
+    from ferrolb.speaker.wire.component import Wire
+
+WAITING_S: Final = 0.25
+"""Between two looks at Node and proxy while the speaker waits for them."""
+
+RESTING_S: Final = 5.0
+"""The same afterwards. A look then is one connection, to learn if the health port is open."""
+
+
+class FitnessReporter:
+    """Does nothing without gossip: no other node would hear of it."""
+
+    def __init__(self, shared: Shared, wire: Wire, peers: Peers) -> None:
+        self._shared = shared
+        self._wire = wire
+        self._peers = peers
+        self._reporter = Reporter(shared.node, wire.announcer.reach)
+        self._view: View | None = None
+        self._members_changed = asyncio.Event()
+        self._failed: tuple[FailedInterface, ...] = ()
+        self._logged: Awaited | None = None
+
+    @property
+    def awaited(self) -> Awaited | None:
+        """What this speaker waits for before it takes addresses from other nodes."""
+        return None if self._peers.members is None else self._reporter.awaited
+
+    def set_view(self, view: View) -> None:
+        """Its pools say which subnets matter."""
+        self._view = view
+        self.publish()
+
+    def on_members(self) -> None:
+        """The members, or their reports, have changed."""
+        if self._peers.members is not None:
+            self._reporter.on_members(self._peers.members.reports)
+            self._members_changed.set()
+            self.publish()
+
+    def publish(self) -> None:
+        """Tell the other speakers what is new."""
+        report = self._reporter.report(None if self._view is None else self._view.index)
+        before, self._failed = self._failed, report.failed
+        self._peers.publish_report(report)
+        for name in sorted({one.name for one in self._failed} - {one.name for one in before}):
+            get_logger().warning("an interface that served addresses has failed", interface=name)
+
+    async def start(self) -> None:
+        """Take the first look, once the view is known; return when it counts in the election."""
+        if (members := self._peers.members) is not None:
+            await self._look()
+            await asyncio.sleep(HEAD_START_S if members.count() > 1 else 0)
+            self._peers.follow_members()
+
+    async def run(self) -> None:
+        """Keep looking, until cancelled."""
+        while self._peers.members is not None:
+            await asyncio.sleep(WAITING_S)
+            if self._reporter.awaited is None:
+                # a speaker that returns needs a current answer about the proxy here
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(RESTING_S):
+                        await self._members_changed.wait()
+            self._members_changed.clear()
+            await self._look()
+
+    async def _look(self) -> None:
+        reporter, node = self._reporter, self._shared.watches.nodes.get(("", self._shared.node))
+        proxy = await self._proxy(node)
+        is_ready = node is not None and node.is_ready
+        reporter.on_health(is_node_ready=is_ready, proxy=proxy, now=self._shared.now())
+        self.publish()
+        if reporter.awaited != self._logged:
+            self._logged = reporter.awaited
+            if reporter.awaited is None:
+                get_logger().info("this node takes its addresses back")
+            else:
+                get_logger().info("other nodes are preferred", waiting_for=reporter.awaited.value)
+        if node is not None:
+            self._warn(node)
+
+    async def _proxy(self, node: NodeObject | None) -> Proxy:
+        """The port may be bound to the Node's address; no address of another host is tried."""
+        own = {str(ip) for link in self._wire.links.values() for ip in link.addresses}
+        host = await find_proxy(["127.0.0.1", *(own.intersection(node.addresses) if node else ())])
+        if host is None:
+            return Proxy.ABSENT
+        is_decisive = self._reporter.awaited is not None or self._reporter.has_given_up
+        is_healthy = not is_decisive or await is_proxy_healthy(host)
+        return Proxy.HEALTHY if is_healthy else Proxy.UNHEALTHY
+
+    def _warn(self, node: NodeObject) -> None:
+        notes = [proxy_not_healthy(HEALTH_PORT)] if self._reporter.has_given_up else []
+        for note in self._shared.recorder.keep(self, node_subject(node), notes):
+            get_logger().warning("the service proxy is not healthy", message=note.message)

@@ -83,8 +83,8 @@ FAULTS = {
         ),
         "layer 2 uses all interfaces": (
             "announce.view:interfaces_of",
-            "not one.interfaces",
-            "True",
+            "all(lists)",
+            "not lists",
         ),
         "BGP ignores Local": ("announce.routes:_endpoint_reason", "service.is_local", "False"),
         "BGP ignores the exclude label": (

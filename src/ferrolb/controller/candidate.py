@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
@@ -60,6 +61,9 @@ class Candidate:
         self._is_known = False
         self._is_wanted = False
         self._watched: str | None = None
+        self._refused_at = -math.inf
+        self._stepped = asyncio.Event()
+        self._has_left = False
         self.term: Term | None = None
         self.error: Exception | None = None
         """Why the last try failed."""
@@ -83,6 +87,17 @@ class Candidate:
         """Try again now."""
         self._wake.set()
 
+    async def is_still_refused(self, *, since: float) -> bool:
+        """Return whether the object's use is refused, by a try that began at `since` or later."""
+        if self._refused_at < since and not self.joined.is_set():
+            self.hasten()
+        while self._refused_at < since and not self.joined.is_set():
+            if self._has_left:
+                return False
+            self._stepped.clear()
+            await self._stepped.wait()
+        return not self.joined.is_set()
+
     async def run(self) -> None:
         """Take part until cancelled; then hand over."""
         async with asyncio.TaskGroup() as group:
@@ -90,6 +105,8 @@ class Candidate:
             try:
                 await self._campaign()
             finally:
+                self._has_left = True
+                self._stepped.set()
                 await self._release()
 
     async def _watch(self) -> None:
@@ -109,18 +126,21 @@ class Candidate:
         refused_s = retry_s = self._election.retry_s
         while True:
             self._wake.clear()
-            wait_s = retry_s
+            wait_s, began_at = retry_s, _now()
             try:
                 async with asyncio.timeout(self._election.deadline_s):
                     await self._step()
             except (ApiError, TimeoutError) as error:
-                if self.decided.is_set() and not self.joined.is_set():
-                    wait_s = refused_s = min(2 * refused_s, REFUSED_RETRY_S)
+                if isinstance(error, _REFUSALS) and not self.joined.is_set():
+                    self._refused_at = began_at
+                    if self.decided.is_set():
+                        wait_s = refused_s = min(2 * refused_s, REFUSED_RETRY_S)
                 self._on_error(error)
             else:
                 self.error = None
                 wait_s = min(retry_s, self._election.next_deadline() - _now())
             self._on_step()
+            self._stepped.set()
             with suppress(TimeoutError):
                 async with asyncio.timeout(max(0.0, wait_s)):
                     await self._wake.wait()

@@ -2,7 +2,8 @@
 
 By a Lease; without the right to it by a Secret; without that too, the controller assumes that it is
 alone (C-2). It moves up in this order when a right is granted, but never down: a short refusal
-would turn every standby into a leader.
+would turn every standby into a leader. A refusal at the start may be short too, because role
+bindings can arrive after the Pods. So it counts only if it is repeated once the lists are allowed.
 """
 
 from __future__ import annotations
@@ -31,6 +32,10 @@ REASON: Final = "LeaderElection"
 
 ROLLOUT_DURATIONS: Final = 3
 """Lease durations for which a second controller may be part of an ordinary rolling update."""
+
+REFUSAL_VALID_S: Final = 1.0
+"""A controller without election writes only this long after Lease and Secret were last refused:
+once they are granted, another controller may be elected. Costs two requests a second under load."""
 
 _VERBS: Final = ("create", "get", "list", "watch", "update")
 
@@ -71,6 +76,7 @@ class Leadership:
             on_write=self._lease.hasten,
         )
         self._alone: Term | None = None
+        self._may_list = asyncio.Event()
         self._changed = asyncio.Event()
         self._followed = ""
         self._needs_right_at = math.inf
@@ -83,6 +89,12 @@ class Leadership:
     async def run(self) -> None:
         """Take part in the election until cancelled; then hand over."""
         await self._elect((self._lease, self._secret) if self._options.leader_elect else ())
+
+    async def on_listed(self) -> None:
+        """The roles allow the lists; return when it is known whether they allow the Lease too."""
+        if not self._may_list.is_set():
+            await self._are_all_refused(since=_now())
+            self._may_list.set()
 
     async def wait_for_term(self) -> Term:
         """Return once this controller is the leader."""
@@ -115,12 +127,27 @@ class Leadership:
                 fallback.cancel()
 
     async def _lead_alone(self) -> None:
-        term = self._alone = Term()
+        if self._options.leader_elect:
+            self.tried.set()
+            await self._may_list.wait()
+            if not await self._may_write_alone():
+                return
+        term = self._alone = Term(may_write=self._may_write_alone)
         self._update()
         try:
             await term.ended.wait()
         finally:
             term.end()
+
+    async def _may_write_alone(self) -> bool:
+        return await self._are_all_refused(since=_now() - REFUSAL_VALID_S)
+
+    async def _are_all_refused(self, *, since: float) -> bool:
+        if not self._options.leader_elect:
+            return True
+        if not await self._lease.is_still_refused(since=since):
+            return False
+        return await self._secret.is_still_refused(since=since)
 
     def _current(self) -> Candidate:
         is_refused = self._lease.decided.is_set() and not self._lease.joined.is_set()

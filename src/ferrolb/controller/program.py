@@ -179,6 +179,7 @@ class _Controller:
                 await self._prepare_namespace(lasting)
                 self._is_prepared = True
             assigner.stand_by(group)
+            await leadership.on_listed()
             term = await leadership.wait_for_term()
             if term is not listed_in:  # a watch may be behind what the last leader saw and wrote
                 await follower.list_again(watches.for_assignment())

@@ -11,7 +11,7 @@ from ferrolb.kube import Cache, ConflictError, service_from
 from ferrolb.reconcile import InFlight
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
+    from collections.abc import AsyncIterator, Awaitable, Callable
 
     from ferrolb.converge import Outcome
     from ferrolb.kube import ServiceObject
@@ -35,8 +35,13 @@ class Term:
         *,
         inherited: InFlight | None = None,
         renew: Callable[[], None] = lambda: None,
+        may_write: Callable[[], Awaitable[bool]] | None = None,
     ) -> None:
-        """Without `election` every write passes. `renew` asks for a write of the Lease."""
+        """Without `election` every write passes, unless `may_write` returns False for it.
+
+        `renew` asks for a write of the Lease.
+        """
+        self._may_write = may_write
         self._election = election
         self._renew = renew
         self.inherited = InFlight() if election is None else inherited
@@ -88,6 +93,8 @@ class Term:
             ConflictError: the term has ended.
         """
         election, loop = self._election, asyncio.get_running_loop()
+        if self._may_write is not None and not await self._may_write():
+            self.end()
         while not self.ended.is_set():
             if election is None or (
                 election.is_active(now=loop.time())

@@ -72,6 +72,9 @@ class MemoryApi:
         self._publish(plural, old, new)
         return encode(new)
 
+    def count_reconnections(self):
+        return 0
+
     def remove(self, plural, key):
         self.version += 1
         self._publish(plural, self.objects[plural].pop(key), None)

@@ -235,3 +235,21 @@ async def test_stale_objects_of_this_node_are_deleted_at_start(api, namespace):
             async with started(again):
                 await again.until(("node-b", "mail", ()))
             assert again.writes == 1
+
+
+@pytest.mark.rule("K2")
+async def test_an_object_that_a_restore_brings_back_is_deleted_again(api, namespace):
+    async with connect(api.kubeconfig) as client:
+        a = Node(client, namespace, "node-a", await own_pod(client, namespace, "node-a"))
+        async with started(a):  # without its watch, which has lost its connection
+            a.set(WEB, ALL)
+            await a.until(("node-a", "web", ()))
+            a.set(WEB, None)
+            for is_restored in (True, False):
+                async with asyncio.timeout(15):
+                    while a.reconciler.is_reported(WEB):  # noqa: ASYNC110
+                        await asyncio.sleep(0.01)
+                if is_restored:
+                    a.cache.set_checked(is_checked=False)
+                    a.cache.set_checked(is_checked=True)  # the list still shows it
+                    assert a.reconciler.is_reported(WEB)

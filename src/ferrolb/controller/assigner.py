@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.announce import View
+from ferrolb.controller.checks import Checks
 from ferrolb.controller.coverage import CoverageReporter
 from ferrolb.controller.fence import fence_services
 from ferrolb.controller.node_addresses import NodeAddresses
@@ -50,10 +52,11 @@ from ferrolb.telemetry import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import AsyncIterator, Iterable
 
     from ferrolb.controller.options import ControllerOptions
     from ferrolb.controller.term import Term
+    from ferrolb.converge import Outcome
     from ferrolb.kube import ApiClient, Change, NamespaceObject, RawObject, ServiceObject
     from ferrolb.model import PoolSet, ServiceKey
 
@@ -88,6 +91,9 @@ class Assigner:
         self._term: Term | None = None
         self.overruled = asyncio.Event()
         self.watches = Watches(namespace=options.namespace)
+        self._checks = Checks(self.watches.for_assignment(), self._adopt_again)
+        # `Checks.losses` at the start of each running pass
+        self._passes: dict[tuple[str, str], int] = {}
         self._engine = self._make_engine()
         self._recording = Recording(decisions, self._engine, self.watches.services)
         writer = self._writer = StatusWriter(client, metrics=self._metrics)
@@ -151,7 +157,7 @@ class Assigner:
             recorder=self._recorder,
             metrics=self._metrics,
             signals=signals,
-            guard=lambda obj, outcome: self._own_term().writing(obj, outcome),
+            guard=self._writing,
             record=self._recording.on_outcome,
         )
 
@@ -206,6 +212,7 @@ class Assigner:
         services = self.watches.services
         fenced = await fence_services(term, services, self._writer, lb_class=self._options.lb_class)
         await check_pool_definition(self._client, self.watches)
+        await self._checks.wait()
         self._term = term
         self._node_addresses.load()
         self._pools.load()
@@ -219,6 +226,21 @@ class Assigner:
         get_logger().info(
             "started", services=len(services), pools=len(self.watches.pools), fenced=fenced
         )
+
+    def _adopt_again(self) -> None:
+        """Adopt what the lists after a lost connection have shown, before anything is assigned."""
+        if self._term is None:
+            return
+        self._pools.load()
+        self._wake(self._engine.adopt(service_from(obj) for obj in self.watches.services.values()))
+        self._trigger.touched(self._engine.pools_touched())
+
+    @asynccontextmanager
+    async def _writing(self, obj: ServiceObject, outcome: Outcome) -> AsyncIterator[None]:
+        async with self._own_term().writing(obj, outcome):
+            # the wait for the Lease may have lasted through a whole outage
+            self._checks.require_unchanged(self._passes[outcome.key])
+            yield
 
     def _own_term(self) -> Term:
         if self._term is None:
@@ -244,9 +266,15 @@ class Assigner:
         self._recorder.hasten()
 
     async def _reconcile_service(self, key: tuple[str, str]) -> RequeueAfter | None:
-        return await self._services.reconcile(key)
+        await self._checks.wait()
+        self._passes[key] = self._checks.losses
+        try:
+            return await self._services.reconcile(key)
+        finally:
+            del self._passes[key]
 
     async def _reconcile_counters(self, name: str) -> RequeueAfter | None:
+        await self._checks.wait()
         await self._own_term().permit()
         return await self._counters.reconcile(name)
 

@@ -89,7 +89,9 @@ class Watches(ConfigurationCaches):
         on_return: Callable[[], None],
     ) -> Follower:
         """Start every reflector in `group`; `on_return` as for `Follower`."""
-        follower = Follower(client, group, metrics=metrics, on_return=on_return)
+        follower = Follower(
+            client, group, metrics=metrics, on_return=on_return, checks_first=self.for_assignment()
+        )
         follow = follower.follow
         everywhere = ReflectorOptions()
         optional = ReflectorOptions(namespace=self.namespace, optional=True)

@@ -7,7 +7,7 @@ has; only if not, it loses them and gets others.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ferrolb.converge import notes
 from ferrolb.converge.giving import Giver
@@ -34,10 +34,6 @@ if TYPE_CHECKING:
     from ferrolb.converge.situation import Situation
     from ferrolb.ipam import Allocator
     from ferrolb.model import EventNote, IPAddress, PoolName, PoolSet, RequestedAddress, Service
-
-_HELD_BY_OTHERS: Final = frozenset(
-    {Reason.ADDRESS_IN_USE, Reason.SHARING_REFUSED, Reason.PORT_IN_USE}
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -75,15 +71,16 @@ class Pass:
         self._pools = pools
         self._situation = situation
         self._judge = Judge(self._request, allocator, pools, situation)
-        self._never_held = frozenset(
-            ip
+        self._contested = {
+            ip: allocator.holders(ip)
             for ip in addresses_in(self._request.status)
             if not allocator.is_user(service.key, ip)
-        )
+            and allocator.holders(ip)
+            and allocator.conflict(self._request.claim, [ip]) is not None
+        }
         self._new_events: list[EventNote] = []
         self._standing_events: list[EventNote] = []
         self._waits = NOTHING
-        self._is_lost_to_others = False
 
     def adopt(self) -> bool:
         """Let the Service hold what its status says, if that is legal; return whether it is."""
@@ -186,7 +183,6 @@ class Pass:
             if ips == self._request.status and judged.refused is not None:
                 text = self._explained(judged.refused, addresses_in(ips))
                 self._new_events.append(notes.clear_assignment(self._request.claim.key, text))
-                self._is_lost_to_others = judged.refused.reason in _HELD_BY_OTHERS
         return False
 
     def _candidates(self) -> Iterator[Sequence[RequestedAddress]]:
@@ -221,7 +217,6 @@ class Pass:
             return False
         self._allocator.hold_in_doubt(self._request.claim, held)
         self._new_events.clear()
-        self._is_lost_to_others = False
         return True
 
     # step 8: what else to do for a Service that keeps its addresses
@@ -327,8 +322,11 @@ class Pass:
         held = self._allocator.allocations.get(self._request.claim.key)
         ips = held.ips if held is not None else ()
         if (held is None or held.is_doubtful) and self._judge.is_status_foreign():
-            is_untouched, self._is_lost_to_others = True, False
+            is_untouched = True
             self._new_events.clear()
+        duplicates = {} if is_untouched else self._contested
+        if duplicates and self._situation.namespace:
+            self._new_events.append(notes.duplicate_address(duplicates))
         if ips and not is_untouched:
             self._note_assigned(ips)
         return Decision(
@@ -344,7 +342,7 @@ class Pass:
             waits=self._waits,
             wanted_pool=self._request.wish.pool,
             is_requested=bool(self._request.wish.ips),
-            duplicates=self._never_held if self._is_lost_to_others else frozenset(),
+            duplicates=frozenset(duplicates),
             is_untouched=is_untouched,
         )
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.converge.adoption import adopt_all, is_settled
 from ferrolb.converge.decision import Decision, Pass
 from ferrolb.converge.memory import Former, MissingPools, Unconfirmed, Written
 from ferrolb.converge.outcome import Outcome, differs, untouched
@@ -125,41 +126,40 @@ class Engine:
         )
         return frozenset(concerned)
 
-    def adopt(self, services: Iterable[Service]) -> None:
+    def adopt(self, services: Iterable[Service]) -> frozenset[ServiceKey]:
         """Adopt every legal assignment there is, before anything is assigned or cleared.
 
-        Where two Services hold one address unlawfully the older one is adopted, of two of one
-        age the one with the smaller uid. An address that stands in a status and is not adopted
-        is not assigned until it has gone from there.
+        `services` are all that exist. An address that stands in a status and is not adopted is not
+        assigned until it has gone from there. Call it again whenever the statuses may have changed
+        unseen; it returns the Services to wake.
         """
         if self._pools is None:
-            return
-        handled = []
-        for service in services:
-            is_handled = self._is_handled(service)
-            self._allocator.set_foreign(
-                service.key, uses_of_service(service, is_handled=is_handled)
-            )
-            if is_handled:
-                handled.append(service)
-        handled.sort(key=_seniority)
-        doubtful = [
-            service
-            for service in handled
-            if service.addresses_in_status
-            and not Pass(service, self._allocator, self._pools).adopt()
-        ]
-        if self._takeaway_delay_s:
-            for service in doubtful:
-                Pass(service, self._allocator, self._pools).adopt_in_doubt()
-            for service in handled:
-                if (wanted := wish_of(service).pool) is not None:
-                    # it asked for that pool before the start, so it has not changed its request
-                    self._known[service.key] = _Known(wanted_pool=wanted)
-        for service in handled:
-            self._mark_leaving(service)
-        self._allocator.changes()
+            return frozenset()
+        allocator = self._allocator
+        woken: set[ServiceKey] = set()
+        by_key = {service.key: service for service in services}
+        for key in (allocator.allocations.keys() | allocator.leavers()) - by_key.keys():
+            woken |= self.forget(key)
+        unsettled = []
+        for service in by_key.values():
+            woken |= self.set_uses(service)
+            if not self._is_handled(service):
+                woken |= self._let_go(service, frozenset()).wake
+            elif not is_settled(service, allocator):
+                unsettled.append(service)
+            if not self._is_adopted and self._takeaway_delay_s and self._is_handled(service):
+                self._keep_wanted_pool(service)
+        adopt_all(unsettled, allocator, self._pools, is_patient=self._takeaway_delay_s > 0)
+        for service in unsettled:
+            self._mark_leaving(service, self._unconfirmed.get(service.key))
+            self._written.forget_versions(service.key)
         self._is_adopted = True
+        return self._woken().union(woken, (service.key for service in unsettled))
+
+    def _keep_wanted_pool(self, service: Service) -> None:
+        if (wanted := wish_of(service).pool) is not None:
+            # it asked for that pool before the start, so it has not changed its request
+            self._known[service.key] = _Known(wanted_pool=wanted)
 
     def set_node(
         self, node: NodeName, addresses: Iterable[RequestedAddress]
@@ -389,11 +389,6 @@ class Engine:
 
     def _woken(self) -> frozenset[ServiceKey]:
         return frozenset(self._waiting.woken_by(self._allocator.changes()))
-
-
-def _seniority(service: Service) -> tuple[bool, float, str]:
-    created = service.created
-    return (created is None, created.timestamp() if created is not None else 0.0, service.uid)
 
 
 def _sooner(one: float | None, other: float | None) -> float | None:

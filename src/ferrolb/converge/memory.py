@@ -89,6 +89,11 @@ class Written:
         """Return the version for each address that is known."""
         return self._versions.get(key, _NOTHING)
 
+    def forget_versions(self, key: ServiceKey) -> None:
+        """Keep only which addresses were written: the server may have lost those writes."""
+        if key in self._versions:
+            self._versions[key] = dict.fromkeys(self._versions[key], 0)
+
     def drop(self, key: ServiceKey) -> None:
         """Forget a Service."""
         self._versions.pop(key, None)

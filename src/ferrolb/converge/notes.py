@@ -21,7 +21,7 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ferrolb.ipam import ForeignUse, Refused
     from ferrolb.model import IPAddress, PoolName, PoolSet, RequestedAddress, Withheld
@@ -147,6 +147,19 @@ def address_in_use(uses: Sequence[ForeignUse]) -> EventNote:
     if len(told) > _MAX_USES:
         told[_MAX_USES:] = [f"and {len(told) - _MAX_USES} more"]
     return _warn("AddressInUse", "; ".join(told))
+
+
+def duplicate_address(holders: Mapping[IPAddress, Collection[ServiceKey]]) -> EventNote:
+    """Say that the status showed addresses which other Services hold, and which these are."""
+    told = [
+        f"{quote(ip)} was also assigned to {min(keys)}, which keeps it"
+        for ip, keys in holders.items()
+    ]
+    return _warn(
+        "DuplicateAddress",
+        f"{'; '.join(told)}. The two may not share it, so it is removed from this Service. The "
+        "usual causes are a restored backup, and another program that writes the status",
+    )
 
 
 def link_local(ips: Sequence[IPAddress]) -> EventNote:

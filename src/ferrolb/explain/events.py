@@ -33,7 +33,7 @@ def last_announcer(snapshot: Snapshot, service: Service) -> str:
 def only_in_events(decisions: Decisions, service: Service) -> Iterator[Finding]:
     """Yield what the programs report in no other way; mere remarks have the severity OK."""
     serious = ("StatusOverwritten", "addressClaimed")
-    for reason in (*serious, "interfacesInOneSubnet", "AddressReplaced"):
+    for reason in (*serious, "interfacesInOneSubnet", "AddressReplaced", "DuplicateAddress"):
         if (event := _newest(decisions.snapshot, service, reason)) is None:
             continue
         message, age = text_at(event, "message"), age_s(decisions.snapshot, _time(event))

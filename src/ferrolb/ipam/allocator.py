@@ -337,6 +337,10 @@ class Allocator:
         """Return what `set_leaving` said last."""
         return self._leaving.get(key, ())
 
+    def leavers(self) -> frozenset[ServiceKey]:
+        """Return the Services that are leaving an address."""
+        return frozenset(self._leaving)
+
     def _record(self, claim: Claim, ips: tuple[IPAddress, ...], pool: PoolName | None) -> None:
         self._put(claim.key, Allocation(ips=ips, pool=pool, terms=claim.terms))
 

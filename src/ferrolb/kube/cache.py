@@ -2,7 +2,8 @@
 
 Versions are compared as integers, within one resource, as Kubernetes promises. They decide which
 of two states of an object is the newer one, since answers to writes and watch events arrive on
-different connections in any order.
+different connections in any order. That holds within one history only: a server that was restored
+from a backup uses versions again. So a list overrules all that was known before it was requested.
 """
 
 from __future__ import annotations
@@ -87,10 +88,14 @@ class Cache(Generic[T]):
         self._handlers: list[Handler[T]] = []
         # every event up to this version has been applied
         self._seen = 0
-        # objects whose version belongs to a history that the server has lost
+        # objects whose version may belong to a history that the server has lost
         self._outdated: set[ObjectKey] = set()
         self.synced = asyncio.Event()
         """Set by a complete list, cleared by `Follower.list_again`. See `Need.FOR_READINESS`."""
+        self.is_checked = True
+        """False from a lost connection until the next complete list: the server may have been
+        restored from a backup, and hold something else."""
+        self._check_handlers: list[Callable[[], None]] = []
         self.is_absent = False
         """The resource does not exist or may not be read, and is taken as empty."""
         self.is_polled = False
@@ -129,6 +134,10 @@ class Cache(Generic[T]):
         """Call `handler` on each change from now on."""
         self._handlers.append(handler)
 
+    def subscribe_to_checks(self, handler: Callable[[], None]) -> None:
+        """Call `handler` on each change of `is_checked` from now on."""
+        self._check_handlers.append(handler)
+
     def put_written(self, obj: T) -> bool:
         """Put in the answer to a write of ours; return whether it was news.
 
@@ -153,6 +162,21 @@ class Cache(Generic[T]):
         """Record whether the reflector lists from time to time instead of watching."""
         self.is_polled = is_polled
 
+    def set_checked(self, *, is_checked: bool) -> None:
+        """Record that a connection was lost, or that the list after it is complete."""
+        if is_checked == self.is_checked:
+            return
+        self.is_checked = is_checked
+        if not is_checked:
+            self.forget_versions()
+        for handler in self._check_handlers:
+            handler()
+
+    def forget_versions(self) -> None:
+        """Let whatever the server says next replace what is known now, whichever version it has."""
+        self._outdated.update(self._objects)
+        self._seen = 0
+
     def start_list(self, resource_version: str) -> None:
         """Prepare for the objects of a list of this version.
 
@@ -172,6 +196,9 @@ class Cache(Generic[T]):
         """Put in an object from a list or a watch; return whether it was news."""
         key, version = key_of(obj), version_of(obj.metadata.resourceVersion)
         if self._is_stale(key, version):
+            return False
+        if key in self._outdated and key not in self._unreadable and obj == self._objects[key]:
+            self._outdated.remove(key)
             return False
         self._store(key, obj, Origin.SERVER)
         return True

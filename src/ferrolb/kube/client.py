@@ -172,26 +172,32 @@ class ApiClient:
         self._prefix = httpx2.URL(access.server).raw_path.decode("ascii").rstrip("/")
         # header `Date` of the last answer, and when it came
         self._date = ("", 0.0)
+        self._lanes = Lanes(
+            partial(new_lane, access, idle_s=self._settings.idle_s),
+            max_idle=self._settings.max_idle_connections,
+            idle_s=self._settings.idle_s,
+            identity=access.current_tls,
+        )
+        self._multiplexer = Multiplexer(
+            self._lanes,
+            partial(
+                connect_http2, access, longest_s=_CONNECTING * self._settings.request_timeout_s
+            ),
+            ping_s=self._settings.ping_s,
+            identity=access.current_tls,
+        )
         self._http = httpx2.AsyncClient(
             base_url=access.server,
             auth=access.auth,
             trust_env=False,
             timeout=self._limits(self._settings.request_timeout_s),
             headers=self._headers,
-            transport=Multiplexer(
-                Lanes(
-                    partial(new_lane, access, idle_s=self._settings.idle_s),
-                    max_idle=self._settings.max_idle_connections,
-                    idle_s=self._settings.idle_s,
-                    identity=access.current_tls,
-                ),
-                partial(
-                    connect_http2, access, longest_s=_CONNECTING * self._settings.request_timeout_s
-                ),
-                ping_s=self._settings.ping_s,
-                identity=access.current_tls,
-            ),
+            transport=self._multiplexer,
         )
+
+    def count_reconnections(self) -> int:
+        """Return a number that grows whenever a connection is replaced, also between requests."""
+        return self._multiplexer.connections_made + self._lanes.count_lost()
 
     def _limits(self, read_s: float) -> httpx2.Timeout:
         """Return the library's own limits; `read_s` is the longest wait for a piece of an answer.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -32,8 +33,16 @@ class Follower:
         *,
         metrics: ClientMetrics,
         on_return: Callable[[], None],
+        checks_first: Sequence[Cache[Any]] = (),
+        check_spread_s: Callable[[], float] = lambda: 0.0,
     ) -> None:
-        """`on_return` is called, once for each resource, when the API is back after an outage."""
+        """`on_return` is called, once for each resource, when the API is back after an outage.
+
+        After a lost connection the caches in `checks_first` are listed at once, and the others
+        within the time that `check_spread_s` returns: see `ReflectorOptions`.
+        """
+        self._checks_first = checks_first
+        self._check_spread_s = check_spread_s
         self._client = client
         self._group = group
         self._observer = _Observer(metrics, on_return)
@@ -47,6 +56,11 @@ class Follower:
         options: ReflectorOptions,
     ) -> None:
         """Keep `cache` equal to what the API holds of `resource`."""
+        options = replace(
+            options,
+            checks_first=options.checks_first or cache in self._checks_first,
+            check_spread_s=self._check_spread_s,
+        )
         reflector = Reflector(
             self._client, resource, cache, decode=decode, options=options, observer=self._observer
         )

@@ -11,13 +11,15 @@ Only servers without HTTP/2 need them: see `multiplexer`.
 from __future__ import annotations
 
 import asyncio
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING, Self, cast
 
 import httpx2
 from typing_extensions import override
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
+    from collections.abc import Awaitable, Callable
+
+    from httpcore2 import AsyncNetworkStream
 
 
 class Lanes(httpx2.AsyncBaseTransport):
@@ -47,6 +49,16 @@ class Lanes(httpx2.AsyncBaseTransport):
         self._closing: asyncio.Task[None] | None = None
         self._busy: dict[httpx2.AsyncBaseTransport, object] = {}
         self._is_closed = False
+        # of the idle lanes whose last answer was complete, so that they should be connected
+        self._kept: dict[httpx2.AsyncBaseTransport, AsyncNetworkStream] = {}
+        self._lost = 0
+
+    def count_lost(self) -> int:
+        """Return how many idle connections the server has closed so far."""
+        for lane in [lane for lane, stream in self._kept.items() if _is_ended(stream)]:
+            del self._kept[lane]
+            self._lost += 1
+        return self._lost
 
     @override
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
@@ -55,9 +67,12 @@ class Lanes(httpx2.AsyncBaseTransport):
         if identity is not self._current:
             self._current = identity
             outdated, self._idle = self._idle, {}
+            self._kept.clear()
             for lane in outdated:
                 await lane.aclose()
         lane = self._idle.popitem()[0] if self._idle else self._new_lane()
+        if (kept := self._kept.pop(lane, None)) is not None and _is_ended(kept):
+            self._lost += 1
         self._busy[lane] = identity
         try:
             response = await lane.handle_async_request(request)
@@ -66,7 +81,10 @@ class Lanes(httpx2.AsyncBaseTransport):
             raise
         # an asynchronous transport has no other
         stream = cast("httpx2.AsyncByteStream", response.stream)
-        response.stream = _LaneStream(stream, lambda: self._leave(lane))
+        connection = response.extensions.get("network_stream")
+        body = response.stream = _LaneStream(
+            stream, lambda: self._leave(lane, connection if body.is_complete else None)
+        )
         return response
 
     @override
@@ -78,10 +96,13 @@ class Lanes(httpx2.AsyncBaseTransport):
         lanes = [*self._idle, *self._busy]
         self._idle.clear()
         self._busy.clear()
+        self._kept.clear()
         for lane in lanes:
             await lane.aclose()
 
-    async def _leave(self, lane: httpx2.AsyncBaseTransport) -> None:
+    async def _leave(
+        self, lane: httpx2.AsyncBaseTransport, connection: AsyncNetworkStream | None = None
+    ) -> None:
         if self._is_closed:
             await lane.aclose()
             return
@@ -90,6 +111,8 @@ class Lanes(httpx2.AsyncBaseTransport):
         identity = self._busy.pop(lane)
         if identity is self._current and len(self._idle) < self._max_idle:
             self._idle[lane] = asyncio.get_running_loop().time()
+            if connection is not None:
+                self._kept[lane] = connection
             if self._closing is None:
                 self._closing = asyncio.create_task(self._close_unused(), name="idle connections")
         else:
@@ -103,8 +126,14 @@ class Lanes(httpx2.AsyncBaseTransport):
                 await asyncio.sleep(left_s)
             else:
                 del self._idle[lane]
+                self._kept.pop(lane, None)
                 await lane.aclose()
         self._closing = None
+
+
+def _is_ended(connection: AsyncNetworkStream) -> bool:
+    """Between requests a server sends nothing but the end of the connection."""
+    return bool(connection.get_extra_info("is_readable"))
 
 
 class _LaneStream(httpx2.AsyncByteStream):
@@ -114,11 +143,20 @@ class _LaneStream(httpx2.AsyncByteStream):
         self, inner: httpx2.AsyncByteStream, closed: Callable[[], Awaitable[None]]
     ) -> None:
         self._inner = inner
+        self._chunks = aiter(inner)
         self._closed = closed
+        self.is_complete = False
 
     @override
-    def __aiter__(self) -> AsyncIterator[bytes]:
-        return aiter(self._inner)
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> bytes:
+        try:
+            return await anext(self._chunks)
+        except StopAsyncIteration:
+            self.is_complete = True
+            raise
 
     @override
     async def aclose(self) -> None:

@@ -54,9 +54,10 @@ class LeaseStore:
         )
 
     async def watch(self, on_version: Callable[[str], None]) -> None:
-        """Report each new version, and "" for a deletion, until cancelled."""
+        """Report each new version, and "" for a deletion or a lost connection, until cancelled."""
         cache: Cache[RawObject] = Cache()
         cache.subscribe(lambda one: on_version(one.new.metadata.resourceVersion if one.new else ""))
+        cache.subscribe_to_checks(lambda: on_version(""))
         options = ReflectorOptions(
             namespace=self._namespace, field_selector=f"metadata.name={self._name}", optional=True
         )

@@ -48,6 +48,8 @@ class Multiplexer(httpx2.AsyncBaseTransport):
         self._lanes_until = 0.0
         self._is_closed = False
         self._log: Logger = get_logger()
+        self.connections_made = 0
+        """How many shared connections there have been."""
         self._is_reported = False
         """That the server is spoken to by HTTP/1.1 though it has chosen HTTP/2."""
 
@@ -128,6 +130,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
                 break
             connection = SharedConnection(stream, ping_s=self._ping_s)
             self._connections.append(connection)
+            self.connections_made += 1
             await connection.started()
             if identity is not self._current:  # renewed meanwhile
                 connection.retire()

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, Protocol, TypeVar
@@ -45,6 +46,8 @@ from ferrolb.reconcile import (
 from ferrolb.telemetry import Logger, get_logger
 
 if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
     from ferrolb.kube.definitions import Definition
     from ferrolb.kube.resource import Resource
 
@@ -52,6 +55,9 @@ T = TypeVar("T", bound=ApiObject)
 
 Decode = Callable[[msgspec.Raw], T]
 """Decodes one object; raises `msgspec.DecodeError` or `ValueError` when it cannot."""
+
+_ON_TIME_S: Final = 5.0
+"""A watch that ends this close to its `timeoutSeconds` has ended because its time was over."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,6 +87,11 @@ class ReflectorOptions:
     timing: ReflectorTiming = field(default_factory=ReflectorTiming)
     definition: Definition | None = None
     """For a kind of the configuration: decides what deletions and a 404 mean."""
+    checks_first: bool = False
+    """After a lost connection, list at once: somebody waits for `Cache.is_checked`. Otherwise the
+    watch is resumed first, which costs the server little and is right unless it was restored."""
+    check_spread_s: Callable[[], float] = lambda: 0.0
+    """Returns the time over which the programs of a cluster spread that list."""
 
 
 class Following(Enum):
@@ -173,8 +184,12 @@ class Reflector(Generic[T]):
         self._path = resource.path(self._options.namespace)
         self._field_selector = self._options.field_selector
         self._state: ReflectorState[ObjectKey] = ReflectorState(
-            jitter=half_to_full, timing=self._options.timing
+            jitter=half_to_full,
+            timing=self._options.timing,
+            checks_first=self._options.checks_first,
         )
+        self._reconnections: int | None = None
+        """The client's count when the last watch was accepted; None if that had its full time."""
         self._log: Logger = get_logger(resource=resource.plural)
         self._following = Following.WATCHING
         self._obstacle = ""
@@ -192,8 +207,11 @@ class Reflector(Generic[T]):
                 await self._list(request)
             else:
                 await self._watch(request)
+            self._cache.set_checked(is_checked=self._state.is_checked)
 
     async def _list(self, request: ListPage) -> None:
+        if not request.continue_from:
+            self._cache.forget_versions()
         try:
             body = await self._client.list_page(
                 self._path,
@@ -293,11 +311,7 @@ class Reflector(Generic[T]):
         try:
             async with self._client.stream_watch(self._path, options) as lines:
                 is_open = True
-                self._state.on_open(now=_now())
-                self._on_answer()
-                async for line in lines:
-                    self._take_event(line)
-                    self._enter(Following.WATCHING)
+                await self._follow(lines, timeout_s)
         except ForbiddenError as error:
             if self._options.optional and error.right is not None:
                 self._state.on_unwatchable(now=_now())
@@ -312,8 +326,29 @@ class Reflector(Generic[T]):
         except ApiError as error:
             self._on_error(error)
         else:
-            self._state.on_end(now=_now())
             self._enter(Following.WATCHING)
+
+    async def _follow(self, lines: AsyncIterator[bytes], timeout_s: int) -> None:
+        """Take the events of an accepted watch, until it ends or a check is due."""
+        # A server that shuts down ends its watches in order, and a paused process may find the
+        # next server there without any failed request. Only the new connection shows it.
+        opened_at, before = _now(), self._reconnections
+        self._reconnections = self._client.count_reconnections()
+        self._state.on_open(
+            now=opened_at,
+            is_reconnected=before not in (None, self._reconnections),
+            spread_s=self._options.check_spread_s(),
+        )
+        self._cache.set_checked(is_checked=self._state.is_checked)
+        self._on_answer()
+        with suppress(TimeoutError):
+            async with asyncio.timeout_at(self._state.check_deadline()):
+                async for line in lines:
+                    self._take_event(line)
+                    self._enter(Following.WATCHING)
+            self._state.on_end(now=_now())
+            if abs(_now() - opened_at - timeout_s) < _ON_TIME_S:
+                self._reconnections = None
 
     def _take_event(self, line: bytes) -> None:
         try:
@@ -393,9 +428,11 @@ class Reflector(Generic[T]):
                 if self._definition is not None:
                     self._definition.on_expired()
             case NotFoundError() if self._definition is not None:
-                self._state.on_refused(now=now)
+                self._state.on_undefined(now=now)
                 self._definition.on_undefined()
-            case UnreachableError() | TooManyRequestsError():
+            case TooManyRequestsError():
+                self._state.on_throttled(now=now, at_least_s=error.retry_after_s)
+            case UnreachableError():
                 self._state.on_unreachable(now=now, at_least_s=error.retry_after_s)
             case ServerError() | BadAnswerError():
                 self._state.on_server_error(now=now, at_least_s=error.retry_after_s)

@@ -64,10 +64,12 @@ class Election:
         """As last seen; None until there has been a Lease."""
         self.term: int | None = None
         """The own term. It outlasts an outage in which no other candidate took over."""
+        # the same, as it was stored
+        self._stored: LeaseRecord | None = None
         self._seen_at = 0.0
         self._is_vacant = True
         self._renewed_at = -math.inf
-        self._written_version = ""
+        self._written_version: str | None = None
         # what the Lease may say: it is not known whether an unanswered write has landed
         self._declared: set[InFlight] = set()
 
@@ -81,11 +83,13 @@ class Election:
 
     def on_read(self, record: LeaseRecord, *, now: float, is_holder_dead: bool = False) -> None:
         """Take the Lease as it was read; `is_holder_dead` needs proof, not a time-out."""
-        before = self.record
-        if before is not None and record.version == before.version:
+        before, stored, self._stored = self.record, self._stored, record
+        # not only the version: a server that was restored from a backup uses versions again
+        if before is not None and record == stored:
             record = before
         else:
             self._seen_at = now
+            self._written_version = None
             if before is not None and record.term < before.term:  # an old copy was put back
                 record = replace(record, is_edited=True, in_flight=InFlight(all=True))
             self._declared = {record.in_flight}
@@ -99,6 +103,7 @@ class Election:
         """There is no Lease. An active leader creates it again; the others leave it the time."""
         if self.record is None:
             return
+        self._stored = None
         if self.record.version:
             self._seen_at = now
         self.record = replace(

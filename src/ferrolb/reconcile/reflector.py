@@ -2,10 +2,15 @@
 
 The machine knows nothing of objects, only of keys, versions and time. Requests go out as values;
 what happened comes in by one `on_…` method for each thing that can happen.
+
+After a lost connection the next server may have been restored from a backup. Its versions start
+again from the backup's, and once they have passed ours it resumes our watch without complaint.
+Nothing in its answers shows that, so every lost connection is followed by a list, the *check*.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Hashable, Iterable
 from dataclasses import dataclass, field
 from enum import Enum, auto
@@ -54,6 +59,8 @@ class Input(Enum):
     """The watch could be resumed but brought nothing for too long, or the server failed."""
     STRUCK_OUT = auto()
     """The last strike allowed: perhaps the server does not know our version, or cannot watch."""
+    CHECK_DUE = auto()
+    """It is time for the list that follows a lost connection."""
 
 
 class Pause(Enum):
@@ -76,7 +83,9 @@ TRANSITIONS: Final[dict[tuple[State, Input], tuple[State, Pause]]] = {
     (State.PAGE, Input.GONE): (State.LIST, Pause.BACKOFF),
     (State.PAGE, Input.REFUSED): (State.LIST, Pause.BACKOFF),
     (State.PAGE, Input.ABSENT): (State.LIST, Pause.ABSENT),
-    (State.PAGE, Input.UNREACHABLE): (State.PAGE, Pause.BACKOFF),
+    # the next server may have another history, and take the token all the same
+    (State.PAGE, Input.UNREACHABLE): (State.LIST, Pause.BACKOFF),
+    (State.PAGE, Input.STRIKE): (State.PAGE, Pause.BACKOFF),
     (State.RELIST, Input.PAGE_MORE): (State.PAGE, Pause.NONE),
     (State.RELIST, Input.PAGE_LAST): (State.WATCH, Pause.NONE),
     (State.RELIST, Input.GONE): (State.LIST, Pause.BACKOFF),
@@ -95,6 +104,7 @@ TRANSITIONS: Final[dict[tuple[State, Input], tuple[State, Pause]]] = {
     (State.WATCH, Input.ENDED_EARLY): (State.WATCH, Pause.BACKOFF),
     (State.WATCH, Input.STRIKE): (State.WATCH, Pause.BACKOFF),
     (State.WATCH, Input.STRUCK_OUT): (State.RELIST, Pause.BACKOFF),
+    (State.WATCH, Input.CHECK_DUE): (State.LIST, Pause.NONE),
 }
 """A pair not listed cannot happen: `ReconcileError`."""
 
@@ -105,8 +115,12 @@ these 5 s, as after any outage that lasted no longer. If one task asked for all 
 save requests while the API is away, when they cost it nothing, and none when it is back."""
 
 MAX_STRIKES: Final = 2
-"""A server restored from a backup accepts our version, which lies in its future, and says nothing
-for ever. More strikes notice that later; fewer make a server without bookmarks list oftener."""
+"""Watches in a row that may be unreadable or silent. More strikes notice a broken watch later;
+fewer make a server without bookmarks list oftener."""
+
+DEFAULT_CHECKS: Final = Backoff(base_s=0.2, cap_s=120.0)
+"""Behind a balancer that cuts every connection after some seconds, a list follows every one to two
+minutes, not every cut. A restore is noticed that late there."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,6 +138,10 @@ class ReflectorTiming:
     absent_grace_s: float = 30.0
     """How long objects are kept while their resource seems absent: servers that start, or roles
     that are being replaced, answer so for a moment."""
+    checks: Backoff = DEFAULT_CHECKS
+    """From the resumed watch to the check; it grows with each check of a series."""
+    calm_s: float = 600.0
+    """So long without a check ends a series."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,8 +186,12 @@ class ListComplete(Generic[K]):
 class ReflectorState(Generic[K]):
     """One reflector: `request`, then report what happened, and again from the start."""
 
-    def __init__(self, *, jitter: Jitter, timing: ReflectorTiming | None = None) -> None:
+    def __init__(
+        self, *, jitter: Jitter, timing: ReflectorTiming | None = None, checks_first: bool = False
+    ) -> None:
+        """With `checks_first` the check replaces the resumed watch; else it follows a bit later."""
         self._jitter = jitter
+        self._checks_first = checks_first
         self._timing = timing or ReflectorTiming()
         self._state = State.LIST
         self._not_before = 0.0
@@ -187,6 +209,25 @@ class ReflectorState(Generic[K]):
         self._opened_at: float | None = None
         self._has_progress = False
         self._absent_since: float | None = None
+        self._is_checked = True
+        # no watch has been accepted since the last list
+        self._is_newly_listed = False
+        self._needs_check = False
+        self._check_at = math.inf
+        self._checks = 0
+        self._checked_at = -math.inf
+
+    @property
+    def is_checked(self) -> bool:
+        """Whether what is known stems from the server's present history.
+
+        It is false from a lost connection or an expired version until the next complete list.
+        """
+        return self._is_checked
+
+    def check_deadline(self) -> float | None:
+        """Return when an open watch has to be closed, so that `request` can ask for the check."""
+        return None if self._check_at == math.inf else self._check_at
 
     @property
     def resource_version(self) -> str:
@@ -201,6 +242,11 @@ class ReflectorState(Generic[K]):
         """Return the request to make, None before `next_deadline`."""
         if now < self._not_before:
             return None
+        is_due = now >= self._check_at or (self._checks_first and not self._is_checked)
+        if self._state is State.WATCH and is_due:
+            self._checks += 1
+            self._checked_at = now
+            self._enter(Input.CHECK_DUE, now)
         if self._state is State.WATCH:
             self._opened_at = None
             self._has_progress = False
@@ -209,7 +255,8 @@ class ReflectorState(Generic[K]):
             self._seen.clear()
             self._token = ""
         if self._state is State.RELIST:
-            return ListPage("", is_paged=False, resource_version=self._version)
+            oldest = "" if self._checks_first else self._version
+            return ListPage("", is_paged=False, resource_version=oldest)
         return ListPage(self._token, self._is_paged)
 
     def on_page(self, page: Page[K], *, known: Iterable[K], now: float) -> ListComplete[K] | None:
@@ -229,6 +276,7 @@ class ReflectorState(Generic[K]):
         self._is_paged = True
         self._strikes = 0
         self._is_version_known = True
+        self._end_check()
         return ListComplete(self._version, vanished)
 
     def on_absent(self, *, known: Iterable[K], now: float) -> ListComplete[K] | None:
@@ -243,13 +291,20 @@ class ReflectorState(Generic[K]):
             self._enter(Input.REFUSED, now)
             return None
         self._enter(Input.ABSENT, now)
+        self._end_check()
         return ListComplete("", gone)
+
+    def on_undefined(self, *, now: float) -> None:
+        """The server does not know the resource, so there is nothing to check against."""
+        self._end_check()
+        self._enter(Input.REFUSED, now)
 
     def on_gone(self, *, now: float) -> None:
         """410, as status of a list or a watch or as an ERROR event of a watch."""
         if self._state is State.PAGE:
             # listing takes longer than the server keeps versions: take it in one piece
             self._is_paged = False
+        self._is_checked = False
         self._enter(Input.GONE, now)
 
     def on_refused(self, *, now: float) -> None:
@@ -261,11 +316,20 @@ class ReflectorState(Generic[K]):
         self._enter(Input.ABSENT, now)
 
     def on_unreachable(self, *, now: float, at_least_s: float = 0.0) -> None:
-        """No answer, a connection that broke, or a server that asks for `at_least_s` of rest."""
+        """No answer, or a connection that broke."""
+        self._forgive(now)
+        self._doubt()
+        self._is_checked = False
+        self._failing_since = None
+        self._enter(Input.UNREACHABLE, now, at_least_s=at_least_s)
+
+    def on_throttled(self, *, now: float, at_least_s: float = 0.0) -> None:
+        """429: the server is busy, or it is starting, or rebuilding its cache from etcd."""
         self._forgive(now)
         self._doubt()
         self._failing_since = None
-        self._enter(Input.UNREACHABLE, now, at_least_s=at_least_s)
+        happened = Input.STRIKE if self._state is State.PAGE else Input.UNREACHABLE
+        self._enter(happened, now, at_least_s=at_least_s)
 
     def on_server_error(self, *, now: float, at_least_s: float = 0.0) -> None:
         """The server answered that it could not."""
@@ -282,10 +346,21 @@ class ReflectorState(Generic[K]):
         else:
             self._enter(Input.STRIKE, now, at_least_s=at_least_s)
 
-    def on_open(self, *, now: float) -> None:
-        """The watch was accepted."""
+    def on_open(self, *, now: float, is_reconnected: bool = False, spread_s: float = 0.0) -> None:
+        """The watch was accepted.
+
+        Args:
+            now: monotonic seconds.
+            is_reconnected: the connection of the last watch has gone, although no request failed.
+            spread_s: a check may wait this much longer, so that many programs do not list at once.
+        """
         self._opened_at = now
         self._failing_since = None
+        if self._needs_check or (is_reconnected and not self._is_newly_listed):
+            self._is_checked = False
+        self._is_newly_listed = False
+        if not self._is_checked and self._check_at == math.inf:
+            self._check_at = now + self._check_delay_s(now, spread_s)
 
     def on_progress(self, resource_version: str, *, now: float) -> None:
         """The watch brought an object or a bookmark of this version."""
@@ -323,6 +398,23 @@ class ReflectorState(Generic[K]):
         """The next server to answer may have been restored from a backup."""
         self._is_version_known = False
         self._is_quiet = False
+        self._needs_check = True
+        # where lists work and watches do not, the last list is the best that can be had
+        self._is_checked = self._is_checked and self._is_newly_listed
+        if self._opened_at is None:
+            self._check_at = math.inf  # else all checks would be due when an outage ends
+
+    def _check_delay_s(self, now: float, spread_s: float) -> float:
+        if self._checks_first:
+            return 0.0
+        if now - self._checked_at >= self._timing.calm_s:
+            self._checks = 0
+        return self._timing.checks.delay_s(self._checks + 1, self._jitter) + self._jitter(spread_s)
+
+    def _end_check(self) -> None:
+        self._is_checked = self._is_newly_listed = True
+        self._needs_check = False
+        self._check_at = math.inf
 
     def _is_failing_for_long(self, now: float) -> bool:
         if self._failing_since is None:

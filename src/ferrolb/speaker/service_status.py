@@ -112,6 +112,7 @@ class ServiceStatusReconciler:
         )
         self._owner: PodOwner | None = None
         statuses.subscribe(self._on_change)
+        statuses.subscribe_to_checks(self._on_check)
 
     def touch(self, key: ServiceKey) -> None:
         """Ask for a pass: what this node announces for the Service has changed."""
@@ -149,6 +150,15 @@ class ServiceStatusReconciler:
         for key in keys:
             if is_mine or self._announced(key) is not None:
                 self._driver.add(key)
+
+    def _on_check(self) -> None:
+        """Count what the list has shown: a restored backup brings deleted objects back."""
+        if self._statuses.is_checked and self._gone:
+            back = [obj for obj in self._statuses.values() if obj.metadata.uid in self._gone]
+            self._gone.clear()
+            for obj in back:
+                if (key := service_of(obj, node=self._node)) is not None:
+                    self._driver.add(key)
 
     def _objects(self, key: ServiceKey) -> list[ServiceStatusObject]:
         return [obj for obj in self._index.get(key) if obj.metadata.uid not in self._gone]

@@ -60,6 +60,10 @@ if TYPE_CHECKING:
 _LOAD_BALANCERS: Final = "spec.type=LoadBalancer"
 """Served since Kubernetes 1.31; an older API server answers 400, and all Services are listed."""
 
+CHECK_SPREAD_S: Final = 0.1
+"""Seconds per Node until a speaker lists again after a lost connection, at most. All speakers lose
+theirs together; so at most about 20 of them list in one second, however large the cluster is."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Watches(ConfigurationCaches):
@@ -97,7 +101,13 @@ class Watches(ConfigurationCaches):
         on_return: Callable[[], None],
     ) -> None:
         """Start every reflector in `group`; `on_return` as for `Follower`."""
-        follower = Follower(client, group, metrics=metrics, on_return=on_return)
+        follower = Follower(
+            client,
+            group,
+            metrics=metrics,
+            on_return=on_return,
+            check_spread_s=lambda: len(self.nodes) * CHECK_SPREAD_S,
+        )
         follow = follower.follow
         namespace = options.namespace
         everywhere = ReflectorOptions()

@@ -183,8 +183,8 @@ async def judge(maps: Maps) -> None:
     [
         ({"type": "WatchEnd"}, 0),
         ({"type": "WatchError"}, 1),
-        ({"type": "WatchError", "code": 500}, 0),
-        ({"type": "Cut", "where": "InBody"}, 0),
+        ({"type": "WatchError", "code": 500}, 1),
+        ({"type": "Cut", "where": "InBody"}, 1),
         ({"type": "WatchStall", "seconds": 30}, 0),
     ],
     ids=str,
@@ -197,6 +197,7 @@ async def test_a_running_watch_that_meets_a_fault_loses_nothing(gated, faults, a
         rule = faults.add(action)
         assert faults.acted(rule) == 1, "the watch was open when the rule came"
         await judge(maps)
+        await until(lambda: maps.cache.is_checked, "no list after the fault")
         assert (maps.observer.relists > 0) == (relists > 0)
 
 

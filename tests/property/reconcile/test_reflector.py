@@ -195,5 +195,5 @@ def test_faults_that_never_end_do_not_make_a_storm(refusals: list[bool], seed: i
         if follower.position is not None:
             follower.step("cut")
         step += 1
-    # the waits reach their cap of 15 s, half of it at least
-    assert follower.requests <= 2 * 600 / 7.5 + 40
+    # the waits reach their cap of 5 s, half of it at least
+    assert follower.requests <= 600 / 2.5

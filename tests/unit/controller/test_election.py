@@ -179,6 +179,15 @@ def test_a_late_answer_does_not_extend_the_lease():
     assert not election.is_active(now=10)
 
 
+@pytest.mark.rule("HA-3")
+def test_another_holder_is_seen_although_a_restore_gave_its_lease_the_same_version():
+    election = Election("a", duration_s=15)
+    election.on_written(LeaseRecord(holder="a", version="7"), sent_at=0, now=0)
+    election.on_read(LeaseRecord(holder="b", term=1, version="7"), now=1)
+    assert not election.is_active(now=1)
+    assert election.propose(now=15.9) is None
+
+
 def test_an_outage_pauses_a_single_leader_without_ending_its_term():
     async def main():
         leader = Replica(Server(), "a")

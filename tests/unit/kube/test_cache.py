@@ -139,6 +139,14 @@ def test_list_older_than_what_was_seen_overrides_it(cache):
     assert cache.put_written(obj("c", 8))
 
 
+def test_own_writes_count_between_a_lost_connection_and_the_list(cache):
+    cache.start_list("50")
+    cache.put(obj("a", 40))
+    cache.set_checked(is_checked=False)
+    assert cache.put_written(obj("a", 8))
+    assert cache.put_written(obj("b", 9))
+
+
 def test_advance_never_goes_back(cache):
     cache.advance("9")
     cache.advance("4")

@@ -31,6 +31,7 @@ TIMING = ReflectorTiming(
     absent_grace_s=0.03,
 )
 OPTIONS = ReflectorOptions(timing=TIMING)
+LARGE_CLUSTER = replace(OPTIONS, check_spread_s=lambda: 100.0)
 
 
 class Observer:
@@ -152,11 +153,11 @@ async def test_server_down_at_start_is_waited_for(api):
         await api.until(lambda: len(cache) == 1)
 
 
-async def test_server_that_comes_back_is_watched_again_without_a_list(api):
+async def test_server_that_comes_back_is_watched_again_before_it_is_listed(api):
     api.put("a")
     observer = Observer()
     with capture_logs() as logs:
-        async with reflecting(api, observer=observer) as (cache, _):
+        async with reflecting(api, LARGE_CLUSTER, observer=observer) as (cache, _):
             await api.until(lambda: api.open)
             assert observer.returns == 0
             await api.stop()
@@ -174,7 +175,7 @@ async def test_watch_that_a_balancer_cuts_is_no_outage(api):
     """What has failed would otherwise be tried again each time."""
     observer = Observer()
     with capture_logs() as logs:
-        async with reflecting(api, observer=observer) as (cache, _):
+        async with reflecting(api, LARGE_CLUSTER, observer=observer) as (cache, _):
             for count in range(1, 6):
                 await api.until(lambda count=count: len(api.of_kind("watch")) == count and api.open)
                 api.cut_watches()
@@ -309,7 +310,7 @@ async def test_junk_on_the_stream_ends_in_a_new_list(api, junk):
 
 async def test_silent_watch_after_trouble_is_resumed_then_listed_again(api):
     api.put("a")
-    async with reflecting(api, replace(OPTIONS, silence_s=0.03)):
+    async with reflecting(api, replace(LARGE_CLUSTER, silence_s=0.03)):
         await api.until(lambda: api.open)
         api.cut_watches()
         await api.until(lambda: len(api.of_kind("list")) == 2)
@@ -331,7 +332,7 @@ async def test_quiet_resource_is_not_listed_again(api):
 
 async def test_watches_answered_503_go_on_where_they_were(api):
     api.put("a")
-    async with reflecting(api) as (cache, _):
+    async with reflecting(api, LARGE_CLUSTER) as (cache, _):
         await api.until(lambda: api.open)
         api.answer_next("watch", *[status(503)] * 20)
         api.put("b")
@@ -358,7 +359,7 @@ async def test_server_that_is_behind_our_version_is_listed_anew(api):
     """A real API server answers 504 with this cause when it was restored from a backup."""
     api.put("a")
     behind = status(504, "Timeout", details={"causes": [{"reason": "ResourceVersionTooLarge"}]})
-    async with reflecting(api) as (cache, _):
+    async with reflecting(api, LARGE_CLUSTER) as (cache, _):
         for expected in (1, 2):
             await api.until(lambda expected=expected: len(api.of_kind("watch")) == expected)
             await api.until(lambda: api.open)
@@ -524,6 +525,44 @@ async def test_server_that_went_back_in_time_is_believed(api):
         await api.until(lambda: not cache.get(("default", "a")).content["spec"]["old"])
         api.put("a", spec={"old": False, "more": 1})
         await api.until(lambda: "more" in cache.get(("default", "a")).content["spec"])
+
+
+@pytest.mark.rule("K2")
+@pytest.mark.parametrize("checks_first", [False, True])
+@pytest.mark.parametrize("is_orderly", [False, True])
+async def test_restored_server_whose_versions_have_caught_up_is_believed(
+    api, is_orderly, checks_first
+):
+    api.put("kept")
+    for name in ("same-version", "lower-version", "lost"):
+        api.put(name, spec="lost")
+    async with reflecting(api, replace(OPTIONS, checks_first=checks_first)) as (cache, changes):
+        await api.until(lambda: api.open)
+        changes.clear()
+        del api.objects["default", "lost"]
+        for name, version in (("same-version", "102"), ("lower-version", "7"), ("back", "8")):
+            api.put(name, spec="restored", metadata={"resourceVersion": version})
+        api.history.clear()
+        connections = set(api.open)
+        if is_orderly:
+            api.end_watches()
+        for connection in connections:
+            connection.close()
+        await api.until(lambda: len(changes) == 4 and cache.is_checked)
+        assert {one.metadata.name: one.content.get("spec") for one in cache.values()} == {
+            "kept": None,
+            **dict.fromkeys(("same-version", "lower-version", "back"), "restored"),
+        }
+    assert "kept" not in [change.key.name for change in changes]
+
+
+async def test_watches_that_end_in_order_cost_no_list_and_hold_nobody_back(api):
+    async with reflecting(api, replace(OPTIONS, checks_first=True)) as (cache, _):
+        cache.subscribe_to_checks(lambda: pytest.fail("held back"))
+        for count in range(1, 5):
+            await api.until(lambda count=count: len(api.of_kind("watch")) == count and api.open)
+            api.end_watches()
+    assert len(api.of_kind("list")) == 1
 
 
 async def test_separators_inside_strings_do_not_split_a_line(api):

@@ -19,6 +19,7 @@ TIMING = ReflectorTiming(
     healthy_after_s=5.0,
     absent_retry_s=60.0,
     absent_grace_s=30.0,
+    checks=Backoff(base_s=100.0, cap_s=400.0),
 )
 
 
@@ -97,15 +98,22 @@ def test_page_token_that_expired_asks_for_everything_at_once_but_only_once():
     assert m.request(now=9.0) == ListPage("", True)
 
 
-def test_page_that_did_not_come_is_asked_for_again():
+def test_page_that_was_throttled_is_asked_for_again():
     m = machine()
     m.request(now=0.0)
     m.on_page(page("a", more="t"), known="", now=0.0)
-    m.on_unreachable(now=0.0)
+    m.on_throttled(now=0.0)
     assert m.request(now=1.0) == ListPage("t", True)
-    m.on_server_error(now=1.0)
-    assert m.request(now=3.0) == ListPage("t", True)
     assert m.on_page(page("b"), known="ab", now=3.0) == ListComplete("10")
+
+
+@pytest.mark.parametrize("fails", [ReflectorState.on_unreachable, ReflectorState.on_server_error])
+def test_pages_from_before_and_after_a_lost_connection_are_not_mixed(fails):
+    m = machine()
+    m.request(now=0.0)
+    m.on_page(page("a", more="t"), known="", now=0.0)
+    fails(m, now=0.0)
+    assert m.request(now=1.0) == ListPage("", True)
 
 
 def test_waits_grow_until_the_watch_works_not_only_the_list():
@@ -286,6 +294,88 @@ def test_server_that_does_not_know_the_version_or_is_too_slow_gives_pages(happen
     assert m.request(now=30.0) == ListPage("", True)
 
 
+LIST = ListPage("", True)
+
+LOSSES = [
+    ReflectorState.on_unreachable,
+    ReflectorState.on_server_error,
+    ReflectorState.on_throttled,
+]
+
+
+def checking_first() -> ReflectorState[str]:
+    m: ReflectorState[str] = ReflectorState(jitter=lambda s: s, timing=TIMING, checks_first=True)
+    m.request(now=0.0)
+    m.on_page(page(), known=(), now=0.0)
+    m.request(now=0.0)
+    return m
+
+
+@pytest.mark.parametrize("loses", [*LOSSES, ReflectorState.on_gone])
+def test_whoever_waits_for_the_check_gets_it_at_once(loses):
+    m = checking_first()
+    m.on_open(now=0.0)
+    loses(m, now=10.0)
+    assert m.request(now=11.0) == LIST
+    m.on_page(page("a", more="t"), known="", now=11.0)
+    assert not m.is_checked
+    m.request(now=11.0)
+    m.on_page(page("b"), known="", now=11.0)
+    assert (m.is_checked, m.request(now=11.0)) == (True, Watch("10"))
+
+
+def test_watch_that_fails_right_after_a_list_holds_nobody_back_until_it_works():
+    m = checking_first()
+    m.on_server_error(now=0.0)
+    assert (m.is_checked, m.request(now=1.0)) == (True, Watch("10"))
+    m.on_open(now=1.0)
+    assert (m.is_checked, m.check_deadline()) == (False, 1.0)
+
+
+def test_missing_resource_holds_nobody_back():
+    m = checking_first()
+    m.on_unreachable(now=0.0)
+    m.request(now=1.0)
+    m.on_undefined(now=1.0)
+    assert m.is_checked
+
+
+@pytest.mark.parametrize("loses", LOSSES)
+def test_others_resume_first_and_spread_their_checks_from_the_end_of_the_outage(loses):
+    m = watching()
+    for now in (0.0, 1000.0):
+        loses(m, now=now)
+        assert m.request(now=now + 9.0) == Watch("10")
+        m.on_open(now=now + 9.0, spread_s=50.0)
+        assert m.check_deadline() == now + 159.0
+        m.on_end(now=now + 20.0)
+        m.request(now=now + 20.0)  # the server goes away before the check
+    assert m.request(now=1159.0) == LIST
+
+
+@pytest.mark.parametrize("is_reconnected", [False, True])
+def test_watch_that_ends_in_order_is_checked_only_if_its_connection_has_gone(is_reconnected):
+    m = watching()
+    m.on_end(now=10.0)
+    m.request(now=10.0)
+    m.on_open(now=10.0, is_reconnected=is_reconnected)
+    assert m.is_checked is not is_reconnected
+
+
+def test_balancer_that_cuts_every_ten_seconds_costs_a_list_every_two_minutes():
+    m: ReflectorState[str] = ReflectorState(jitter=lambda s: s)
+    lists = []
+    for now in range(0, 3600, 10):
+        if m.request(now=now) == LIST:
+            lists.append(now)
+            m.on_page(page(), known=(), now=now)
+            m.request(now=now)
+        m.on_open(now=now)
+        m.on_unreachable(now=now + 9.0)
+    assert lists[-1] - lists[-2] == 130
+    assert len(lists) < 40
+
+
 def test_refused_watch_lists_again():
     m = watching()
     m.on_refused(now=0.0)
@@ -325,7 +415,7 @@ def test_absence_is_counted_anew_after_a_page():
 
 
 def test_every_pair_of_the_table_leads_somewhere_and_every_state_can_be_left():
-    assert len(TRANSITIONS) == 28
+    assert len(TRANSITIONS) == 30
     assert {source for source, _ in TRANSITIONS} == set(State)
     assert {happened for _, happened in TRANSITIONS} == set(Input)
     assert {pause for _, pause in TRANSITIONS.values()} == set(Pause)

@@ -1,0 +1,57 @@
+"""Holds the passes back from a lost connection until the controller has listed again.
+
+The server may have been restored from a backup meanwhile. Then Services hold addresses that the
+engine takes for free.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Any
+
+from ferrolb.kube import ConflictError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ferrolb.kube import Cache
+
+
+class Checks:
+    """Follows `Cache.is_checked` of the caches that assignments depend on."""
+
+    def __init__(self, caches: Sequence[Cache[Any]], on_checked: Callable[[], None]) -> None:
+        """`on_checked` is called when all have been listed again, before any pass goes on."""
+        self._caches = caches
+        self._on_checked = on_checked
+        self._checked = asyncio.Event()
+        self._checked.set()
+        self.losses = 0
+        """How often the connection was lost."""
+        for cache in caches:
+            cache.subscribe_to_checks(self._update)
+
+    async def wait(self) -> None:
+        """Return once a decision may be made; at once unless a connection was lost."""
+        while not self._checked.is_set():
+            await self._checked.wait()
+
+    def require_unchanged(self, losses: int) -> None:
+        """Refuse a write that was decided when the count was `losses`, if it has grown since.
+
+        Raises:
+            ConflictError: the decision has to be made again.
+        """
+        if losses != self.losses:
+            raise ConflictError("the connection was lost since this was decided", code=409)
+
+    def _update(self) -> None:
+        is_checked = all(cache.is_checked for cache in self._caches)
+        if is_checked == self._checked.is_set():
+            return
+        if is_checked:
+            self._on_checked()
+            self._checked.set()
+        else:
+            self.losses += 1
+            self._checked.clear()

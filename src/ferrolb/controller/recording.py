@@ -73,16 +73,18 @@ class Recording:
                 self._log.add("pool", name, state=state, text=_cut(", ".join(_ranges(pool))))
 
     def on_service(self, change: Change[ServiceObject]) -> None:
-        """Record the deletion of a load balancer."""
-        if change.new is None and change.old is not None:
-            service = service_from(change.old)
-            if service.is_load_balancer and (service.allocated_from or not service.ingress):
-                fields = {"kind": "address", "reason": "serviceDeleted"}
-                self._log.add_service(
-                    service.key,
-                    addresses_of(service),
-                    lambda: {**fields, "pool": service.allocated_from},
-                )
+        """Record the end of a load balancer; no outcome shows it, as nothing is left to remove."""
+        if change.old is None or not (reason := _why_ended(change.old, change.new)):
+            return
+        service = service_from(change.old)
+        if not service.allocated_from and service.ingress:
+            return
+        ips, pool = addresses_of(service), service.allocated_from
+        fields: dict[str, object] = {"kind": "address", "reason": reason, "pool": pool}
+        if reason != "serviceDeleted":
+            fields |= {"before": [str(ip) for ip in ips[:2]], "inputs": {"flags": "partial"}}
+            ips = ()
+        self._log.add_service(service.key, ips, lambda: fields)
 
     def on_outcome(self, service: Service, outcome: Outcome) -> None:
         """Record new addresses or a new refusal, once the status is written."""
@@ -101,6 +103,23 @@ class Recording:
             former=self._engine.former_addresses(service.key),
         )
         self._log.add_service(service.key, outcome.addresses, describe)
+
+
+def _why_ended(old: ServiceObject, new: ServiceObject | None) -> str:
+    """Return why a load balancer is none any more, or another one; empty if it goes on.
+
+    After a lost connection, one change can stand for several.
+    """
+    if old.spec is None or old.spec.type != "LoadBalancer":
+        return ""
+    if new is None or new.metadata.uid != old.metadata.uid:
+        return "serviceDeleted"
+    if new.ingress or new.spec is None:  # an API server empties the status with the type
+        return ""
+    if new.spec.type != "LoadBalancer":
+        return Reason.NOT_LOAD_BALANCER.value
+    is_same_class = new.spec.loadBalancerClass == old.spec.loadBalancerClass
+    return "" if is_same_class else Reason.OTHER_CLASS.value
 
 
 def _describe(

@@ -186,6 +186,8 @@ class _Timeline:
             self._on_routes(change)
         elif record.kind == "address":
             self.changes.append(self._assignment(change))
+            if record.reason == "notLoadBalancer":  # to speakers, that looks like a deletion
+                self._deleted.add(name)
 
     def _on_speaker(self, change: Change) -> None:
         record = change.record
@@ -264,7 +266,8 @@ class _Timeline:
         code, why = refusal_cause(record)
         if edit and code not in _INTENDED:
             why = f"{edit}, and then {why.removeprefix('of this: ')}"
-        what = f"lost {old}" if old else "got no address"
+        what = "stopped waiting for an address" if code in _INTENDED else "got no address"
+        what = f"lost {old}" if old else what
         return _fault(replace(change, code=code, why=why), what, is_fault=code not in _INTENDED)
 
     def _on_layer2(self, change: Change) -> None:

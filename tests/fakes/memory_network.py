@@ -139,6 +139,7 @@ class Session:
 
     def __init__(self, peer, endpoint, *, on_news, **_):
         self.peer, self._address, self._on_news = peer, endpoint.address, on_news
+        self.remote = endpoint.address
         self._stopped = asyncio.Event()
 
     async def run(self):
@@ -148,6 +149,12 @@ class Session:
         )
         self._on_news(SessionUp(agreed))
         await self._stopped.wait()
+
+    def set_addresses(self, _addresses):
+        pass
+
+    def update_next_hops(self):
+        pass
 
     def wake(self):
         pass

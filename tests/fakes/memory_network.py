@@ -101,7 +101,7 @@ class Membership:
     def members(self):
         return [one.membership.own for one in self.drivers]
 
-    def describe(self, meta, *, now):
+    def describe(self, meta, *, now, is_urgent=False):
         self.own = replace(self.own, meta=meta)
         self.broadcast(MemberUpdated(self.own))
 

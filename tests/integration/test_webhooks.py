@@ -212,3 +212,56 @@ def shared(tmp_path_factory) -> Iterator[Served]:
     with running_cluster(tmp_path_factory.mktemp("shared")) as up:
         up.apply(configuration(POOLS))
         yield serve(up)
+
+
+def calling(*targets: dict[str, Any]) -> dict[str, Any]:
+    """Return the registration with one webhook for each `clientConfig`."""
+    found = configuration(*(f"/validate-{index}" for index in range(len(targets))))
+    for webhook, target in zip(found["webhooks"], targets, strict=True):
+        webhook["clientConfig"] = target
+    return found
+
+
+def at_service(name: str, namespace: str = NAMESPACE) -> dict[str, Any]:
+    return {"service": {"name": name, "namespace": namespace}}
+
+
+def test_only_webhooks_that_lead_to_the_controller_get_its_authority(cluster):
+    port = free_port()
+    own = [
+        at_service("metallb-webhook-service"),
+        at_service("webhook-service"),
+        {"url": f"https://{HOST}.cluster.local/validate"},
+        {"url": f"https://127.0.0.1:{port}/validate"},
+    ]
+    others = [
+        at_service("metallb-webhook-service", "outer"),
+        at_service("other-webhook-service"),
+        {"url": f"https://metallb-webhook-service.outer.svc:{port}/validate"},
+        {"url": "https://webhooks.example/validate"},
+    ]
+    cluster.kubectl("delete", *WHERE)
+    cluster.apply(calling(*own, *others))
+    cluster.start_controller(f"--webhook-port={port}")
+
+    def written() -> list[bool]:
+        return ["caBundle" in one["clientConfig"] for one in cluster.get(*WHERE)["webhooks"]]
+
+    wait_until("an authority is written", lambda: any(written()))
+    assert written() == [True] * len(own) + [False] * len(others)
+
+
+def test_a_second_installation_leaves_the_webhooks_to_the_first(cluster):
+    first = serve(cluster)
+    before = cluster.get(*WHERE)
+    cluster.kubectl("create", "namespace", "outer")
+    flags = ("--namespace=outer", "--lb-class=example.org/outer", f"--webhook-port={free_port()}")
+    second = cluster.start_controller(*flags)
+    wait_until("it has seen them", lambda: "of another installation" in second.text())
+    metadata = {"name": "outer", "namespace": "outer"}
+    cluster.apply(pool("outer", "192.0.2.0/24") | {"metadata": metadata})
+    cluster.apply(service("web", loadBalancerClass="example.org/outer"))
+    cluster.wait_address("web")
+    assert cluster.get(*WHERE) == before
+    assert first.is_accepted()
+    assert SECRET[1] not in cluster.kubectl("get", "secrets", "-n=outer")

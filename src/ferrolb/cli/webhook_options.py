@@ -43,7 +43,7 @@ _OPTIONS: Final = (
         "--cert-service-name",
         default="metallb-webhook-service",
         show_default=True,
-        help="Service that the certificate is for.",
+        help="Service of the webhooks. Only webhooks that call it get the caBundle.",
     ),
     click.option(
         "--disable-cert-rotation",

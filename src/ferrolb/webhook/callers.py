@@ -2,12 +2,15 @@
 
 MetalLB's manifests install them; only their `caBundle` is written here. Each is patched by itself,
 under a field manager of its own, so that a tool which keeps the manifests applied sees no change.
+They are cluster-wide and have the same names in every installation, so each `clientConfig` belongs
+to the installation whose Service it names.
 """
 
 from __future__ import annotations
 
 import asyncio
 import base64
+import re
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
@@ -31,7 +34,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ferrolb.kube import ApiClient, Resource
-    from ferrolb.model import JsonArray, JsonObject
+    from ferrolb.model import JsonArray
+    from ferrolb.webhook.options import WebhookOptions
 
 FIELD_MANAGER: Final = "ferrolb-webhook-certificate"
 
@@ -43,6 +47,11 @@ DEFINITIONS: Final = ("bgppeers.metallb.io", "addresspools.metallb.io")
 
 MAX_PAUSE_S: Final = 60.0
 """Longest pause where another client goes on overwriting what is written here."""
+
+_FORMER_SERVICES: Final = {"metallb-webhook-service": "webhook-service"}
+"""The Service's default name, and the one in MetalLB 0.13's manifests, which pass no flag."""
+
+_SERVICE_HOST: Final = re.compile(r"([^.]+)\.([^.]+)\.svc(?:\..*)?")
 
 
 class _Service(msgspec.Struct, frozen=True):
@@ -64,9 +73,19 @@ class ClientConfig(msgspec.Struct, frozen=True, rename={"bundle": "caBundle"}):
             return f"{self.service.name}.{self.service.namespace}.svc"
         return urlsplit(self.url or "").hostname or ""
 
+    def leads_to(self, options: WebhookOptions, *, namespace: str) -> bool:
+        """Return whether it names the Service of the controller with these options.
+
+        A URL that names no Service is for a controller outside the cluster; only its port tells
+        which one.
+        """
+        if found := _SERVICE_HOST.fullmatch(self.host):
+            names = (options.service, _FORMER_SERVICES.get(options.service))
+            return found[1] in names and found[2] == namespace
+        return self.url is not None and (urlsplit(self.url).port or 443) == options.port
+
 
 class _Webhook(msgspec.Struct, frozen=True):
-    name: str = ""
     clientConfig: ClientConfig = ClientConfig()  # noqa: N815 - the API's name
 
 
@@ -98,9 +117,21 @@ class Call(msgspec.Struct, frozen=True):
 
     path: str
     """JSON pointer of the `clientConfig`."""
-    guard: tuple[str, str]
-    """JSON pointer and value that show that the place still is what it was."""
     config: ClientConfig
+
+    def patch(self, bundle: str) -> JsonArray:
+        """Return the JSON patch that sets `caBundle`; it fails if the place now leads elsewhere."""
+        service = self.config.service
+        target = (
+            {"url": self.config.url}
+            if service is None
+            else {"service/name": service.name, "service/namespace": service.namespace}
+        )
+        steps: JsonArray = [
+            {"op": "test", "path": f"{self.path}/{name}", "value": value}
+            for name, value in target.items()
+        ]
+        return [*steps, {"op": "add", "path": f"{self.path}/caBundle", "value": bundle}]
 
 
 class Caller(msgspec.Struct, frozen=True):
@@ -108,17 +139,6 @@ class Caller(msgspec.Struct, frozen=True):
 
     metadata: ObjectMeta
     calls: tuple[Call, ...]
-
-    def patch(self, bundle: str) -> JsonArray:
-        """Return the JSON patch that makes it trust `bundle` (base64); empty where it does."""
-        steps: JsonArray = []
-        for call in self.calls:
-            if call.config.bundle != bundle:
-                pointer, value = call.guard
-                test: JsonObject = {"op": "test", "path": pointer, "value": value}
-                add: JsonObject = {"op": "add", "path": f"{call.path}/caBundle", "value": bundle}
-                steps += [test, add]
-        return steps
 
 
 _configuration: Final = msgspec.json.Decoder(_Configuration)
@@ -133,11 +153,7 @@ def decode_configuration(data: bytes | msgspec.Raw) -> Caller:
     """
     obj = _configuration.decode(data)
     calls = (
-        Call(
-            path=f"/webhooks/{index}/clientConfig",
-            guard=(f"/webhooks/{index}/name", one.name),
-            config=one.clientConfig,
-        )
+        Call(path=f"/webhooks/{index}/clientConfig", config=one.clientConfig)
         for index, one in enumerate(obj.webhooks or ())
     )
     return Caller(metadata=obj.metadata, calls=tuple(calls))
@@ -153,11 +169,7 @@ def decode_definition(data: bytes | msgspec.Raw) -> Caller:
     found = obj.spec.conversion
     if found is None or found.webhook is None or found.webhook.clientConfig is None:
         return Caller(metadata=obj.metadata, calls=())
-    call = Call(
-        path="/spec/conversion/webhook/clientConfig",
-        guard=("/spec/conversion/strategy", "Webhook"),
-        config=found.webhook.clientConfig,
-    )
+    call = Call(path="/spec/conversion/webhook/clientConfig", config=found.webhook.clientConfig)
     return Caller(metadata=obj.metadata, calls=(call,))
 
 
@@ -172,10 +184,13 @@ class _Watched:
 
 
 class Callers:
-    """Follows these objects, and makes them trust our certificate."""
+    """Follows these objects, and makes them trust our certificate where they lead to us."""
 
-    def __init__(self, client: ApiClient) -> None:
+    def __init__(self, client: ApiClient, options: WebhookOptions, *, namespace: str) -> None:
         self._client = client
+        self._options = options
+        self._namespace = namespace
+        self._others: set[str] = set()
         definitions = (
             _Watched(resource=CUSTOM_RESOURCE_DEFINITIONS, name=name, decode=decode_definition)
             for name in DEFINITIONS
@@ -195,7 +210,7 @@ class Callers:
         """Follow them until cancelled."""
         async with asyncio.TaskGroup() as group:
             for one in self._watched:
-                one.cache.subscribe(lambda _: self.changed.set())
+                one.cache.subscribe(lambda _: self._on_change())
                 options = ReflectorOptions(
                     field_selector=f"metadata.name={one.name}", optional=True
                 )
@@ -212,9 +227,22 @@ class Callers:
         self.changed.clear()
 
     def hosts(self) -> set[str]:
-        """Return the names under which the API server asks; empty if it does not."""
+        """Return the names under which the API server asks us; empty if it does not."""
+        return {call.config.host for call in self._calls() if self._is_own(call)} - {""}
+
+    def _calls(self) -> list[Call]:
         callers = (caller for one in self._watched for caller in one.cache.values())
-        return {call.config.host for caller in callers for call in caller.calls} - {""}
+        return [call for caller in callers for call in caller.calls]
+
+    def _is_own(self, call: Call) -> bool:
+        return call.config.leads_to(self._options, namespace=self._namespace)
+
+    def _on_change(self) -> None:
+        others = {call.config.host for call in self._calls() if not self._is_own(call)}
+        for host in sorted(others - self._others):
+            get_logger().info("webhooks of another installation are left alone", host=host)
+        self._others = others
+        self.changed.set()
 
     async def trust(self, authorities: bytes) -> None:
         """Make the API server trust these authorities, and no others.
@@ -225,7 +253,9 @@ class Callers:
         bundle = base64.b64encode(authorities).decode()
         for one in self._watched:
             for caller in list(one.cache.values()):
-                if steps := caller.patch(bundle):
+                stale = (call for call in caller.calls if call.config.bundle != bundle)
+                own = filter(self._is_own, stale)
+                if steps := [step for call in own for step in call.patch(bundle)]:
                     await self._give_way()
                     answer = await self._client.patch(
                         one.resource.path(name=one.name),

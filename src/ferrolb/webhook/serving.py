@@ -39,7 +39,7 @@ async def run_webhooks(
 ) -> None:
     """Serve until cancelled; raises nothing, so that what else the program does goes on.
 
-    Nothing is served, made or written before some object makes the API server call a webhook.
+    Nothing is served, made or written before some object makes the API server call this program.
     `health`, if given, says whether it can be called.
     """
     while True:
@@ -78,7 +78,7 @@ class _Webhooks:
             files = follow_certificate(self._context, self._options.cert_dir, is_shown)
             group.create_task(files, name="webhook certificate")
             return is_shown
-        callers = Callers(self._client)
+        callers = Callers(self._client, self._options, namespace=self._namespace)
         group.create_task(callers.run(), name="webhook callers")
         while not callers.hosts():
             await callers.wait()

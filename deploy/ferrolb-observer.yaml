@@ -152,6 +152,8 @@ spec:
       containers:
       - name: observer
         image: localhost/ferrolb:0.4.0
+        command:
+        - /controller
         args:
         - --observe
         - --namespace=metallb-system
@@ -167,6 +169,8 @@ spec:
           initialDelaySeconds: 10
           periodSeconds: 10
           timeoutSeconds: 5
+          successThreshold: 1
+          failureThreshold: 3
         readinessProbe:
           httpGet:
             path: /readyz
@@ -174,6 +178,8 @@ spec:
           initialDelaySeconds: 1
           periodSeconds: 2
           timeoutSeconds: 2
+          successThreshold: 1
+          failureThreshold: 3
         resources:
           requests:
             cpu: 20m
@@ -187,8 +193,6 @@ spec:
           capabilities:
             drop:
             - ALL
-        command:
-        - /controller
 ---
 apiVersion: v1
 kind: Service
@@ -240,6 +244,8 @@ spec:
       containers:
       - name: observer
         image: localhost/ferrolb:0.4.0
+        command:
+        - /speaker
         args:
         - --observe
         - --namespace=metallb-system
@@ -255,6 +261,8 @@ spec:
           initialDelaySeconds: 10
           periodSeconds: 10
           timeoutSeconds: 5
+          successThreshold: 1
+          failureThreshold: 3
         readinessProbe:
           httpGet:
             path: /readyz
@@ -262,6 +270,8 @@ spec:
           initialDelaySeconds: 1
           periodSeconds: 2
           timeoutSeconds: 2
+          successThreshold: 1
+          failureThreshold: 3
         resources:
           requests:
             cpu: 20m
@@ -275,8 +285,6 @@ spec:
           capabilities:
             drop:
             - ALL
-        command:
-        - /speaker
 ---
 apiVersion: v1
 kind: Service

@@ -2045,8 +2045,9 @@ spec:
       containers:
         - name: controller
           image: localhost/ferrolb:0.4.0
+          command:
+            - /controller
           args:
-            - controller
             - --port=9120
             - --log-level=info
           env:
@@ -2070,6 +2071,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
+            successThreshold: 1
+            failureThreshold: 3
           readinessProbe:
             httpGet:
               path: /readyz
@@ -2077,6 +2080,8 @@ spec:
             initialDelaySeconds: 1
             periodSeconds: 2
             timeoutSeconds: 2
+            successThreshold: 1
+            failureThreshold: 3
           # 10,000 Services take 100 MB
           resources:
             requests:
@@ -2091,6 +2096,17 @@ spec:
             capabilities:
               drop:
                 - ALL
+          volumeMounts:
+            - name: cert
+              mountPath: /tmp/k8s-webhook-server/serving-certs
+              readOnly: true
+      volumes:
+        # read only with --disable-cert-rotation, when another tool writes the webhooks' certificate
+        - name: cert
+          secret:
+            secretName: metallb-webhook-cert
+            defaultMode: 420
+            optional: true
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -2150,8 +2166,9 @@ spec:
       containers:
         - name: speaker
           image: localhost/ferrolb:0.4.0
+          command:
+            - /speaker
           args:
-            - speaker
             - --port=9120
             - --log-level=info
           env:
@@ -2191,6 +2208,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
+            successThreshold: 1
+            failureThreshold: 3
           readinessProbe:
             httpGet:
               host: 127.0.0.1
@@ -2199,6 +2218,8 @@ spec:
             initialDelaySeconds: 1
             periodSeconds: 2
             timeoutSeconds: 2
+            successThreshold: 1
+            failureThreshold: 3
           resources:
             requests:
               cpu: 20m

@@ -14,6 +14,16 @@ COMPONENTS: Final = DEPLOY / "components"
 MONITORING: Final = DEPLOY / "monitoring"
 _NAMESPACE: Final = "metallb-system"
 
+_BASE_WEBHOOKS: Final = (
+    "bgppeers",
+    "bfdprofile",
+    "bgpadvertisement",
+    "community",
+    "ipaddresspool",
+    "l2advertisement",
+)
+"""How the webhooks' names begin in MetalLB's base, in its order: patches go by name or index."""
+
 
 class _Dumper(yaml.SafeDumper):
     def ignore_aliases(self, _data: object) -> bool:
@@ -60,7 +70,7 @@ def component_files() -> dict[Path, str]:
         "apiVersion": "admissionregistration.k8s.io/v1",
         "kind": "ValidatingWebhookConfiguration",
         "metadata": {"name": "metallb-webhook-configuration"},
-        "webhooks": webhooks(),
+        "webhooks": _as_in_metallbs_base(webhooks()),
     }
     return {
         COMPONENTS / "frr-k8s/roles.yaml": frr_k8s_manifest(),
@@ -100,6 +110,12 @@ def webhooks() -> list[dict[str, Any]]:
         }
         for path, rule in RULES.items()
     ]
+
+
+def _as_in_metallbs_base(found: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    by_name = {one["name"].replace("bgppeer", "bgppeers"): one for one in found}
+    names = dict.fromkeys(f"{one}validationwebhook.metallb.io" for one in _BASE_WEBHOOKS) | by_name
+    return [by_name[name] | {"name": name} for name in names]
 
 
 def _dashboard(name: str, namespace: str, labels: dict[str, str]) -> str:

@@ -88,7 +88,7 @@ def _pod(program: str, observed: str) -> dict[str, Any]:
     pod = read(DEPLOY / "base/controller.yaml")[0]["spec"]["template"]["spec"]
     del pod["priorityClassName"]  # it must not displace other Pods
     [container] = pod["containers"]
-    del container["env"]
+    del container["env"], container["volumeMounts"], pod["volumes"]
     container |= {
         "name": "observer",
         "command": [f"/{program}"],

@@ -41,8 +41,9 @@ spec:
       containers:
         - name: controller
           image: localhost/ferrolb:0.4.0
+          command:
+            - /controller
           args:
-            - controller
             - --port=9120
             - --log-level=info
           env:
@@ -66,6 +67,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
+            successThreshold: 1
+            failureThreshold: 3
           readinessProbe:
             httpGet:
               path: /readyz
@@ -73,6 +76,8 @@ spec:
             initialDelaySeconds: 1
             periodSeconds: 2
             timeoutSeconds: 2
+            successThreshold: 1
+            failureThreshold: 3
           # 10,000 Services take 100 MB
           resources:
             requests:
@@ -87,3 +92,14 @@ spec:
             capabilities:
               drop:
                 - ALL
+          volumeMounts:
+            - name: cert
+              mountPath: /tmp/k8s-webhook-server/serving-certs
+              readOnly: true
+      volumes:
+        # read only with --disable-cert-rotation, when another tool writes the webhooks' certificate
+        - name: cert
+          secret:
+            secretName: metallb-webhook-cert
+            defaultMode: 420
+            optional: true

@@ -56,8 +56,9 @@ spec:
       containers:
         - name: speaker
           image: localhost/ferrolb:0.4.0
+          command:
+            - /speaker
           args:
-            - speaker
             - --port=9120
             - --log-level=info
           env:
@@ -97,6 +98,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
+            successThreshold: 1
+            failureThreshold: 3
           readinessProbe:
             httpGet:
               host: 127.0.0.1
@@ -105,6 +108,8 @@ spec:
             initialDelaySeconds: 1
             periodSeconds: 2
             timeoutSeconds: 2
+            successThreshold: 1
+            failureThreshold: 3
           resources:
             requests:
               cpu: 20m

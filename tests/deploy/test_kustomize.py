@@ -1,5 +1,8 @@
 """The Kustomize base and its components."""
 
+import json
+import sys
+
 import pytest
 from tests.installers import (
     COMPONENTS,
@@ -9,7 +12,9 @@ from tests.installers import (
     kustomize,
     objects_in,
     of_kind,
+    run,
 )
+from tests.metallb_published import MISSING, published
 
 pytestmark = pytest.mark.rule("DEP-4")
 
@@ -39,3 +44,62 @@ def test_another_namespace_reaches_bindings_and_webhooks(tmp_path):
     references = [subject for one in bindings for subject in one["subjects"]]
     references += [one["clientConfig"]["service"] for one in configuration["webhooks"]]
     assert {one["namespace"] for one in references} == {"lb"}
+
+
+WORKLOADS = {"controller": "Deployment", "speaker": "DaemonSet"}
+CONTAINER = "/spec/template/spec/containers/0"
+
+
+def merge_patch(program, **fields):
+    spec = {"template": {"spec": {"containers": [{"name": program, **fields}]}}}
+    metadata = {"name": program, "namespace": "metallb-system"}
+    patch = {"apiVersion": "apps/v1", "kind": WORKLOADS[program], "metadata": metadata}
+    return {"patch": json.dumps(patch | {"spec": spec})}
+
+
+def json_patch(program, *steps):
+    return {"target": {"kind": WORKLOADS[program], "name": program}, "patch": json.dumps(steps)}
+
+
+@pytest.mark.parametrize("program", WORKLOADS)
+def test_patches_of_arguments_and_command_reach_the_program(tmp_path, program):
+    """The program has read all its arguments once it complains of the log level."""
+    level = "--log-level=patched"
+    for patches in (
+        [merge_patch(program, args=["--port=7472", level])],
+        [merge_patch(program, args=[program, level])],  # written for FerroLB 0.4.0
+        [
+            merge_patch(program, command=[f"/{program}"]),
+            json_patch(program, {"op": "replace", "path": f"{CONTAINER}/args/1", "value": level}),
+        ],
+    ):
+        container = container_of(kustomize(tmp_path, patches=patches), program)
+        [command] = container["command"]
+        script = f"{ROOT}/scripts/image_files{command}"
+        assert "level: patched" in run(sys.executable, "-I", script, *container["args"], ok=False)
+
+
+def test_lists_of_metallbs_base_can_be_extended(tmp_path):
+    paths = [f"{CONTAINER}/{name}" for name in ("args", "env", "ports", "volumeMounts")]
+    paths.append("/spec/template/spec/volumes")
+    steps = [{"op": "copy", "from": f"{path}/0", "path": f"{path}/-"} for path in paths]
+    found = kustomize(tmp_path, patches=[json_patch(program, *steps) for program in WORKLOADS])
+    assert container_of(found, "speaker")["args"][-1] == "--port=9120"
+
+
+def paths_of(value, path=""):
+    """Yield the JSON pointer of each field, and each name in a list with its place."""
+    if isinstance(value, dict | list):
+        for key, inner in value.items() if isinstance(value, dict) else enumerate(value):
+            if inner is not None:
+                yield f"{path}/{key}={inner}" if key == "name" else f"{path}/{key}"
+                yield from paths_of(inner, f"{path}/{key}")
+
+
+@pytest.mark.skipif(not published("v0.16.1-native"), reason=MISSING)
+def test_what_a_patch_can_name_in_metallbs_base_is_there(tmp_path):
+    ours = kustomize(tmp_path, "webhooks")
+    for theirs in published("v0.16.1-native"):
+        found = ours[f"{theirs['kind']}/{theirs['metadata']['name']}"]
+        if "Role" not in theirs["kind"] and theirs["kind"] != "CustomResourceDefinition":
+            assert set(paths_of(theirs)) - set(paths_of(found)) == set(), theirs["kind"]

@@ -81,7 +81,7 @@ def test_it_takes_the_place_of_a_running_metallb(cluster, way):
     for name, spec in found.items():
         [container] = spec["template"]["spec"]["containers"]
         assert container["image"].startswith("localhost/ferrolb:")
-        assert container["args"][0] == name
+        assert container["command"] == [f"/{name}"]
     rules = cluster.get("role", "controller", "-n", NAMESPACE)["rules"]
     secrets = [verb for rule in rules if "secrets" in rule["resources"] for verb in rule["verbs"]]
     assert "get" in secrets

@@ -133,6 +133,8 @@
             type: RuntimeDefault
         containers:
         - name: observer
+          command:
+          - /controller
           args:
           - --observe
           - --namespace={{ .Values.observe.namespace }}
@@ -148,6 +150,8 @@
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
+            successThreshold: 1
+            failureThreshold: 3
           readinessProbe:
             httpGet:
               path: /readyz
@@ -155,6 +159,8 @@
             initialDelaySeconds: 1
             periodSeconds: 2
             timeoutSeconds: 2
+            successThreshold: 1
+            failureThreshold: 3
           resources:
             requests:
               cpu: 20m
@@ -168,8 +174,6 @@
             capabilities:
               drop:
               - ALL
-          command:
-          - /controller
 - apiVersion: v1
   kind: Service
   metadata:
@@ -218,6 +222,8 @@
             type: RuntimeDefault
         containers:
         - name: observer
+          command:
+          - /speaker
           args:
           - --observe
           - --namespace={{ .Values.observe.namespace }}
@@ -233,6 +239,8 @@
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
+            successThreshold: 1
+            failureThreshold: 3
           readinessProbe:
             httpGet:
               path: /readyz
@@ -240,6 +248,8 @@
             initialDelaySeconds: 1
             periodSeconds: 2
             timeoutSeconds: 2
+            successThreshold: 1
+            failureThreshold: 3
           resources:
             requests:
               cpu: 20m
@@ -253,8 +263,6 @@
             capabilities:
               drop:
               - ALL
-          command:
-          - /speaker
 - apiVersion: v1
   kind: Service
   metadata:

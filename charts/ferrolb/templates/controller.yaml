@@ -44,18 +44,21 @@ spec:
             {{- if ne $own.webhookMode "disabled" }}
             - {name: webhook-server, protocol: TCP, containerPort: 9443}
             {{- end }}
-          {{- if $certificate }}
           volumeMounts:
+            - {name: cert, mountPath: /tmp/k8s-webhook-server/serving-certs, readOnly: true}
+            {{- if $certificate }}
             - {name: metrics-certs, mountPath: /etc/metrics, readOnly: true}
-          {{- end }}
+            {{- end }}
         {{- with $own.extraContainers }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with $certificate }}
       volumes:
+        - name: cert
+          secret: {secretName: metallb-webhook-cert, optional: true}
+        {{- with $certificate }}
         - name: metrics-certs
           secret: {secretName: {{ quote . }}}
-      {{- end }}
+        {{- end }}
 {{- if and $hasStandby .Values.podDisruptionBudget.enabled }}
 ---
 apiVersion: policy/v1

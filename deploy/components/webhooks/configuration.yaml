@@ -4,91 +4,7 @@ kind: ValidatingWebhookConfiguration
 metadata:
   name: metallb-webhook-configuration
 webhooks:
-- name: ipaddresspoolvalidationwebhook.metallb.io
-  admissionReviewVersions:
-  - v1
-  clientConfig:
-    service:
-      name: metallb-webhook-service
-      namespace: metallb-system
-      path: /validate-metallb-io-v1beta1-ipaddresspool
-  failurePolicy: Ignore
-  sideEffects: None
-  rules:
-  - apiGroups:
-    - metallb.io
-    apiVersions:
-    - v1beta1
-    resources:
-    - ipaddresspools
-    operations:
-    - CREATE
-    - UPDATE
-    scope: '*'
-- name: addresspoolvalidationwebhook.metallb.io
-  admissionReviewVersions:
-  - v1
-  clientConfig:
-    service:
-      name: metallb-webhook-service
-      namespace: metallb-system
-      path: /validate-metallb-io-v1beta1-addresspool
-  failurePolicy: Ignore
-  sideEffects: None
-  rules:
-  - apiGroups:
-    - metallb.io
-    apiVersions:
-    - v1beta1
-    resources:
-    - addresspools
-    operations:
-    - CREATE
-    - UPDATE
-    scope: '*'
-- name: l2advertisementvalidationwebhook.metallb.io
-  admissionReviewVersions:
-  - v1
-  clientConfig:
-    service:
-      name: metallb-webhook-service
-      namespace: metallb-system
-      path: /validate-metallb-io-v1beta1-l2advertisement
-  failurePolicy: Ignore
-  sideEffects: None
-  rules:
-  - apiGroups:
-    - metallb.io
-    apiVersions:
-    - v1beta1
-    resources:
-    - l2advertisements
-    operations:
-    - CREATE
-    - UPDATE
-    scope: '*'
-- name: communityvalidationwebhook.metallb.io
-  admissionReviewVersions:
-  - v1
-  clientConfig:
-    service:
-      name: metallb-webhook-service
-      namespace: metallb-system
-      path: /validate-metallb-io-v1beta1-community
-  failurePolicy: Ignore
-  sideEffects: None
-  rules:
-  - apiGroups:
-    - metallb.io
-    apiVersions:
-    - v1beta1
-    resources:
-    - communities
-    operations:
-    - CREATE
-    - UPDATE
-    scope: '*'
-- name: bgppeervalidationwebhook.metallb.io
+- name: bgppeersvalidationwebhook.metallb.io
   admissionReviewVersions:
   - v1
   clientConfig:
@@ -105,27 +21,6 @@ webhooks:
     - v1beta2
     resources:
     - bgppeers
-    operations:
-    - CREATE
-    - UPDATE
-    scope: '*'
-- name: bgpadvertisementvalidationwebhook.metallb.io
-  admissionReviewVersions:
-  - v1
-  clientConfig:
-    service:
-      name: metallb-webhook-service
-      namespace: metallb-system
-      path: /validate-metallb-io-v1beta1-bgpadvertisement
-  failurePolicy: Ignore
-  sideEffects: None
-  rules:
-  - apiGroups:
-    - metallb.io
-    apiVersions:
-    - v1beta1
-    resources:
-    - bgpadvertisements
     operations:
     - CREATE
     - UPDATE
@@ -151,4 +46,109 @@ webhooks:
     - CREATE
     - UPDATE
     - DELETE
+    scope: '*'
+- name: bgpadvertisementvalidationwebhook.metallb.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: metallb-webhook-service
+      namespace: metallb-system
+      path: /validate-metallb-io-v1beta1-bgpadvertisement
+  failurePolicy: Ignore
+  sideEffects: None
+  rules:
+  - apiGroups:
+    - metallb.io
+    apiVersions:
+    - v1beta1
+    resources:
+    - bgpadvertisements
+    operations:
+    - CREATE
+    - UPDATE
+    scope: '*'
+- name: communityvalidationwebhook.metallb.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: metallb-webhook-service
+      namespace: metallb-system
+      path: /validate-metallb-io-v1beta1-community
+  failurePolicy: Ignore
+  sideEffects: None
+  rules:
+  - apiGroups:
+    - metallb.io
+    apiVersions:
+    - v1beta1
+    resources:
+    - communities
+    operations:
+    - CREATE
+    - UPDATE
+    scope: '*'
+- name: ipaddresspoolvalidationwebhook.metallb.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: metallb-webhook-service
+      namespace: metallb-system
+      path: /validate-metallb-io-v1beta1-ipaddresspool
+  failurePolicy: Ignore
+  sideEffects: None
+  rules:
+  - apiGroups:
+    - metallb.io
+    apiVersions:
+    - v1beta1
+    resources:
+    - ipaddresspools
+    operations:
+    - CREATE
+    - UPDATE
+    scope: '*'
+- name: l2advertisementvalidationwebhook.metallb.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: metallb-webhook-service
+      namespace: metallb-system
+      path: /validate-metallb-io-v1beta1-l2advertisement
+  failurePolicy: Ignore
+  sideEffects: None
+  rules:
+  - apiGroups:
+    - metallb.io
+    apiVersions:
+    - v1beta1
+    resources:
+    - l2advertisements
+    operations:
+    - CREATE
+    - UPDATE
+    scope: '*'
+- name: addresspoolvalidationwebhook.metallb.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: metallb-webhook-service
+      namespace: metallb-system
+      path: /validate-metallb-io-v1beta1-addresspool
+  failurePolicy: Ignore
+  sideEffects: None
+  rules:
+  - apiGroups:
+    - metallb.io
+    apiVersions:
+    - v1beta1
+    resources:
+    - addresspools
+    operations:
+    - CREATE
+    - UPDATE
     scope: '*'

@@ -4,14 +4,10 @@ kind: Component
 resources:
   - configuration.yaml
   - service.yaml
+  - secret.yaml
 patches:
-  - patch: |-
-      apiVersion: apps/v1
-      kind: Deployment
-      metadata: {name: controller, namespace: metallb-system}
-      spec:
-        template:
-          spec:
-            containers:
-              - name: controller
-                ports: [{name: webhook-server, containerPort: 9443}]
+  - target: {kind: Deployment, name: controller, labelSelector: app=metallb}
+    patch: |-
+      - op: add
+        path: /spec/template/spec/containers/0/ports/1
+        value: {name: webhook-server, containerPort: 9443, protocol: TCP}

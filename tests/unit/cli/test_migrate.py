@@ -26,7 +26,7 @@ class Saved:
             "---\n".join((ROOT / "deploy" / f"{name}.yaml").read_text() for name in files)
         )
         for program in WORKLOADS:
-            del self.container(program)["args"][0]
+            del self.container(program)["command"]
         self.images("quay.io/metallb/{}:v0.16.1")
         self.add(pool("lan", "192.0.2.0/28"), advertisement(), node("n1"), node("n2"))
         self.serve("web", "192.0.2.5")

@@ -31,7 +31,8 @@ _RENAMED: Final = {
 def chart_files() -> dict[Path, str]:
     """Return each file's text."""
     alerts = _alerts()
-    schema = values_schema(read(CHART / "values.yaml")[0], alerts)
+    metallb = read(CHART / "metallb-values.yaml")[0]
+    schema = values_schema(read(CHART / "values.yaml")[0], alerts, metallb=metallb)
     return {
         CHART / "values.schema.json": json.dumps(schema, indent=2) + "\n",
         DATA / "alerts.yaml": generated(alerts),

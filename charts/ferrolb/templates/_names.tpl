@@ -32,7 +32,7 @@ Templates about one program take (list $ "controller") or (list $ "speaker").
 {{/* The Secret that OpenShift's service CA writes; empty if it is not used. */}}
 {{- define "ferrolb.serviceCASecret" -}}
 {{- $root := first . }}
-{{- if and $root.Values.openshift.enabled (not (get $root.Values.tls (print (last .) "MetricsTLSSecret"))) }}
+{{- if and $root.Values.openshift.enabled $root.Values.prometheus.metricsPort (not (get $root.Values.tls (print (last .) "MetricsTLSSecret"))) }}
 {{- include "ferrolb.fullname" $root }}-{{ last . }}-certs
 {{- end }}
 {{- end }}

@@ -8,7 +8,7 @@
 {{- $values := (first .).Values }}
 {{- $own := get $values (last .) }}
 {{- $annotations := dict }}
-{{- if $values.prometheus.scrapeAnnotations }}
+{{- if and $values.prometheus.scrapeAnnotations $values.prometheus.metricsPort }}
 {{- $annotations = dict "prometheus.io/scrape" "true" "prometheus.io/scheme" "https" "prometheus.io/port" $values.prometheus.metricsPort }}
 {{- end -}}
 labels: {{- include "ferrolb.strings" (merge (include "ferrolb.selector" . | fromYaml) ($own.labels | default dict)) | nindent 2 }}
@@ -37,16 +37,39 @@ nodeSelector: {{- include "ferrolb.strings" (mergeOverwrite (dict "kubernetes.io
 {{ include "ferrolb.nonEmpty" $fields }}
 {{- end }}
 
+{{- define "ferrolb.image" -}}
+{{- $root := first . }}
+{{- $image := merge (deepCopy (get $root.Values (last .)).image) $root.Values.image }}
+{{- required "image.repository is empty" $image.repository }}:{{ $image.tag | default $root.Chart.AppVersion }}
+{{- end }}
+
+{{/* The ports of a program, as a YAML list. */}}
+{{- define "ferrolb.ports" -}}
+{{- $values := (first .).Values }}
+{{- with $values.prometheus.metricsPort }}
+- {name: metricshttps, protocol: TCP, containerPort: {{ . }}}
+{{- end }}
+{{- if and (eq (last .) "controller") (ne $values.controller.webhookMode "disabled") }}
+- {name: webhook-server, protocol: TCP, containerPort: 9443}
+{{- end }}
+{{- if and (eq (last .) "speaker") $values.speaker.memberlist.enabled }}
+- {name: memberlist-tcp, protocol: TCP, containerPort: {{ $values.speaker.memberlist.mlBindPort }}}
+- {name: memberlist-udp, protocol: UDP, containerPort: {{ $values.speaker.memberlist.mlBindPort }}}
+{{- end }}
+{{- end }}
+
 {{- define "ferrolb.container" -}}
 {{- $root := first . }}
 {{- $own := get $root.Values (last .) }}
-{{- $image := merge (deepCopy $own.image) $root.Values.image }}
 {{- $isSpeaker := eq (last .) "speaker" -}}
-image: {{ print (required "image.repository is empty" $image.repository) ":" ($image.tag | default $root.Chart.AppVersion) | quote }}
-{{- with $image.pullPolicy }}
+image: {{ include "ferrolb.image" . | quote }}
+{{- with $own.image.pullPolicy | default $root.Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
 command: [{{ $own.command | default (print "/" (last .)) | quote }}]
+{{- with include "ferrolb.ports" . }}
+ports: {{- . }}
+{{- end }}
 {{- range $name, $path := dict "livenessProbe" "/healthz" "readinessProbe" "/readyz" "startupProbe" "/healthz" }}
 {{- if dig $name "enabled" false $own }}
 {{ $name }}:

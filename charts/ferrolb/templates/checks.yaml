@@ -1,4 +1,5 @@
 {{- /* Combinations of values; the schema checks each value by itself. */}}
+{{- include "ferrolb.translate" . }}
 {{- with .Values }}
 {{- if .observe.enabled }}
 {{- $mayServe := not (contains "observer" (print $.Release.Name " " $.Release.Namespace)) }}
@@ -20,12 +21,32 @@
 {{- if and .prometheus.podMonitor.enabled .prometheus.serviceMonitor.enabled }}
 {{- fail "set only one of prometheus.podMonitor.enabled and prometheus.serviceMonitor.enabled" }}
 {{- end }}
+{{- if and (or .prometheus.podMonitor.enabled .prometheus.serviceMonitor.enabled) (not .prometheus.metricsPort) }}
+{{- fail "a monitor needs metrics, which prometheus.metricsPort=0 turns off" }}
+{{- end }}
+{{- if and .configInline (not .pools) }}
+{{- fail "configInline has no effect, so Services would lose their addresses: write its content as custom resources and remove it, or list its pools in `pools` instead" }}
+{{- end }}
 {{- range $program, $own := dict "controller" .controller "speaker" .speaker }}
 {{- if and $own.readinessProbe.enabled (ne (int $own.readinessProbe.port) (int $own.livenessProbe.port)) }}
 {{- fail (printf "%s.readinessProbe.port must equal %[1]s.livenessProbe.port" $program) }}
 {{- end }}
-{{- if hasSuffix (print "metallb/" $program) (toString $own.image.repository) }}
+{{- $repository := toString $own.image.repository }}
+{{- $isMirror := and (regexMatch (print "metallb[-_]" $program "$") $repository) (not $own.image.tag) }}
+{{- if or $isMirror (hasSuffix (print "metallb/" $program) $repository) }}
 {{- fail (printf "%s.image.repository names MetalLB's image: remove it and %[1]s.image.tag" $program) }}
 {{- end }}
+{{- /* FerroLB's tags have no v. */}}
+{{- if and (regexMatch "^v0\\.(9|1[0-9])\\." (toString $own.image.tag)) (not (contains "ferrolb" $repository)) }}
+{{- fail (printf "%s.image.tag names MetalLB's version %s: remove it and %[1]s.image.repository" $program $own.image.tag) }}
 {{- end }}
+{{- end }}
+{{- if regexMatch "metallb/(controller|speaker)$" (toString .image.repository) }}
+{{- fail "image.repository names MetalLB's image: set FerroLB's instead" }}
+{{- end }}
+{{- end }}
+
+{{- /* `helm template` does not print the notes. */}}
+{{- if not .Values.observe.enabled }}
+{{- include "ferrolb.remarks" . | replace "\n" "\n# " }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- if .Values.controller.enabled }}
 {{- $program := list . "controller" }}
@@ -39,11 +40,6 @@ spec:
             {{- end }}
             - name: METALLB_DEPLOYMENT
               value: {{ include "ferrolb.fullname" . }}-controller
-          ports:
-            - {name: metricshttps, protocol: TCP, containerPort: {{ .Values.prometheus.metricsPort }}}
-            {{- if ne $own.webhookMode "disabled" }}
-            - {name: webhook-server, protocol: TCP, containerPort: 9443}
-            {{- end }}
           volumeMounts:
             - {name: cert, mountPath: /tmp/k8s-webhook-server/serving-certs, readOnly: true}
             {{- if $certificate }}

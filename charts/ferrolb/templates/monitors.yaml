@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- $pods := .Values.prometheus.podMonitor }}
 {{- $services := .Values.prometheus.serviceMonitor }}

@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- if .Values.networkpolicies.enabled }}
 apiVersion: networking.k8s.io/v1
@@ -7,12 +8,14 @@ spec:
   podSelector:
     matchLabels: {{- include "ferrolb.selector" (list . "controller") | nindent 6 }}
   policyTypes: [Ingress, Egress]
+  {{- /* A rule without ports would open them all. */}}
+  {{- with include "ferrolb.ports" (list . "controller") | fromYamlArray }}
   ingress:
     - ports:
-        - {protocol: TCP, port: {{ .Values.prometheus.metricsPort }}}
-        {{- if ne .Values.controller.webhookMode "disabled" }}
-        - {protocol: TCP, port: 9443}
+        {{- range . }}
+        - {protocol: TCP, port: {{ .containerPort }}}
         {{- end }}
+  {{- end }}
   egress:
     - ports: [{protocol: TCP, port: {{ .Values.networkpolicies.apiPort }}}]
 {{- if .Values.networkpolicies.defaultDeny }}

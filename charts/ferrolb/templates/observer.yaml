@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if .Values.observe.enabled }}
 {{- $own := .Values.observe }}
 {{- range tpl (.Files.Get "generated/observer.yaml") . | fromYamlArray }}

@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- if and .Values.openshift.enabled .Values.speaker.enabled }}
 {{- $name := print (include "ferrolb.fullname" .) "-speaker" }}

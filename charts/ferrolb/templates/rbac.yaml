@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- $rules := tpl (.Files.Get "generated/rules.yaml") . | fromYaml }}
 {{- range $program := include "ferrolb.programs" . | fromYamlArray }}

@@ -1,3 +1,4 @@
+{{- include "ferrolb.translate" . }}
 {{- if not .Values.observe.enabled }}
 {{- if .Values.speaker.enabled }}
 {{- $program := list . "speaker" }}
@@ -61,12 +62,6 @@ spec:
             - {name: METALLB_ML_SECRET_KEY_PATH, value: {{ quote $gossip.mlSecretKeyPath }}}
             - name: METALLB_ML_LABELS
               value: app.kubernetes.io/name={{ include "ferrolb.name" . }},app.kubernetes.io/component=speaker
-            {{- end }}
-          ports:
-            - {name: metricshttps, protocol: TCP, containerPort: {{ .Values.prometheus.metricsPort }}}
-            {{- if $gossip.enabled }}
-            - {name: memberlist-tcp, protocol: TCP, containerPort: {{ $gossip.mlBindPort }}}
-            - {name: memberlist-udp, protocol: UDP, containerPort: {{ $gossip.mlBindPort }}}
             {{- end }}
           volumeMounts:
             {{- if $gossip.enabled }}

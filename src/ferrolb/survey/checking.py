@@ -26,9 +26,12 @@ _KUBE_PROXY: Final = Query(namespace="kube-system", name="kube-proxy")
 async def ask_preflight(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
     """Check the environment."""
     await survey.read_configuration()
+    namespace = survey.snapshot().installation.namespace
+    rejections = Query(namespace=namespace, fields={"reason": "FailedCreate"})
     await asyncio.gather(
         survey.read_services(),
         survey.read_objects(_DAEMON_SETS),
+        survey.read_objects(kube.EVENTS, rejections),
         survey.read_objects(kube.CONFIG_MAPS, _KUBE_PROXY),
     )
     await _read_programs(survey)

@@ -336,3 +336,29 @@ def test_a_path_that_cannot_be_examined_exits_with_2(tmp_path):
 def test_the_manual_lists_every_code():
     page = (Path(__file__).parents[3] / "docs/troubleshooting.md").read_text(encoding="utf-8")
     assert {*Code, *CheckCode, *SessionFailure} - set(re.findall(r"`(\w+)`", page)) == {"other"}
+
+
+REJECTED = obj(
+    "Event",
+    "metallb-speaker.1",
+    involvedObject={"kind": "DaemonSet", "name": "metallb-speaker", "namespace": SYSTEM},
+    reason="FailedCreate",
+    message='Error creating: pods "x" is forbidden: violates PodSecurity "baseline:latest": host',
+)
+PRIVILEGED = obj("Namespace", SYSTEM, "", {"pod-security.kubernetes.io/enforce": "privileged"})
+
+
+@pytest.mark.rule("DEP-7")
+@pytest.mark.parametrize(
+    ("objects", "expected"),
+    [
+        (BARE, "unknown"),
+        ([*BARE, REJECTED], "causes"),
+        ([*BARE, REJECTED, PRIVILEGED], "passed"),
+        ([*OURS, REJECTED], "passed"),
+    ],
+)
+def test_pod_security_passes_only_by_a_label_or_a_speakers_pod(run, objects, expected):
+    answer = json.loads(run([obj("Namespace", SYSTEM, ""), *objects], "preflight", "-ojson").text)
+    parts = ("unknown", "causes", "passed")
+    assert [one for one in parts if "Pod Security" in str(answer[one])] == [expected]

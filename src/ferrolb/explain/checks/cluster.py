@@ -20,9 +20,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ferrolb.model import Json
-    from ferrolb.snapshot import Decisions
+    from ferrolb.snapshot import Decisions, Snapshot
 
 _ENFORCE: Final = "pod-security.kubernetes.io/enforce"
+_VIOLATION: Final = re.compile(r'violates PodSecurity "(\w+)')
+"""In the event of a DaemonSet whose Pods are rejected."""
+
 _SPEAKER_PORTS: Final = (7946, 9120, 17472)
 """Gossip, metrics and probes in FerroLB's manifest."""
 
@@ -61,9 +64,18 @@ def _nodes(decisions: Decisions) -> Iterator[Finding]:
 
 
 def _pod_security(decisions: Decisions) -> Iterator[Finding]:
-    name = decisions.snapshot.installation.namespace
-    level = decisions.snapshot.namespaces.get(Namespace(name), {}).get(_ENFORCE, "privileged")
-    if level != "privileged":
+    """Without a label the API server's default applies, which shows only in a rejected Pod."""
+    snapshot = decisions.snapshot
+    name = snapshot.installation.namespace
+    level = _enforced_level(snapshot)
+    if not level and not snapshot.installation.speakers:
+        messages = (
+            text_at(one, "message")
+            for one in snapshot.own("Event")
+            if text_at(one, "involvedObject", "name").endswith("speaker")
+        )
+        level = next((found[1] for one in messages if (found := _VIOLATION.search(one))), "")
+    if level not in {"", "privileged"}:
         yield Finding(
             CheckCode.POD_SECURITY,
             f"namespace {quote(name)} enforces Pod Security {quote(level)}, which rejects speakers",
@@ -73,6 +85,21 @@ def _pod_security(decisions: Decisions) -> Iterator[Finding]:
                 ),
             ),
         )
+
+
+def unknown_pod_security(snapshot: Snapshot) -> str:
+    """Return what cannot be known of Pod Security; "" if a label or a speaker's Pod tells."""
+    if _enforced_level(snapshot) or snapshot.installation.speakers:
+        return ""
+    return (
+        "whether the cluster's default for Pod Security admits speakers; "
+        f"the label {_ENFORCE}=privileged on their namespace does"
+    )
+
+
+def _enforced_level(snapshot: Snapshot) -> str:
+    labels = snapshot.namespaces.get(Namespace(snapshot.installation.namespace), {})
+    return labels.get(_ENFORCE, "")
 
 
 def _host_ports(decisions: Decisions) -> Iterator[Finding]:

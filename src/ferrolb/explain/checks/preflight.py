@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.answer import Answer, Severity, count_of
 from ferrolb.explain.checks.check import as_causes, counted, ranked, run_checks, unknown, unread
-from ferrolb.explain.checks.cluster import CLUSTER
+from ferrolb.explain.checks.cluster import CLUSTER, unknown_pod_security
 from ferrolb.explain.checks.health import HEALTH
 from ferrolb.explain.checks.network import NETWORK
 from ferrolb.explain.finding import Code
@@ -25,6 +25,9 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
     if not decisions.facts and not snapshot.objects.get("ConfigMap"):
         del results["strictARP"]
         unseen += ("the mode of kube-proxy",)
+    if results.get("Pod Security") == [] and (doubt := unknown_pod_security(snapshot)):
+        del results["Pod Security"]
+        unseen += (doubt,)
     every = [one for some in results.values() for one in some]
     findings = ranked(every, ignore)
     passed = [name for name, some in results.items() if not some]

@@ -476,6 +476,10 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: addresspools.metallb.io
+  annotations:
+    # A server-side apply would keep the caBundle of MetalLB's conversion webhook, which the
+    # strategy None forbids. Argo CD replaces a definition by an update; it does not delete it.
+    argocd.argoproj.io/sync-options: Replace=true
 spec:
   group: metallb.io
   scope: Namespaced
@@ -956,6 +960,10 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: bgppeers.metallb.io
+  annotations:
+    # A server-side apply would keep the caBundle of MetalLB's conversion webhook, which the
+    # strategy None forbids. Argo CD replaces a definition by an update; it does not delete it.
+    argocd.argoproj.io/sync-options: Replace=true
 spec:
   group: metallb.io
   scope: Namespaced
@@ -2010,6 +2018,9 @@ metadata:
   labels:
     app: metallb
     component: controller
+  annotations:
+    # a server-side apply would keep MetalLB's rollingUpdate, which the strategy Recreate forbids
+    argocd.argoproj.io/sync-options: ServerSideApply=false
 spec:
   replicas: 1
   revisionHistoryLimit: 3

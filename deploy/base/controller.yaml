@@ -6,6 +6,9 @@ metadata:
   labels:
     app: metallb
     component: controller
+  annotations:
+    # a server-side apply would keep MetalLB's rollingUpdate, which the strategy Recreate forbids
+    argocd.argoproj.io/sync-options: ServerSideApply=false
 spec:
   replicas: 1
   revisionHistoryLimit: 3

@@ -2,6 +2,10 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   name: addresspools.metallb.io
+  annotations:
+    # A server-side apply would keep the caBundle of MetalLB's conversion webhook, which the
+    # strategy None forbids. Argo CD replaces a definition by an update; it does not delete it.
+    argocd.argoproj.io/sync-options: Replace=true
 spec:
   group: metallb.io
   scope: Namespaced

@@ -1,10 +1,12 @@
 {{- if not .Values.observe.enabled }}
 {{- if .Values.crds.enabled }}
-{{- /* Deleting a definition would delete every pool with it. */}}
-{{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Prune=false,Delete=false" }}
+{{- $argoCD := "argocd.argoproj.io/sync-options" }}
 {{- range $path, $_ := .Files.Glob "generated/crds/*.yaml" }}
 {{- $definition := $.Files.Get $path | fromYaml }}
-{{- $_ := set $definition.metadata "annotations" (merge dict $keep ($definition.metadata.annotations | default dict)) }}
+{{- $own := $definition.metadata.annotations | default dict }}
+{{- /* Deleting a definition would delete every pool with it. */}}
+{{- $options := list "Prune=false" "Delete=false" (get $own $argoCD) | compact | join "," }}
+{{- $_ := set $definition.metadata "annotations" (merge (dict "helm.sh/resource-policy" "keep" $argoCD $options) $own) }}
 ---
 {{ toYaml $definition }}
 {{- end }}

@@ -348,7 +348,8 @@ def test_names_and_scope(plural: str) -> None:
     kind, versions, storage = KINDS[plural]
     crd = CRDS[plural]
     assert crd["apiVersion"] == "apiextensions.k8s.io/v1"
-    assert crd["metadata"] == {"name": f"{plural}.metallb.io"}
+    assert crd["metadata"]["name"] == f"{plural}.metallb.io"
+    assert ("Replace=true" in str(crd["metadata"])) is ("conversion" in crd["spec"])
     spec = crd["spec"]
     assert spec["group"] == "metallb.io"
     assert spec["scope"] == "Namespaced"

@@ -4,7 +4,7 @@ import os
 import subprocess
 from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from ferrolb.sandbox.lab import Lab
 
@@ -32,6 +32,51 @@ exec "$1/frr-k8s" --node-name=$3 --namespace=$4 \\
   --metrics-bind-address=0 --health-probe-bind-address=0
 """
 """What the Pod of frr-k8s is on a node: FRR with files of its own, its reloader, the program."""
+
+_POD: Final = """
+echo 'service integrated-vtysh-config' > /etc/frr/vtysh.conf
+touch /etc/frr/frr.conf
+mkdir /etc/pam.d # Debian's vtysh needs it; FRR's own image is built without PAM
+printf '%s sufficient pam_rootok.so\\n' auth account > /etc/pam.d/frr
+chown -R frr:frr /etc/frr /var/run/frr
+for daemon in zebra bfdd; do /usr/lib/frr/$daemon -d -P 0; done
+/usr/lib/frr/bgpd -d -P 0 -p 0
+/built/frr-reloader.sh &
+until [ -s /etc/frr_reloader/reloader.pid ]; do sleep 0.1; done
+export FRR_CONFIG_FILE=/etc/frr_reloader/frr.conf
+export FRR_RELOADER_PID_FILE=/etc/frr_reloader/reloader.pid
+exec /built/frr-k8s --node-name=$NODE --namespace=metallb-system \\
+  --metrics-bind-address=0 --health-probe-bind-address=0
+"""
+"""The same in one container."""
+
+
+def frr_k8s_pod(image: str) -> dict[str, Any]:
+    """Return a Pod's spec for real nodes. Any image will do: the programs are this machine's."""
+    borrowed = {path: path for path in ("/usr", "/etc/alternatives", "/etc/passwd", "/etc/group")}
+    sources: dict[str, Any] = {
+        target: {"hostPath": {"path": path}}
+        for target, path in (borrowed | {"/built": str(_built())}).items()
+    }
+    own = ("/etc/frr", "/etc/frr_reloader", "/var/run/frr", "/var/log/frr", "/var/tmp", "/tmp")  # noqa: S108
+    sources |= {target: {"emptyDir": {}} for target in own}
+    container = {
+        "name": "controller",
+        "image": image,
+        "command": ["/usr/bin/bash", "-ec", _POD],
+        "env": [{"name": "NODE", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}],
+        "securityContext": {"capabilities": {"add": ["NET_ADMIN", "NET_RAW", "SYS_ADMIN"]}},
+        "volumeMounts": [
+            {"name": f"v{index}", "mountPath": target, "readOnly": target not in own}
+            for index, target in enumerate(sources)
+        ],
+    }
+    return {
+        "hostNetwork": True,
+        "terminationGracePeriodSeconds": 0,
+        "containers": [container],
+        "volumes": [{"name": f"v{index}", **one} for index, one in enumerate(sources.values())],
+    }
 
 
 def frr_k8s_definitions() -> str:

@@ -41,7 +41,8 @@ def run(*command: str | Path, stdin: str = "", ok: bool = True, **environment: s
 
 
 @functools.cache
-def _helm_path(major: int) -> str:
+def helm_path(major: int) -> str:
+    """Return the program of a major version, which is installed the first time."""
     return run(ROOT / "scripts" / "fetch_helm.sh", str(major)).strip()
 
 
@@ -53,7 +54,7 @@ class Helm:
     kubeconfig: Path | None = None
 
     def __call__(self, *arguments: str | Path, values: Any = None, ok: bool = True) -> str:
-        command = [_helm_path(self.major), "--namespace=metallb-system", *arguments]
+        command = [helm_path(self.major), "--namespace=metallb-system", *arguments]
         if values is not None:
             command.append("--values=-")
         cluster = {}

@@ -82,6 +82,15 @@ def test_examples_of_metallbs_manual_render_alike_with_helm_3_and_4(settings, ba
         ("speaker.memberlist=null", "memberlist"),
         ("speaker.readinessProbe.port=1", "speaker.readinessProbe.port"),
         ("speaker.image.repository=quay.io/metallb/speaker", "speaker.image.repository"),
+        ("speaker.image.repository=registry.example/metallb-speaker", "speaker.image.repository"),
+        ("image.repository=quay.io/metallb/speaker", "image.repository"),
+        (
+            "image.repository=registry.example/ferrolb,speaker.image.tag=v0.14.9",
+            "speaker.image.tag",
+        ),
+        ("controller.tlsMinVersion=TLS12", "tlsMinVersion"),
+        ("serviceAccounts.speakr.name=x", "speakr"),
+        (f"prometheus.metricsPort=0,prometheus.podMonitor.enabled=true,{PROMETHEUS}", "Port=0"),
         ("fullnameOverride=My LB", "fullnameOverride"),
         ("pools[0].name=a,pools[0].adresses={x}", "adresses"),
         ("advertisements.l2[0].name=a,advertisements.l2[1].name=a", '"a" twice'),
@@ -135,7 +144,8 @@ def test_rendering_is_repeatable_and_has_no_certificate_or_hook(changed):
         assert Helm(major).render(*as_argo_cd, values=changed_values()) == changed
     assert "caBundle" not in json.dumps(changed)
     assert "helm.sh/hook" not in json.dumps(changed)
-    assert not [path for path in CHART.glob("templates/*") if "lookup" in path.read_text()]
+    reading = [path.name for path in CHART.glob("templates/*") if "lookup" in path.read_text()]
+    assert reading == ["takeover.yaml"]  # which renders nothing
 
 
 @pytest.mark.parametrize(("release", "prefix"), [("edge", "edge-metallb"), ("ferrolb", "ferrolb")])
@@ -241,13 +251,17 @@ def test_parts_can_be_switched_off():
     assert not [name for name in helm.render("--set=speaker.enabled=false") if "speaker" in name]
 
 
-def test_values_without_effect_are_named_after_the_installation(plain):
-    names = ("frr", "reloader", "frrMetrics", "initContainers", "bgpDebounceTimeout")
-    values = {"speaker": {name: {"resources": {}} for name in names}}
-    assert helm.render(values=values) == plain
-    notes = helm("install", "metallb", CHART, "--dry-run=client", values=values)
-    for name in names:
-        assert f"speaker.{name} has no effect" in notes
+def test_metrics_port_0_leaves_no_port_to_scrape_or_to_open():
+    found = helm.render(
+        "--set=prometheus.metricsPort=0,prometheus.scrapeAnnotations=true",
+        "--set=networkpolicies.enabled=true,openshift.enabled=true",
+    )
+    assert [flags_of(found, one)["port"] for one in ("controller", "speaker")] == [0, 0]
+    for word in ("metricshttps", "prometheus.io/", "metrics-certs"):
+        assert word not in json.dumps(found)
+    policy = found["NetworkPolicy/metallb-controller"]["spec"]
+    assert "Ingress" in policy["policyTypes"]
+    assert "ingress" not in policy
 
 
 def test_pools_and_advertisements(changed):

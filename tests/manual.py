@@ -22,7 +22,7 @@ class Terminal:
     ) -> None:
         """Without `dist`, the committed manifest and chart stand in for those of a build."""
         self.folder = folder
-        self._helm = helm
+        self.helm = helm
         self._environment = cluster.environment | {"PATH": f"{folder}/bin:{os.environ['PATH']}"}
         links = {
             "bin/helm": helm_path(helm),
@@ -37,6 +37,6 @@ class Terminal:
     def paste(self, *commands: str, ok: bool = True, **variables: str) -> str:
         """Return what the commands print; with `ok=False` one must fail, and its error counts."""
         script = "\n".join((f"cd {self.folder}", *commands))
-        if self._helm == 3:
+        if self.helm == 3:
             script = script.replace("--server-side=false", "")
         return run("bash", "-eo", "pipefail", "-c", script, ok=ok, **self._environment, **variables)

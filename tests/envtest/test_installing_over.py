@@ -142,7 +142,7 @@ def frr_k8s_uids(cluster):
 
 
 @pytest.mark.rule("MIG-5")
-def test_chart_refuses_to_delete_or_to_bypass_the_frr_k8s_that_has_the_routes(cluster, terminal):
+def test_chart_refuses_to_delete_or_bypass_frr_k8s_that_has_routes(cluster, terminal, tmp_path):
     cluster.apply(speakers_configuration({"asn": 64513}))
     before = frr_k8s_uids(cluster)
     plain = documented("migrating.md", "Upgrade MetalLB's Helm release")
@@ -157,7 +157,8 @@ def test_chart_refuses_to_delete_or_to_bypass_the_frr_k8s_that_has_the_routes(cl
 
     terminal.paste(careful[-1])
     assert frr_k8s_uids(cluster) == before
-    terminal.paste(f"helm rollback metallb {SYSTEM}")
+    back = {3: f"upgrade metallb {tmp_path}/metallb --reset-values", 4: "rollback metallb"}
+    terminal.paste(f"helm {back[terminal.helm]} {SYSTEM}")
     assert frr_k8s_uids(cluster) == before
 
 

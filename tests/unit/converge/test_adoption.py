@@ -50,6 +50,11 @@ def test_a_service_that_is_pending_again_gets_its_address_unless_a_status_shows_
     assert (w.ips("a"), w.ips("restored")) == ([expected], [restored])
 
 
+def test_a_service_that_is_pending_again_does_not_get_the_first_free_address():
+    w = world().apply(make_service("a"), make_service("b")).delete("a")
+    assert listed(w, make_service("b")).run().ips("b") == [SECOND]
+
+
 def test_an_address_whose_write_may_still_land_is_given_to_no_other():
     w = world()
     w.put(make_service("z"))

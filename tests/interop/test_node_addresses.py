@@ -72,6 +72,15 @@ def test_the_ipv6_next_hop_of_an_ipv4_session_follows_the_interface(scene):
 
 
 @pytest.mark.parametrize("kind", [Bird])
+def test_a_new_speaker_chooses_the_oldest_address_although_the_kernel_lists_it_last(scene):
+    wait_until("the first speaker runs", lambda: scene.node.ask() == {})
+    scene.address("add", "fd00:99::f/64 nodad")
+    scene.node = BfdNode(scene.world, scene.router.log)
+    scene.connect(ROUTER)
+    scene.wait_hop(SIX, NODE6)
+
+
+@pytest.mark.parametrize("kind", [Bird])
 def test_the_ipv4_next_hop_of_an_ipv6_session_follows_the_interface(scene):
     since = scene.connect(ROUTER6)
     scene.wait_hop(FOUR, NODE)

@@ -55,6 +55,22 @@ ALERTS: Final = (
         "{{ $labels.pod }} has no session with {{ $labels.peer }}.",
     ),
     Alert(
+        "FerroLBBFDSessionDown",
+        "warning",
+        "2m",
+        "(metallb_bfd_session_up or frrk8s_bfd_session_up) == 0",
+        "A BFD session is down.",
+        "{{ $labels.pod }} has no BFD with {{ $labels.peer }}, which would notice its death late.",
+    ),
+    Alert(
+        "FerroLBGracefulRestartRefused",
+        "warning",
+        "2m",
+        "ferrolb_bgp_graceful_restart_refused > 0",
+        "A router does not offer graceful restart.",
+        "{{ $labels.peer }} drops the routes of {{ $labels.pod }} when that speaker restarts.",
+    ),
+    Alert(
         "FerroLBServicesPending",
         "warning",
         "10m",

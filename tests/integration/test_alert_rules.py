@@ -43,6 +43,8 @@ FAULTS = [
     ("MetalLBAddressPoolExhausted", {IN_USE: "2x20"}),
     ("MetalLBBGPSessionDown", {'metallb_bgp_session_up{peer="r"}': "0x20"}),
     ("MetalLBBGPSessionDown", {'frrk8s_bgp_session_up{peer="r"}': "0x20"}),
+    ("FerroLBBFDSessionDown", {'metallb_bfd_session_up{peer="r"}': "0x20"}),
+    ("FerroLBGracefulRestartRefused", {'ferrolb_bgp_graceful_restart_refused{peer="r"}': "1x20"}),
     ("FerroLBServicesPending", {PENDING: "1x20"}),
     ("FerroLBServicesSilent", {SILENT: "1x20"}),
     ("FerroLBNoLeader", {LEADER: "0x20"}),

@@ -6,11 +6,13 @@ test then follows it.
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from itertools import count
 
 import pytest
@@ -18,7 +20,7 @@ from tests.cluster import advertisement, pool, wait_until
 from tests.explaining import paste, wait_explained
 from tests.lab_cluster import lab_options
 from tests.lab_router import N1, ROUTER, RoutedCluster, web
-from tests.routing import bgp_ad, peer_object
+from tests.routing import bfd_object, bgp_ad, peer_object
 
 from ferrolb.model import EXCLUDE_LABEL
 from ferrolb.sandbox.lab import Lab
@@ -65,7 +67,9 @@ class Scene:
     def on_layer2(self, **spec) -> None:
         self.apply(self.lan(), advertisement(**spec), self.service())
 
-    def over_bgp(self, **spec) -> None:
+    def over_bgp(self, *, is_on_link=False, **spec) -> None:
+        if not is_on_link:
+            self.ip = self.ip.replace("10.99.0.", "203.0.113.")
         spec = {
             "myASN": 64513,
             "peerASN": 64512,
@@ -104,7 +108,7 @@ class Scene:
         paste(self.cluster, wait_explained(self.cluster, f"default/{self.name}", 1, cause))
 
     def wait_works(self) -> None:
-        wait_explained(self.cluster, f"default/{self.name}", 0, "works")
+        wait_explained(self.cluster, f"default/{self.name}", 0, "is announced")
 
     def repair(self, cause: str) -> None:
         """The pasted commands alone are enough."""
@@ -353,6 +357,35 @@ def test_no_peer_for_the_node(scene):
     scene.over_bgp(nodeSelectors=ONLY_N2)
     scene.repair("no BGPPeer for the node")
     scene.cluster.wait_led(scene.ip, "n1")
+
+
+@needs_router
+def test_pool_in_the_nodes_subnet_with_bgp_alone(scene):
+    scene.over_bgp(is_on_link=True)
+    scene.cluster.wait_led(scene.ip, "n1")
+    assert not scene.cluster.nodes_answering(scene.ip)
+    scene.repair("hosts of that subnet do not use the router")
+    assert scene.cluster.curl(scene.ip)["pod"].endswith("web-1")
+
+
+@needs_router
+def test_router_without_bfd_and_graceful_restart(scene):
+    def reported(text: str) -> bool:
+        events = scene.cluster.get("events", "-n=metallb-system")["items"]
+        states = scene.cluster.get("configurationstates", "-n=metallb-system")["items"]
+        return text in str(events) and text in str(states)
+
+    scene.cluster.configure_router("neighbor NODES graceful-restart-disable")
+    try:
+        scene.apply(bfd_object())
+        scene.over_bgp(bfdProfile="fast", enableGracefulRestart=True)
+        scene.paste_remedy("does not offer graceful restart")
+        scene.paste_remedy("no packets from the router on UDP port 3784")
+        for text in ("does not offer graceful restart", "BGP continues without BFD"):
+            wait_until(f"an event and a condition say: {text}", partial(reported, text))
+        assert re.search(r"graceful_restart_refused\S+ 1", scene.cluster.metrics("n1"))
+    finally:
+        scene.cluster.configure_router("no neighbor NODES graceful-restart-disable")
 
 
 @needs_router

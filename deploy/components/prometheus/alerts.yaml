@@ -40,6 +40,22 @@ spec:
       annotations:
         summary: A BGP session is down.
         description: '{{ $labels.pod }} has no session with {{ $labels.peer }}.'
+    - alert: FerroLBBFDSessionDown
+      expr: (metallb_bfd_session_up or frrk8s_bfd_session_up) == 0
+      for: 2m
+      labels:
+        severity: warning
+      annotations:
+        summary: A BFD session is down.
+        description: '{{ $labels.pod }} has no BFD with {{ $labels.peer }}, which would notice its death late.'
+    - alert: FerroLBGracefulRestartRefused
+      expr: ferrolb_bgp_graceful_restart_refused > 0
+      for: 2m
+      labels:
+        severity: warning
+      annotations:
+        summary: A router does not offer graceful restart.
+        description: '{{ $labels.peer }} drops the routes of {{ $labels.pod }} when that speaker restarts.'
     - alert: FerroLBServicesPending
       expr: max by (namespace) (ferrolb_services_pending) > 0
       for: 10m

@@ -55,6 +55,14 @@ class Peer:
         """Of the connection that has come furthest."""
         return max(self._dialed.state, self._accepted.state)
 
+    @property
+    def lacks_restart(self) -> bool:
+        """Whether graceful restart is configured, and the established session does not have it."""
+        return self._context.settings.is_graceful_restart and any(
+            one.state is State.ESTABLISHED and one.session and not one.session.is_graceful_restart
+            for one in (self._dialed, self._accepted)
+        )
+
     def start(self, *, now: float) -> list[Event]:
         """Have a session from now on."""
         self._context.is_started = True

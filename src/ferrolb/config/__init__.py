@@ -25,8 +25,10 @@ from ferrolb.config.bgp_advertisements import (
 from ferrolb.config.bgp_conditions import (
     BGP_CONDITION,
     EXTRAS_NAME,
+    WITHOUT_RESTART,
     frr_k8s_condition,
     native_condition,
+    without_bfd,
 )
 from ferrolb.config.bgp_coverage import pools_with_bgp
 from ferrolb.config.communities import (
@@ -115,6 +117,7 @@ __all__ = [
     "POOL_KIND",
     "REMARK_CONDITION",
     "SPEAKER_CONDITION",
+    "WITHOUT_RESTART",
     "AcceptedAdvertisements",
     "AcceptedBgp",
     "AcceptedPools",
@@ -197,4 +200,5 @@ __all__ = [
     "unknown_condition",
     "unreadable_object",
     "used_addresses_condition",
+    "without_bfd",
 ]

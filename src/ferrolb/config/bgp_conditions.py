@@ -11,7 +11,7 @@ from ferrolb.config.state import Condition, ConditionReason
 from ferrolb.model import object_at
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ferrolb.model import BgpAdvertisement, BgpPeer, Json
 
@@ -21,10 +21,19 @@ BGP_CONDITION: Final = "ferrolb.io/bgpServed"
 EXTRAS_NAME: Final = "bgpextras"
 """The ConfigMap that MetalLB hands to FRR as it is."""
 
+WITHOUT_RESTART: Final = (
+    "the router does not offer graceful restart, so it drops the routes when a speaker restarts"
+)
+
 _EXTRAS_KEY: Final = "extras"
 
 _NAMES_SHOWN: Final = 5
 """Objects of one kind that are named; there may be hundreds."""
+
+
+def without_bfd(fault: str) -> str:
+    """Return the sentence about a session that lacks the BFD that it should have."""
+    return f"BGP continues without BFD, because {fault}"
 
 
 def native_condition(
@@ -34,6 +43,7 @@ def native_condition(
     extras: Sequence[Json] = (),
     advertisements: Sequence[BgpAdvertisement] = (),
     bfd_faults: Mapping[str, str] | None = None,
+    without_restart: Collection[str] = (),
 ) -> Condition | None:
     """Return the condition where the speaker itself speaks BGP, or None where nothing asks for it.
 
@@ -42,13 +52,16 @@ def native_condition(
         left: FRRConfigurations for this node that an earlier speaker made and frr-k8s still obeys.
         extras: ConfigMaps named `EXTRAS_NAME`.
         advertisements: those of the own node.
-        bfd_faults: why BFD cannot run, by name of the BGPPeer.
+        bfd_faults: why BFD cannot run or stays down, by name of the BGPPeer.
+        without_restart: BGPPeers that ask for a graceful restart that their router does not offer.
     """
     lines = []
     faults = bfd_faults or {}
     for fault in sorted({faults[one.name] for one in peers if one.name in faults}):
         found = [one for one in peers if faults.get(one.name) == fault]
-        lines.append(f"BGP continues without BFD, because {fault}: BGPPeer {_names(found)}")
+        lines.append(f"{without_bfd(fault)}: BGPPeer {_names(found)}")
+    if refused := [one for one in peers if one.name in without_restart]:
+        lines.append(f"{WITHOUT_RESTART}: BGPPeer {_names(refused)}")
     if useless := [one for one in advertisements if one.prepend and _is_internal(one, peers)]:
         lines.append(
             f"{PREPEND} has no effect within one AS, use localPref or {MED}: "

@@ -103,6 +103,12 @@ class SessionFacts(_Fact, frozen=True, kw_only=True):
     """The last error, with the router's words. It stays when the session comes up."""
     has_rival: bool = False
     """Another program on the node has a BGP connection with this router."""
+    bfd: str = ""
+    """Empty without a BFD profile, else "up" or "down"."""
+    bfd_fault: str = ""
+    """Why BFD cannot run, or has stayed down for some seconds of the BGP session."""
+    lacks_restart: bool = False
+    """The BGPPeer asks for graceful restart, and the router does not offer it."""
 
 
 class QuestionFacts(_Fact, frozen=True, kw_only=True):

@@ -10,6 +10,7 @@ from ferrolb.config import read_used_addresses
 from ferrolb.converge import wish_of
 from ferrolb.explain.configuration import invalid_pool
 from ferrolb.explain.finding import Code, Finding
+from ferrolb.explain.segment import unannounced_external_ip
 from ferrolb.explain.service import Connection, explain_service
 from ferrolb.model import IPAddress, Port, Reason, ServiceKey, is_buggy, quote
 
@@ -53,6 +54,9 @@ def explain_address(
 
 def _unused(decisions: Decisions, ip: IPAddress) -> Finding:
     snapshot, pools = decisions.snapshot, decisions.pools.pools
+    for one in snapshot.services.values():
+        if ip in one.external_ips and (found := unannounced_external_ip(decisions, one, ip)):
+            return found
     owners = [f"Node {node}" for node, some in snapshot.node_addresses.items() if ip in some]
     for key, one in snapshot.services.items():
         if ip in (*one.cluster_ips, *one.external_ips):

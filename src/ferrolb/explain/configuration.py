@@ -6,7 +6,7 @@ import re
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.answer import Cause, advice
+from ferrolb.answer import Cause, Severity, advice
 from ferrolb.config import (
     BGP_ADVERTISEMENT_KIND,
     L2_ADVERTISEMENT_KIND,
@@ -18,9 +18,10 @@ from ferrolb.config import (
     intended_prefixes,
     parse_entry,
 )
-from ferrolb.explain import kubectl
+from ferrolb.explain import kubectl, segment
 from ferrolb.explain.finding import Code, Finding
 from ferrolb.model import (
+    IPAddress,
     IPNetwork,
     JsonArray,
     JsonObject,
@@ -34,7 +35,7 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from ferrolb.snapshot import Decisions, Snapshot
 
@@ -123,6 +124,10 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
     ):
         return found
     text = f"no advertisement selects pool {quote(pool)}"
+    is_on_link = bool(segment.subnet_of_pool(decisions, pool))
+    if is_on_link and all(kind != L2_ADVERTISEMENT_KIND for kind, _ in existing):
+        do = _add_layer2(snapshot, pool)
+        return Finding(Code.NO_ADVERTISEMENT, f"{text}: there is no {L2_ADVERTISEMENT_KIND}", (do,))
     if not existing and PEER_KIND in snapshot.unread:
         do = advice(f"create an L2Advertisement or a BGPAdvertisement for the pool {pool}")
         return Finding(Code.NO_ADVERTISEMENT, text, (do,))
@@ -151,6 +156,29 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
         (do,),
         causes,
     )
+
+
+def routed_inside_subnet(
+    decisions: Decisions, pool: PoolName, ips: Sequence[IPAddress] = ()
+) -> Finding | None:
+    """Return that a pool, or these addresses of it, lie in the nodes' subnet and have only BGP."""
+    view = decisions.view
+    if pool not in view.routed_pools or view.advertisements_of_pool(pool):
+        return None
+    if not (subnet := segment.subnet_of_pool(decisions, pool, ips)):
+        return None
+    return Finding(
+        Code.NOT_ON_LAYER2,
+        f"pool {quote(pool)} lies in the nodes' subnet {subnet} and has no L2Advertisement: hosts "
+        "of that subnet do not use the router, and get no answer",
+        (_add_layer2(decisions.snapshot, pool),),
+        severity=Severity.WARNING,
+    )
+
+
+def _add_layer2(snapshot: Snapshot, pool: PoolName) -> str:
+    ref = kubectl.own_ref(snapshot, L2_ADVERTISEMENT_KIND, pool)
+    return kubectl.create(ref, {"spec": {"ipAddressPools": [pool]}})
 
 
 def _may_select(advertisement: JsonObject, pool: PoolName) -> bool:

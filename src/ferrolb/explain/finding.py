@@ -45,6 +45,11 @@ class Code(StrEnum):
     NO_STRICT_ARP = "noStrictARP"
     OTHER_BGP_PROGRAM = "otherBGPProgram"
     NO_SESSION = "noSession"
+    BFD_DOWN = "bfdDown"
+    NO_GRACEFUL_RESTART = "noGracefulRestart"
+    NOT_ON_LAYER2 = "notOnLayer2"
+    EXTERNAL_IP = "externalIPNotAnnounced"
+    CLASS_DIFFERS = "classDiffers"
     FAMILY_NOT_CARRIED = "familyNotCarried"
     NOT_CONNECTED = "notConnected"
 

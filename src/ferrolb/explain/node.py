@@ -9,7 +9,7 @@ from ferrolb.explain import segment
 from ferrolb.explain.events import maintenance_warnings
 from ferrolb.explain.exclusions import node_obstacle
 from ferrolb.explain.finding import Code, Finding, not_found, not_known, time_of, working
-from ferrolb.explain.peer import session_state
+from ferrolb.explain.peer import session_state, shortfalls
 from ferrolb.explain.programs import speaker_complaint
 from ferrolb.explain.routing import no_peer
 from ferrolb.model import NodeName, quote, quote_some
@@ -54,7 +54,7 @@ def explain_node(decisions: Decisions, name: NodeName) -> Answer:
         return not_known("it is not known what it announces").answer(
             snapshot, f"Node {name} may announce, but", lines
         )
-    state = "is in maintenance" if snapshot.nodes[name].is_in_maintenance else "works"
+    state = "is in maintenance" if snapshot.nodes[name].is_in_maintenance else "is eligible"
     return working(f"it announces {' and '.join(counts)}").answer(
         snapshot, f"Node {name} {state}:", lines
     )
@@ -72,6 +72,7 @@ def _problems(decisions: Decisions, name: NodeName) -> Iterator[Finding | None]:
     routed = [one for some in bgp.by_pool.values() for one in some]
     if routed and not (bgp.peers or listing or "BGPPeer" in decisions.snapshot.unread):
         yield no_peer(decisions, name, advertisement=routed[0])
+    yield from shortfalls(decisions, name)
     lost = decisions.view.lost_interfaces.get(name, frozenset())
     for one in listing:
         if one.interfaces and one.interfaces <= lost:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.announce import WithholdReason
 from ferrolb.answer import Answer, Cause, Severity, advice, count_of, name_some
-from ferrolb.config import PEER_KIND, SessionFacts, SessionFailure
+from ferrolb.config import PEER_KIND, WITHOUT_RESTART, SessionFacts, SessionFailure, without_bfd
 from ferrolb.explain import kubectl
 from ferrolb.explain.configuration import invalid, misplaced
 from ferrolb.explain.finding import Code, Finding, by_nodes, not_found, not_known, time_of, working
@@ -16,6 +16,8 @@ from ferrolb.explain.programs import speaker_complaint, speaker_problem
 from ferrolb.model import BgpPeer, NodeName, ObjectRef, quote, text_at
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ferrolb.snapshot import Decisions
 
 
@@ -50,9 +52,37 @@ def explain_peer(decisions: Decisions, name: str) -> Answer:
             others = {node: one for node, one in states.items() if one.text != found.text}
             verb = "has no session" if severity is Severity.ERROR else "is configured"
             return found.answer(snapshot, f"{subject} {verb} on {same}:", by_nodes(others))
+    lacking = {node: one for node in states for one in shortfalls(decisions, node, name)}
+    if lacking:
+        found = next(iter(lacking.values()))
+        same = name_some(node for node, one in lacking.items() if one.text == found.text)
+        others = {node: one for node, one in (states | lacking).items() if one.text != found.text}
+        return found.answer(snapshot, f"{subject} is connected, but on {same}", by_nodes(others))
     return working(f"the session is up on {count_of(len(states), 'node')}").answer(
-        snapshot, f"{subject} works:", by_nodes(states)
+        snapshot, f"{subject} is connected:", by_nodes(states)
     )
+
+
+def shortfalls(decisions: Decisions, node: NodeName, peer: str = "") -> Iterator[Finding]:
+    """Yield what a node's established sessions lack, the worst last; of one BGPPeer, or of all."""
+    facts = decisions.facts.get(node)
+    for one in facts.sessions if facts else ():
+        if not one.is_up or peer not in {"", one.peer}:
+            continue
+        if one.lacks_restart:
+            yield Finding(
+                Code.NO_GRACEFUL_RESTART,
+                f"{WITHOUT_RESTART} ({one.address})",
+                (advice("enable graceful restart for the nodes on the router"),),
+                severity=Severity.WARNING,
+            )
+        if one.bfd_fault:
+            yield Finding(
+                Code.BFD_DOWN,
+                f"{without_bfd(one.bfd_fault)} ({one.address})",
+                (advice("until BFD is up, a dead node keeps its routes for the hold time"),),
+                severity=Severity.WARNING,
+            )
 
 
 def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Finding:

@@ -8,7 +8,13 @@ from ferrolb.announce import WithholdReason, explain_unrouted
 from ferrolb.answer import Answer, Cause, Severity, name_some
 from ferrolb.config import L2_ADVERTISEMENT_KIND, POOL_KIND
 from ferrolb.explain import exclusions, kubectl
-from ferrolb.explain.configuration import invalid_pool, is_advertised, misplaced, unadvertised
+from ferrolb.explain.configuration import (
+    invalid_pool,
+    is_advertised,
+    misplaced,
+    routed_inside_subnet,
+    unadvertised,
+)
 from ferrolb.explain.finding import Finding, not_found, working
 from ferrolb.explain.programs import controller_problem, unreached_webhook
 from ferrolb.model import Pool, PoolName, Reason, quote, quote_some
@@ -34,7 +40,12 @@ def explain_pool(decisions: Decisions, name: PoolName) -> Answer:
     usage, lines = usage_of(decisions, name), list(_describe(decisions, pools[name]))
     problems = [
         one
-        for one in (_unannounced(decisions, name), controller_problem(decisions), webhook)
+        for one in (
+            _unannounced(decisions, name),
+            controller_problem(decisions),
+            webhook,
+            routed_inside_subnet(decisions, name),
+        )
         if one
     ]
     if versions := decisions.assigner.full_versions(name):
@@ -48,7 +59,7 @@ def explain_pool(decisions: Decisions, name: PoolName) -> Answer:
             )
         )
     if not problems:
-        return working(usage).answer(snapshot, f"Pool {quote(name)} works:", lines)
+        return working(usage).answer(snapshot, f"Pool {quote(name)} is valid:", lines)
     more = [*(one.as_cause() for one in problems[1:]), Cause("usage", usage), *lines]
     return problems[0].answer(snapshot, f"Pool {quote(name)} is valid, but", more)
 

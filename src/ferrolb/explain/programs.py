@@ -6,7 +6,7 @@ from ferrolb.answer import Cause, advice, command
 from ferrolb.config import ConditionReason, read_conditions
 from ferrolb.explain import kubectl
 from ferrolb.explain.finding import Code, Finding, age_s
-from ferrolb.model import JsonObject, NodeName, ObjectRef, object_at, text_at
+from ferrolb.model import JsonObject, NodeName, ObjectRef, object_at, quote, text_at
 from ferrolb.snapshot import Decisions, ProgramPod, Snapshot, read_program_pod
 
 
@@ -29,6 +29,25 @@ def controller_problem(decisions: Decisions) -> Finding | None:
             Code.CONTROLLER_NOT_RUNNING, "the controller is not ready", _inspect(pods[-1])
         )
     return None
+
+
+def class_differs(decisions: Decisions) -> Finding | None:
+    """Return that no speaker serves the controller's load balancer class."""
+    installation = decisions.snapshot.installation
+    classes = {one.lb_class for one in decisions.facts.values()} or {
+        pod.flags.get("lb-class", "") for pod in installation.speakers.values() if pod.flags
+    }
+    if not classes or installation.lb_class in classes:
+        return None
+    ours, theirs = (
+        f"the class {quote(one)}" if one else "Services without a class"
+        for one in (installation.lb_class, min(classes))
+    )
+    return Finding(
+        Code.CLASS_DIFFERS,
+        f"the controller serves {ours}, and the speakers {theirs}",
+        (advice("give both the same --lb-class; with Helm, set loadBalancerClass"),),
+    )
 
 
 def speaker_problem(decisions: Decisions, node: NodeName) -> Finding | None:

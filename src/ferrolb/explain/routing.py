@@ -11,7 +11,7 @@ from ferrolb.config import BFD_PROFILE_KIND, BGP_ADVERTISEMENT_KIND, PEER_KIND
 from ferrolb.explain import exclusions, kubectl
 from ferrolb.explain.configuration import invalid, misplaced
 from ferrolb.explain.finding import Announcement, Code, Finding, by_nodes, not_known
-from ferrolb.explain.peer import session_state
+from ferrolb.explain.peer import session_state, shortfalls
 from ferrolb.model import (
     BgpAdvertisement,
     Endpoints,
@@ -24,6 +24,8 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
     from ferrolb.snapshot import Decisions
 
 
@@ -110,6 +112,8 @@ class Routing:
             problem = not_known(
                 f"it is not known whether {name_some(states)} announce it to a router"
             )
+        else:
+            problem = self._shortfall({node: listed.get(node, ("",)) for node in nodes})
         is_up = any(one.severity is Severity.OK for node in nodes for one in states[node])
         caveat = "" if is_up else " if the sessions are up, which is not known"
         return Announcement(
@@ -118,6 +122,19 @@ class Routing:
             problem=problem,
             causes=by_nodes(lines),
         )
+
+    def _shortfall(self, peers: Mapping[NodeName, Collection[str]]) -> Finding | None:
+        """Return what the sessions lack that carry the routes."""
+        found = {
+            node: one
+            for node, names in peers.items()
+            for name in names
+            for one in shortfalls(self._decisions, node, name)
+        }
+        if (first := next(iter(found.values()), None)) is None:
+            return None
+        same = name_some(node for node, one in found.items() if one.text == first.text)
+        return replace(first, text=f"on {same} {first.text}")
 
     def _ref(self, kind: str, name: str) -> ObjectRef:
         return kubectl.own_ref(self._snapshot, kind, name)

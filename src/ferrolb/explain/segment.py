@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import lru_cache
+from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.announce import Awaited, WithholdReason
@@ -10,7 +11,17 @@ from ferrolb.answer import Cause, Severity, advice, count_of, name_some
 from ferrolb.config import BadEntry, InterfaceFacts, NodeFacts, parse_entry
 from ferrolb.explain import kubectl
 from ferrolb.explain.finding import Code, Finding, time_of
-from ferrolb.model import FailedInterface, IPAddress, IPNetwork, NodeName, ObjectRef, quote
+from ferrolb.model import (
+    Annotation,
+    FailedInterface,
+    IPAddress,
+    IPNetwork,
+    NodeName,
+    ObjectRef,
+    PoolName,
+    Service,
+    quote,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -118,6 +129,54 @@ def interfaces_for(facts: NodeFacts, ip: IPAddress) -> list[InterfaceFacts]:
         for one in facts.interfaces
         if any(ip in prefix for text in one.subnets for prefix in _prefixes(text))
     ]
+
+
+def subnet_of_pool(decisions: Decisions, name: PoolName, ips: Sequence[IPAddress] = ()) -> str:
+    """Return a subnet of the nodes that has addresses of a pool, or one of these; else ""."""
+    pool = decisions.view.pools.pools.get(name)
+    wanted = [ip_network(ip) for ip in ips] or (pool.prefixes if pool else ())
+    subnets = {
+        text
+        for facts in decisions.facts.values()
+        for one in facts.interfaces
+        for text in (one.subnets if one.can_announce else ())
+    }
+    found = (
+        text
+        for text in sorted(subnets)
+        for prefix in _prefixes(text)
+        if any(one.version == prefix.version and one.overlaps(prefix) for one in wanted)
+    )
+    return next(found, "")
+
+
+def unannounced_external_ip(
+    decisions: Decisions, service: Service, ip: IPAddress
+) -> Finding | None:
+    """Return that an address in `externalIPs` looks like a request, which it is not.
+
+    Elsewhere than in a pool or the nodes' subnets, a router may well lead it to the nodes.
+    """
+    snapshot = decisions.snapshot
+    is_in_pool = decisions.view.index.pool_of([ip]) is not None
+    is_on_link = any(interfaces_for(facts, ip) for facts in decisions.facts.values())
+    is_nodes = any(ip in some for some in snapshot.node_addresses.values())
+    is_held = any(ip in one.addresses_in_status for one in snapshot.services.values())
+    if is_nodes or is_held or not (is_in_pool or is_on_link):
+        return None
+    annotation = service.annotation_name(Annotation.LOAD_BALANCER_IPS)
+    steps = "" if is_in_pool else "add it to a pool, "
+    return Finding(
+        Code.EXTERNAL_IP,
+        f"{ip} is only in the externalIPs of {service.key}, and FerroLB does not announce those",
+        (
+            advice(
+                f"unless another program announces it: {steps}use the type LoadBalancer, and "
+                f"request it by the annotation {annotation}. That replaces its present address"
+            ),
+        ),
+        severity=Severity.WARNING if is_in_pool else Severity.OK,
+    )
 
 
 def questions(facts: NodeFacts, ips: Sequence[IPAddress]) -> Iterator[Cause]:

@@ -9,14 +9,33 @@ from ferrolb.announce import WithholdReason, addresses_of
 from ferrolb.answer import Answer, Cause, Severity, advice, name_some
 from ferrolb.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, PEER_KIND, POOL_KIND
 from ferrolb.explain import exclusions, kubectl, requests, segment
-from ferrolb.explain.configuration import invalid_pool, is_advertised, unadvertised
+from ferrolb.explain.configuration import (
+    invalid_pool,
+    is_advertised,
+    routed_inside_subnet,
+    unadvertised,
+)
 from ferrolb.explain.events import newest_warning, only_in_events
 from ferrolb.explain.finding import Announcement, Code, Finding, not_found, not_known, working
 from ferrolb.explain.layer2 import Layer2
 from ferrolb.explain.pending import can_decide, refusal, reported_refusal, why_pending
-from ferrolb.explain.programs import controller_problem, speaker_problem, unreached_webhook
+from ferrolb.explain.programs import (
+    class_differs,
+    controller_problem,
+    speaker_problem,
+    unreached_webhook,
+)
 from ferrolb.explain.routing import Routing
-from ferrolb.model import Endpoints, IPAddress, JsonObject, Reason, Service, ServiceKey, quote
+from ferrolb.model import (
+    BadAddress,
+    Endpoints,
+    IPAddress,
+    JsonObject,
+    Reason,
+    Service,
+    ServiceKey,
+    quote,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -62,12 +81,13 @@ def explain_service(
         findings = [
             *_about_address(decisions, service),
             *_about_ways(ways, connections),
+            *filter(None, _about_clients(decisions, service)),
             *only_in_events(decisions, service),
         ]
     else:
         findings = [why_pending(decisions, service)]
     summary = " and ".join(one.summary for one in ways if one.summary)
-    works = working(f"{' and '.join(shown)}, announced {summary}")
+    works = working(f"{' and '.join(shown)}, {'announced ' if connections else ''}{summary}")
     first = min([works, *findings], key=lambda one: _ORDER.index(one.severity))
     causes = [one.as_cause() for one in findings if one is not first]
     general = (unreached_webhook(decisions), controller_problem(decisions) if shown else None)
@@ -78,7 +98,9 @@ def explain_service(
     causes += [cause for one in ways for cause in one.causes]
     if ways:
         causes += _background(decisions, service)
-    answer = first.answer(snapshot, f"{key} works:" if first is works else opening, causes)
+    if first is works:
+        opening = f"{key} works:" if connections else f"{key} is announced:"
+    answer = first.answer(snapshot, opening, causes)
     details: JsonObject = {
         "service": str(key),
         "addresses": [*shown],
@@ -88,7 +110,7 @@ def explain_service(
         answer = replace(
             answer,
             verdict=f"{answer.verdict[:-1]}; it is normal that ping fails.",
-            footer=_how_to_test(service),
+            footer=_how_to_test(service, is_connected=bool(connections)),
         )
     return replace(answer, details=details)
 
@@ -165,6 +187,16 @@ def _about_address(decisions: Decisions, service: Service) -> Iterator[Finding]:
             yield Finding(note.reason, note.message, severity=_REMARKS[note.reason])
 
 
+def _about_clients(decisions: Decisions, service: Service) -> Iterator[Finding | None]:
+    """Yield why some clients get no answer, however well the addresses are announced."""
+    ips = addresses_of(service)
+    if ips and (pool := decisions.view.pool_of(service, ips)):
+        yield routed_inside_subnet(decisions, pool, ips)
+    for ip in service.external_ips:
+        if not isinstance(ip, BadAddress):
+            yield segment.unannounced_external_ip(decisions, service, ip)
+
+
 def _announcements(decisions: Decisions, service: Service) -> list[Announcement]:
     snapshot, view, ips = decisions.snapshot, decisions.view, addresses_of(service)
     endpoints, unread = snapshot.endpoints.get(service.key, Endpoints()), snapshot.unread.keys()
@@ -187,6 +219,8 @@ def _announcements(decisions: Decisions, service: Service) -> list[Announcement]
                 ),
             ),
         )
+    elif differs := class_differs(decisions):
+        problem = differs
     elif knows_rules and pool and not is_advertised(decisions, pool):
         problem = unadvertised(decisions, pool)
     elif not endpoints.has_usable:
@@ -291,10 +325,13 @@ def _describe(one: Connection) -> str:
     return f"port {one.port} of {one.ip} {result}"
 
 
-def _how_to_test(service: Service) -> str:
+def _how_to_test(service: Service, *, is_connected: bool) -> str:
     ip = addresses_of(service)[0]
     host = ip if ip.version == 4 else f"[{ip}]"
     port = next((one.port for one in service.ports if one.protocol == "TCP"), None)
+    if port is None:
+        return "Not checked: whether its ports answer. Only they do at this address."
     text = "Only the Service's ports answer at this address."
-    scheme = "https" if port == 443 else "http"
-    return text if port is None else f"{text} Try: curl {scheme}://{host}:{port}"
+    if not is_connected:
+        text = "Not checked: whether its ports answer; --connect tries them."
+    return f"{text} Try: curl {'https' if port == 443 else 'http'}://{host}:{port}"

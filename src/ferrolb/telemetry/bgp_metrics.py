@@ -109,6 +109,12 @@ _OWN_SERIES: Final[_Series] = (
         "Number of times the router was silent for 5 seconds before there was a session",
         lambda peer: peer.counters.unanswered,
     ),
+    (
+        "graceful_restart_refused",
+        "gauge",
+        "Whether graceful restart is configured, and the established session lacks it",
+        lambda peer: peer.lacks_restart,
+    ),
 )
 
 

@@ -106,18 +106,19 @@ def facts(**fields):
     return state("speaker-n1", type=made.type, status="True", message=made.message)
 
 
-def session(**fields):
+def session(*, subnet="10.99.0.0/24", **fields):
     return facts(
+        interfaces=(InterfaceFacts(name="eth0", subnets=(subnet,)),),
         sessions=(
             SessionFacts(
                 peer="router",
                 address="10.99.0.1",
                 my_asn=64512,
                 since=THEN,
-                is_up=not fields,
+                is_up="failure" not in fields,
                 **fields,
             ),
-        )
+        ),
     )
 
 
@@ -254,6 +255,11 @@ def ask(tmp_path):
             "password",
             [*BGP, peer_object(passwordSecret={"name": "bgp"}), session(failure="notReached")],
         ),
+        ("bfdDown", "no packets", [*BGP, session(bfd="down", bfd_fault="no packets")]),
+        ("noGracefulRestart", "drops the routes", [*BGP, session(lacks_restart=True)]),
+        ("notOnLayer2", "subnet 192.0.2.0/24", [*BGP, session(subnet="192.0.2.0/24")]),
+        ("classDiffers", 'speakers the class "x"', [pod("controller", "-v"), facts(lb_class="x")]),
+        ("externalIPNotAnnounced", "192.0.2.11 is only in", [web(externalIPs=["192.0.2.11"])]),
         ("noPeer", '"rooter"', [*BGP, bgp_ad(peers=["rooter"])]),
         ("notSelected", "nodeSelectors", [*BGP, bgp_ad(nodeSelectors=GOLD)]),
         ("noMatchingAdvertisement", "tier", [*BGP, bgp_ad(serviceSelectors=GOLD)]),
@@ -296,7 +302,13 @@ def test_first_line_names_the_cause(ask, code, cause, changes):
         ),
         (*BGP, advertisement(nodeSelectors=GOLD)),
         (EXCLUDED, pod("speaker", "--ignore-exclude-lb")),
-        (web(loadBalancerClass="ours"), pod("controller", "--lb-class=ours")),
+        (
+            web(loadBalancerClass="ours"),
+            pod("controller", "--lb-class=ours"),
+            facts(lb_class="ours"),
+        ),
+        (web(externalIPs=[IP, "198.51.100.1"]),),
+        (*BGP, advertisement(), session(subnet="192.0.2.0/24", bfd="down")),
         (facts(interfaces=(), questions=(QuestionFacts(address=IP, asked=1, answered=1),)),),
         (facts(pod="an-earlier-pod", lacks_strict_arp=True),),
         (pool("bad", "10.0.0.1"), event("addressClaimed", "another host, long ago")),
@@ -310,8 +322,12 @@ def test_no_false_alarm(ask, changes):
 @pytest.mark.parametrize(
     ("words", "status", "first", "changes"),
     [
-        ("SVC Web -n default", 0, "default/web works", ()),
-        (IP, 0, "default/web works", ()),
+        ("SVC Web -n default", 0, "default/web is announced", ()),
+        (IP, 0, "default/web is announced", ()),
+        ("192.0.2.11", 1, "does not announce", [web(externalIPs=["192.0.2.11"])]),
+        ("router", 1, "without BFD", [*BGP, session(bfd="down", bfd_fault="no packets")]),
+        ("n1", 1, "graceful restart", [*BGP, session(lacks_restart=True)]),
+        ("lan", 1, "nodes' subnet", [*BGP, session(subnet="192.0.2.0/24")]),
         (IP, 1, "belongs to default/web", [web("late", "", loadBalancerIP=IP)]),
         ("ip 192.0.2.11", 0, "it is free", ()),
         ("10.96.0.9", 0, "clusterIP", ()),
@@ -347,6 +363,18 @@ def test_other_subjects(ask, words, status, first, changes):
     assert output.status == status
 
 
+def test_nothing_is_said_to_work_that_was_not_tried(ask):
+    text = ask("default/web").text
+    assert "works" not in text
+    assert "Not checked: whether its ports answer" in text
+
+
+def test_layer2_is_advised_for_a_pool_in_the_nodes_subnet_also_beside_a_bgp_peer(ask):
+    assert "L2Advertisement" in ask("web", peer_object(), without=["L2Advertisement"]).do
+    routed = ask("web", peer_object(), session(), without=["L2Advertisement"])
+    assert "BGPAdvertisement" in routed.do
+
+
 def test_crashing_speaker_beside_running_sidecars(ask):
     speaker = pod("speaker", image=METALLB)
     speaker["status"]["containerStatuses"] = [
@@ -359,7 +387,7 @@ def test_crashing_speaker_beside_running_sidecars(ask):
 @pytest.mark.parametrize(
     ("status", "cause", "change"),
     [
-        (0, "works", facts()),
+        (0, "is announced", facts()),
         (1, "CrashLoopBackOff", pod("speaker", waiting="CrashLoopBackOff")),
         (1, "strictARP", facts(lacks_strict_arp=True)),
     ],

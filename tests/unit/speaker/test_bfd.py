@@ -10,7 +10,7 @@ from tests.fakes.virtual_time import run_virtual
 from ferrolb.bgp import Cease
 from ferrolb.model import BfdProfile, BgpPeer
 from ferrolb.net import MAX_BFD_SESSIONS, BfdPath, BfdReport, BfdStatus
-from ferrolb.speaker.bgp.bfd import ADMIN_DOWN_S, Bfd
+from ferrolb.speaker.bgp.bfd import ADMIN_DOWN_S, SETTLE_S, Bfd
 from ferrolb.speaker.bgp.record import SessionRecord
 from ferrolb.telemetry import follow_bfd, new_registry, render
 
@@ -59,6 +59,26 @@ def test_a_stopping_speaker_waits_until_a_late_process_has_sent_admin_down():
         await asyncio.wait_for(stopping, 2 * ADMIN_DOWN_S)  # the router never confirms it
 
     run_virtual(story())
+
+
+def test_bfd_that_stays_down_during_a_bgp_session_is_a_fault_with_its_reason():
+    one = router()
+    now = one.record.since
+    bfd = Bfd(faults_changed=lambda: None, now=lambda: now)
+    bfd.watch([one], [BfdProfile(name="p")])
+
+    def faults(state):
+        status = BfdStatus(state=state, remark="no packets")
+        bfd._on_reports([BfdReport(path=BfdPath(address="192.0.2.1"), status=status)])
+        return bfd.faults
+
+    assert faults("Down") == {}
+    now += SETTLE_S
+    assert faults("Down") == {"a": "it stays down: no packets"}
+    assert faults("Up") == faults("Down") == {}
+    one.record.down(now=now)
+    now += SETTLE_S
+    assert faults("Down") == {}, "the BGP session's failure is the cause then"
 
 
 def test_sessions_beyond_the_limit_are_reported():

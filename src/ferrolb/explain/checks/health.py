@@ -17,8 +17,9 @@ from ferrolb.explain import segment
 from ferrolb.explain.checks.check import Check, CheckCode, may_use_layer2, on_nodes
 from ferrolb.explain.configuration import invalid, invalid_pool, misplaced
 from ferrolb.explain.finding import Code, Finding
-from ferrolb.explain.peer import session_state
+from ferrolb.explain.peer import session_state, shortfalls
 from ferrolb.explain.programs import (
+    class_differs,
     controller_problem,
     missing_right,
     reported,
@@ -95,7 +96,12 @@ def _sessions(decisions: Decisions) -> Iterator[Finding]:
     )
 
 
-def _settings(decisions: Decisions) -> Iterator[Finding]:
+def _session_options(decisions: Decisions) -> Iterator[Finding]:
+    return on_nodes((node, one) for node in decisions.facts for one in shortfalls(decisions, node))
+
+
+def _settings(decisions: Decisions) -> Iterator[Finding | None]:
+    yield class_differs(decisions)
     groups: dict[tuple[str, bool], list[str]] = {}
     for node, facts in sorted(decisions.facts.items()):
         groups.setdefault((facts.lb_class, facts.ignores_exclude_label), []).append(node)
@@ -126,5 +132,6 @@ HEALTH: Final = (
     Check("configuration", _configuration, (POOL_KIND,), needs_installation=True),
     Check("gossip port", _gossip, needs_facts=True),
     Check("BGP sessions", _sessions, ("Node", PEER_KIND), needs_facts=True),
+    Check("BFD and graceful restart", _session_options, needs_facts=True),
     Check("flags", _settings, needs_facts=True),
 )

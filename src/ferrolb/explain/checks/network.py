@@ -10,7 +10,7 @@ from ferrolb.answer import Severity, advice, name_some
 from ferrolb.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, POOL_KIND
 from ferrolb.explain import kubectl
 from ferrolb.explain.checks.check import Check, CheckCode, may_use_layer2, on_nodes
-from ferrolb.explain.configuration import is_advertised, unadvertised
+from ferrolb.explain.configuration import is_advertised, routed_inside_subnet, unadvertised
 from ferrolb.explain.finding import Code, Finding
 from ferrolb.model import BadAddress, quote, quote_some
 
@@ -153,6 +153,8 @@ def _advertisements(decisions: Decisions) -> Iterator[Finding]:
             found = unadvertised(decisions, name)
             if found.code == Code.NO_ADVERTISEMENT:  # the other causes have their own check
                 yield _warning(found.code, found.text, *found.do)
+        elif inside := routed_inside_subnet(decisions, name):
+            yield inside
 
 
 def _gossip_settings(decisions: Decisions) -> Iterator[Finding]:

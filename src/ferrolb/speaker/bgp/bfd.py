@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from time import monotonic
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -29,16 +30,25 @@ ADMIN_DOWN_S: Final = 0.3
 RESTART_S: Final = 2.0
 """Delay before a BFD process that has failed is started again."""
 
+SETTLE_S: Final = 10.0
+"""BFD that is not up for so long during a BGP session is reported. Routers start it only after
+BGP, and send one packet a second until it is up."""
+
 
 class Bfd:
     """Resets a BGP session when its BFD session fails. BGP never waits for BFD."""
 
     def __init__(
-        self, *, faults_changed: Callable[[], None], has_frr_k8s: Callable[[], bool] = lambda: False
+        self,
+        *,
+        faults_changed: Callable[[], None],
+        has_frr_k8s: Callable[[], bool] = lambda: False,
+        now: Callable[[], float] = monotonic,
     ) -> None:
         """`has_frr_k8s` returns whether the resources of frr-k8s are installed."""
         self.faults: dict[str, str] = {}
-        """Why BFD cannot run on this node, by name of the BGPPeer."""
+        """Why BFD cannot run on this node, or stays down, by name of the BGPPeer."""
+        self._now = now
         self._faults_changed = faults_changed
         self._has_frr_k8s = has_frr_k8s
         self._had_frr_k8s = False
@@ -47,6 +57,7 @@ class Bfd:
         self._paths: dict[Router, BfdPath] = {}
         self._sessions: dict[BfdPath, BfdProfile] = {}
         self._reports: dict[BfdPath, BfdReport] = {}
+        self._down_since: dict[BfdPath, float] = {}
         self._is_needed = asyncio.Event()
         self._has_reported = asyncio.Event()
 
@@ -143,6 +154,8 @@ class Bfd:
             if report.status.is_up != self._status(report.path).is_up:
                 _log_change(report)
         self._reports = {report.path: report for report in reports}
+        down = (report.path for report in reports if not report.status.is_up)
+        self._down_since = {path: self._down_since.get(path, self._now()) for path in down}
         self._process_error = ""
         for router, path in self._paths.items():
             if path in self._reports and _has_failed(self._reports[path], router):
@@ -151,7 +164,10 @@ class Bfd:
         self._update_faults()
 
     def _update_faults(self) -> None:
-        found = ((router.peer.name, self._fault(path)) for router, path in self._paths.items())
+        found = (
+            (router.peer.name, self._fault(path) or self._why_down(router, path))
+            for router, path in self._paths.items()
+        )
         faults = {name: fault for name, fault in found if fault}
         if faults != self.faults:
             self.faults = faults
@@ -161,6 +177,15 @@ class Bfd:
         if path not in self._sessions:
             return f"a node can have at most {MAX_BFD_SESSIONS} BFD sessions"
         return self._reports[path].fault if path in self._reports else self._process_error
+
+    def _why_down(self, router: Router, path: BfdPath) -> str:
+        """Routers discard BFD packets silently (RFC 5880 section 6.8.6): nobody else can tell."""
+        if router.record.session is None or path not in self._down_since:
+            return ""
+        if self._now() - max(self._down_since[path], router.record.since) < SETTLE_S:
+            return ""
+        status = self._status(path)
+        return "it stays down: " + (status.remark or f"the router reports {status.remote_state}")
 
 
 def _path_of(router: Router) -> BfdPath:

@@ -65,6 +65,7 @@ class Bgp:
         self._statuses = self._make_statuses(shared)
         self._reports = self._make_reports(shared)
         self._native = self._make_native(shared)
+        self.bfd: Final = self._native.bfd
         self._frr = FrrBackend(shared, links, changed=self._on_backend, reload=reload)
         self._backend = self._frr if options.is_frr_k8s else self._native
         self._routes = RouteAnnouncer(shared, self._backend, self._reports)
@@ -78,7 +79,7 @@ class Bgp:
         shared.watches.nodes.subscribe(self._on_node)
         shared.watches.frr_configurations.subscribe(self._on_frr_configuration)
         follow_bgp(shared.registry, self.sessions)
-        follow_bfd(shared.registry, self._native.bfd.samples)
+        follow_bfd(shared.registry, self.bfd.samples)
 
     def _make_native(self, shared: Shared) -> NativeBgp:
         return NativeBgp(
@@ -136,7 +137,7 @@ class Bgp:
         """Announce and report until cancelled; start it after a pass over each Service."""
         if self._shared.options.bgp_type == FRR:
             get_logger().info("the speaker itself speaks BGP", METALLB_BGP_TYPE=FRR)
-            self._native.bfd.on_frr_removed()  # the previous Pod's containers may still be ending
+            self.bfd.on_frr_removed()  # the previous Pod's containers may still be ending
         async with asyncio.TaskGroup() as group:
             group.create_task(self._backend.run(), name="bgp")
             group.create_task(self._routes.run(), name="bgp routes")
@@ -168,9 +169,7 @@ class Bgp:
     def _status(self) -> Iterator[bytes]:
         now = asyncio.get_running_loop().time()
         remark = self.configuration.remark
-        return status_lines(
-            self._shared.node, remark, self.routers(), now=now, bfd=self._native.bfd
-        )
+        return status_lines(self._shared.node, remark, self.routers(), now=now, bfd=self.bfd)
 
     def links_changed(self) -> None:
         """The node's interfaces or addresses have changed."""
@@ -186,7 +185,9 @@ class Bgp:
 
     def _on_backend(self) -> None:
         self._routes.refresh()
-        if self.configuration.set_bfd_faults(self._native.bfd.faults):
+        refused = frozenset(one.peer.name for one in self.routers() if one.machine.lacks_restart)
+        if self.configuration.set_shortfalls(self.bfd.faults, refused):
+            self._peer_events.set_shortfalls(self.bfd.faults, refused)
             self._reload()
         self._backend_changed.set()
         if not self._shared.life.is_leaving:
@@ -194,7 +195,7 @@ class Bgp:
 
     def _on_frr_configuration(self, change: Change[RawObject]) -> None:
         if change.new is None:
-            self._native.bfd.on_frr_removed()
+            self.bfd.on_frr_removed()
 
     def _on_node(self, change: Change[NodeObject]) -> None:
         if change.key.name == self._shared.node and change.new is not None:

@@ -48,6 +48,7 @@ class BgpConfiguration:
         self._said = ""
         self._faults = faults
         self._bfd_faults: Mapping[str, str] = {}
+        self._without_restart: frozenset[str] = frozenset()
         self.remark = ""
         """Which other program speaks BGP, or what is not served."""
 
@@ -78,10 +79,11 @@ class BgpConfiguration:
         self._put_in_force(config)
         return config.errors
 
-    def set_bfd_faults(self, faults: Mapping[str, str]) -> bool:
-        """Take the reasons why BGPPeers lack BFD; return whether `condition` has changed."""
-        before, self._bfd_faults = self._bfd_faults, faults
-        return faults != before
+    def set_shortfalls(self, bfd: Mapping[str, str], without_restart: frozenset[str]) -> bool:
+        """Take why BGPPeers lack BFD, and which lack graceful restart; return if that is news."""
+        before = self._bfd_faults, self._without_restart
+        self._bfd_faults, self._without_restart = bfd, without_restart
+        return (bfd, without_restart) != before
 
     def is_outdated(self) -> bool:
         """Return whether the own node has other labels than when the objects were read."""
@@ -116,6 +118,7 @@ class BgpConfiguration:
                 extras=extras,
                 advertisements=advertisements,
                 bfd_faults=self._bfd_faults,
+                without_restart=self._without_restart,
             )
         message = "" if condition is None or condition.is_true else condition.message
         self.remark = condition.message if condition and self._options.is_frr_k8s else message

@@ -1,16 +1,17 @@
-"""Events on BGPPeers for errors that the controller cannot see: Secrets, and FRR's limits."""
+"""Events on BGPPeers for what the controller cannot see: Secrets, FRR's limits, the sessions."""
 
 from __future__ import annotations
 
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.config import read_peer
+from ferrolb.config import WITHOUT_RESTART, ConfigRemark, read_peer, without_bfd
 from ferrolb.kube import BGP_PEERS
+from ferrolb.model import ObjectRef
 from ferrolb.runtime import ObjectEvents, report_lasting
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from ferrolb.config import ConfigError
     from ferrolb.kube import Cache, EventRecorder, RawObject
@@ -26,6 +27,7 @@ class PeerEvents:
         self._peers = peers
         self._events = ObjectEvents([(BGP_PEERS, peers)], recorder)
         self._errors: list[ConfigError] = []
+        self._remarks: list[ConfigRemark] = []
         self._changed = asyncio.Event()
 
     def set_errors(self, errors: Sequence[ConfigError]) -> None:
@@ -33,9 +35,28 @@ class PeerEvents:
         self._errors = [one for one in errors if self._is_ours(one)]
         self._changed.set()
 
+    def set_shortfalls(self, bfd: Mapping[str, str], without_restart: Collection[str]) -> None:
+        """Take why BGPPeers lack BFD, and which lack graceful restart."""
+        found = [(name, "spec.bfdProfile", without_bfd(fault)) for name, fault in bfd.items()]
+        found += [(name, "spec.enableGracefulRestart", WITHOUT_RESTART) for name in without_restart]
+        present = (one.metadata for one in self._peers.values())
+        refs = {one.name: ObjectRef(BGP_PEERS.kind, one.namespace, one.name) for one in present}
+        self._remarks = [
+            ConfigRemark(
+                object=refs[name],
+                path=path,
+                message=f"{text}. `ferrolb explain peer {name}` names the nodes",
+            )
+            for name, path, text in found
+            if name in refs
+        ]
+        self._changed.set()
+
     async def run(self) -> None:
         """Report until cancelled."""
-        await report_lasting(self._changed, find=lambda: self._errors, report=self._events.tell)
+        await report_lasting(
+            self._changed, find=lambda: [*self._errors, *self._remarks], report=self._events.tell
+        )
 
     def _is_ours(self, error: ConfigError) -> bool:
         ref = error.object

@@ -66,7 +66,7 @@ class Facts:
         self._members = peers.members
         self._layer2 = layer2
         self._first_use = first_use
-        self._sessions = SessionObserver(bgp.routers, shared.now)
+        self._sessions = SessionObserver(bgp.routers, bgp.bfd, shared.now)
         self._started = _wall()
         self._publication = Publication()
         self._links = LinkFacts()

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
     from datetime import datetime
 
+    from ferrolb.speaker.bgp.bfd import Bfd
     from ferrolb.speaker.bgp.router import Router
 
 SCAN_DOWN_S: Final = 10.0
@@ -41,7 +42,10 @@ _FAILURES: Final = (
 class SessionObserver:
     """Reads nothing from the kernel on a node without sessions."""
 
-    def __init__(self, routers: Callable[[], Iterable[Router]], now: Callable[[], float]) -> None:
+    def __init__(
+        self, routers: Callable[[], Iterable[Router]], bfd: Bfd, now: Callable[[], float]
+    ) -> None:
+        self._bfd = bfd
         self._routers = routers
         self._now = now
         self._onsets: Onsets[tuple[str, float], datetime] = Onsets()
@@ -76,6 +80,7 @@ class SessionObserver:
     def _facts_of(self, router: Router, since: datetime) -> SessionFacts:
         is_up = router.record.session is not None
         message = cause_in(router.record.error)
+        bfd = self._bfd.status_of(router)
         return SessionFacts(
             peer=router.peer.name,
             address=str(router.address or router.name),
@@ -86,6 +91,9 @@ class SessionObserver:
             failure=failure_of(message) if message and not is_up else "",
             message=message,
             has_rival=any(one.remote and one.remote == router.address for one in self._foreign),
+            bfd="" if bfd is None else "up" if bfd.is_up else "down",
+            bfd_fault=self._bfd.faults.get(router.peer.name, "")[:MAX_MESSAGE_CHARS],
+            lacks_restart=router.machine.lacks_restart,
         )
 
 

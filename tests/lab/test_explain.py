@@ -12,6 +12,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from itertools import count
 
@@ -107,6 +108,13 @@ class Scene:
     def paste_remedy(self, cause: str) -> None:
         paste(self.cluster, wait_explained(self.cluster, f"default/{self.name}", 1, cause))
 
+    def repair_at_a_cost(self, cause: str) -> None:
+        """Nothing runs until the user removes the comment signs."""
+        output = wait_explained(self.cluster, f"default/{self.name}", 1, cause)
+        assert all(line.split()[0] == "#" for line in output.do.splitlines())
+        paste(self.cluster, replace(output, text=output.text.replace("# kubectl", "kubectl")))
+        self.wait_works()
+
     def wait_works(self) -> None:
         wait_explained(self.cluster, f"default/{self.name}", 0, "is announced")
 
@@ -154,7 +162,7 @@ def test_nothing_is_wrong_and_ping_fails(scene):
         "the answer is reported",
         lambda: "and answered" in wait_explained(scene.cluster, scene.ip, 0, "ping").text,
     )
-    output = wait_explained(scene.cluster, scene.name, 0, f"announced by {node} on eth0")
+    output = wait_explained(scene.cluster, scene.name, 0, f"by {node} on eth0")
     assert "web-1" in scene.run("client", output.text.partition("Try: ")[2])
     wait_explained(scene.cluster, "lan", 0, "1 of 2 IPv4 addresses")
     wait_explained(scene.cluster, node, 0, "1 Service on layer 2")
@@ -190,15 +198,27 @@ def test_full_pool(scene):
         ("autoAssign: false", {"autoAssign": False}, {}),
         ("wants a label", {"serviceAllocation": {"serviceSelectors": GOLD}}, {}),
         ("reserved for other namespaces", {"serviceAllocation": {"namespaces": ["edge"]}}, {}),
-        ('did you mean "lan"?', {}, {"annotations": {POOL: "lam"}}),
         ("is unknown", {"autoAssign": False}, {"annotations": {"metallb.io/adress-pool": "lan"}}),
         ("is in no pool", {}, {"loadBalancerIP": "192.0.2.1"}),
-        ("loadBalancerClass", {}, {"loadBalancerClass": "example.org/none"}),
     ],
 )
 def test_request_that_is_not_served(scene, cause, of_pool, of_service):
     scene.apply(scene.lan(**of_pool), advertisement(), scene.service(**of_service))
     scene.repair(cause)
+
+
+@pytest.mark.parametrize(
+    ("cause", "of_service"),
+    [
+        ('did you mean "lan"?', {"annotations": {POOL: "lam"}}),
+        ("loadBalancerClass", {"loadBalancerClass": "example.org/none"}),
+    ],
+)
+def test_request_whose_correction_costs_something(scene, cause, of_service):
+    scene.apply(scene.lan(), advertisement(), scene.service(**of_service))
+    if "annotations" in of_service:
+        scene.cluster.wait_address(scene.name)
+    scene.repair_at_a_cost(cause)
 
 
 def test_sharing_with_a_port_in_common(scene):
@@ -221,7 +241,7 @@ def test_sharing_with_different_selectors(scene):
     scene.apply(
         scene.service(annotations={SHARE: "key", IPS: scene.ip}, externalTrafficPolicy="Local")
     )
-    scene.repair("different selectors")
+    scene.repair_at_a_cost("different selectors")
 
 
 def test_pool_without_prefix_length(scene):
@@ -273,7 +293,7 @@ def test_policy_local_without_a_pod_on_an_eligible_node(scene):
         advertisement(nodeSelectors=ONLY_N2),
         scene.service(externalTrafficPolicy="Local"),
     )
-    scene.repair("no Pod on a node that may announce")
+    scene.repair_at_a_cost("no Pod on a node that may announce")
 
 
 def test_network_unavailable(scene):
@@ -314,7 +334,7 @@ def test_address_outside_the_subnets(scene):
         advertisement(),
         scene.service(),
     )
-    scene.repair("outside the nodes' subnets")
+    scene.repair_at_a_cost("outside the nodes' subnets")
     assert scene.cluster.address(scene.name) == scene.ip
 
 
@@ -375,7 +395,7 @@ def test_router_without_bfd_and_graceful_restart(scene):
         states = scene.cluster.get("configurationstates", "-n=metallb-system")["items"]
         return text in str(events) and text in str(states)
 
-    scene.cluster.configure_router("neighbor NODES graceful-restart-disable")
+    scene.cluster.configure_router("bgp graceful-restart-disable")
     try:
         scene.apply(bfd_object())
         scene.over_bgp(bfdProfile="fast", enableGracefulRestart=True)
@@ -385,7 +405,7 @@ def test_router_without_bfd_and_graceful_restart(scene):
             wait_until(f"an event and a condition say: {text}", partial(reported, text))
         assert re.search(r"graceful_restart_refused\S+ 1", scene.cluster.metrics("n1"))
     finally:
-        scene.cluster.configure_router("no neighbor NODES graceful-restart-disable")
+        scene.cluster.configure_router("no bgp graceful-restart-disable")
 
 
 @needs_router

@@ -6,7 +6,7 @@ Pure. Answers hold raw text; it is escaped here, once, when it is rendered.
 from __future__ import annotations
 
 from ferrolb.answer.rendering import MAX_LINES, merge_unknown, render_json, render_text
-from ferrolb.answer.text import advice, command, count_of, escape, name_some
+from ferrolb.answer.text import advice, at_a_cost, command, count_of, escape, name_some
 from ferrolb.answer.values import Answer, Cause, Severity
 
 __all__ = [
@@ -15,6 +15,7 @@ __all__ = [
     "Cause",
     "Severity",
     "advice",
+    "at_a_cost",
     "command",
     "count_of",
     "escape",

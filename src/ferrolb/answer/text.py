@@ -32,6 +32,12 @@ def advice(text: str) -> str:
     return "# " + _SHELL_SYNTAX.sub("", escape(text).replace(";", ","))
 
 
+def at_a_cost(cost: str, *commands: str) -> tuple[str, ...]:
+    """Return what commands cost, and the commands as comments: the user has to decide."""
+    lines = (one if one.startswith("#") else f"# {one}" for one in commands)
+    return (advice(f"{cost}:"), *lines) if commands else ()
+
+
 def name_some(names: Iterable[object]) -> str:
     """Return `a, b, c and 2 more`."""
     texts = [str(name) for name in names]

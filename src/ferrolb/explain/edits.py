@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.answer import at_a_cost
 from ferrolb.explain import kubectl
 from ferrolb.explain.configuration import is_advertised, unadvertised
 from ferrolb.model import Annotation, PoolName, Service
@@ -58,6 +59,13 @@ class Edit:
         return self.without_field().annotated(Annotation.LOAD_BALANCER_IPS, None)
 
 
+def careful(service: Service, commands: tuple[str, ...]) -> tuple[str, ...]:
+    """Return commands that edit a Service's request; as comments if it has an address to lose."""
+    if not service.ingress:
+        return commands
+    return at_a_cost("this may replace the address that its clients know", *commands)
+
+
 def first_working(decisions: Decisions, edits: Iterable[Edit]) -> tuple[str, ...]:
     """Return the commands of the first edit that leads to an address, if possible advertised."""
     fallback: tuple[str, ...] = ()
@@ -67,8 +75,9 @@ def first_working(decisions: Decisions, edits: Iterable[Edit]) -> tuple[str, ...
         pool = decisions.assigner.decide(replace(edit.service, key=key, ingress=())).pool
         if pool is not None and edit.do:
             if is_advertised(decisions, pool):
-                return edit.do
-            fallback = fallback or (*edit.do, *unadvertised(decisions, pool).do[:1])
+                return careful(edit.service, edit.do)
+            do = (*edit.do, *unadvertised(decisions, pool).do[:1])
+            fallback = fallback or careful(edit.service, do)
     return fallback
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ferrolb.announce import NodeRule, WithholdReason
-from ferrolb.answer import advice, command, name_some
+from ferrolb.answer import advice, at_a_cost, command, name_some
 from ferrolb.explain import kubectl
 from ferrolb.explain.edits import Edit
 from ferrolb.explain.finding import Code, Finding, by_nodes
@@ -76,9 +76,10 @@ def no_local_endpoint(service: Service) -> Finding:
         WithholdReason.NO_LOCAL_ENDPOINTS,
         "no ready Pod of the Service is there",
         (
-            kubectl.patch_spec(kubectl.ref_of(service), {"externalTrafficPolicy": "Cluster"}),
-            advice(
-                "or, so that Pods keep seeing client addresses, run one on a node that may announce"
+            advice("run a Pod of the Service on a node that may announce"),
+            *at_a_cost(
+                "or give up the policy Local, so that Pods no longer see client addresses",
+                kubectl.patch_spec(kubectl.ref_of(service), {"externalTrafficPolicy": "Cluster"}),
             ),
         ),
     )

@@ -256,7 +256,7 @@ class Layer2:
             do = (
                 *moves,
                 advice(
-                    "that changes the address. To keep it, route it onto the link of the nodes"
+                    "to keep the address, route it onto the link of the nodes"
                     if moves
                     else (
                         "use a pool in the subnet of the nodes, or route this one onto their "

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.answer import Cause, Severity, advice
+from ferrolb.answer import Cause, Severity, advice, at_a_cost
 from ferrolb.config import POOL_KIND, ConditionReason
 from ferrolb.converge import Outcome, reason_of, wish_of
 from ferrolb.explain import kubectl, requests
@@ -250,6 +250,9 @@ def _pool_line(decisions: Decisions, service: Service, verdict: PoolVerdict) -> 
 
 def _prefer_dual(service: Service) -> tuple[str, ...]:
     return (
-        kubectl.patch_spec(kubectl.ref_of(service), {"ipFamilyPolicy": "PreferDualStack"}),
-        advice("or provide both IP families"),
+        advice("provide both IP families"),
+        *at_a_cost(
+            "or accept that clients of one family cannot reach it",
+            kubectl.patch_spec(kubectl.ref_of(service), {"ipFamilyPolicy": "PreferDualStack"}),
+        ),
     )

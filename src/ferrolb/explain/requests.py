@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ferrolb.answer import Cause, Severity, advice
+from ferrolb.answer import Cause, Severity, advice, at_a_cost
 from ferrolb.config import POOL_KIND, explain_name, intended_prefixes, nearest_name
 from ferrolb.converge import Outcome, meant_annotation, wish_of
 from ferrolb.explain import kubectl
 from ferrolb.explain.configuration import invalid_pool, misplaced
-from ferrolb.explain.edits import Edit, first_working, usual_edits
+from ferrolb.explain.edits import Edit, careful, first_working, usual_edits
 from ferrolb.explain.finding import Code, Finding
 from ferrolb.ipam import claim_of
 from ferrolb.model import (
@@ -54,8 +54,8 @@ def ignored_requests(decisions: Decisions, service: Service, outcome: Outcome) -
         if note.reason == "AddressPoolNotFound":
             yield replace(_missing_pool(decisions, service), severity=Severity.WARNING)
         elif note.reason == "AnnotationIgnored":
-            do = _correct_annotations(decisions, service)
-            yield Finding(Code.ANNOTATION_IGNORED, note.message, (do,), severity=Severity.WARNING)
+            do = careful(service, (_correct_annotations(decisions, service),))
+            yield Finding(Code.ANNOTATION_IGNORED, note.message, do, severity=Severity.WARNING)
 
 
 def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
@@ -148,11 +148,7 @@ def _share(service: Service, other: Service) -> tuple[str, ...]:
             for one in (service, other)
             if one.is_local
         ]
-        do.append(
-            advice(
-                "Pods then no longer see client addresses. To keep those, request another address"
-            )
-        )
+        return at_a_cost("request another address, or let Pods no longer see client addresses", *do)
     return tuple(do)
 
 
@@ -162,7 +158,10 @@ def _missing_pool(decisions: Decisions, service: Service) -> Finding:
         Code.POOL_NOT_FOUND,
         f"the pool name {quote_short(wanted)} is misspelt, or that pool does not exist; "
         f"{explain_name(wanted, pools)}",
-        Edit(service).annotated(Annotation.ADDRESS_POOL, nearest_name(wanted, pools)).do,
+        careful(
+            service,
+            Edit(service).annotated(Annotation.ADDRESS_POOL, nearest_name(wanted, pools)).do,
+        ),
     )
 
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.announce import WithholdReason, addresses_of
-from ferrolb.answer import Answer, Cause, Severity, advice, name_some
+from ferrolb.answer import Answer, Cause, Severity, advice, at_a_cost, name_some
 from ferrolb.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, PEER_KIND, POOL_KIND
 from ferrolb.explain import exclusions, kubectl, requests, segment
 from ferrolb.explain.configuration import (
@@ -130,9 +130,8 @@ def _not_ours(decisions: Decisions, service: Service) -> Finding | None:
         return Finding(
             Reason.NOT_LOAD_BALANCER,
             "its type is not LoadBalancer",
-            (
-                advice("to make it reachable from outside the cluster:"),
-                kubectl.patch_spec(ref, back),
+            at_a_cost(
+                "this exposes it to hosts outside the cluster", kubectl.patch_spec(ref, back)
             ),
         )
     if decisions.view.handles(service):
@@ -153,11 +152,8 @@ def _not_ours(decisions: Decisions, service: Service) -> Finding | None:
     return Finding(
         Reason.OTHER_CLASS,
         f"it has {has}, and the controller in {quote(installation.namespace)} serves only {served}",
-        (
-            advice(
-                "unless another load balancer should serve it. The class changes only "
-                "with the type:"
-            ),
+        at_a_cost(
+            "this takes it from any other load balancer. The class changes only with the type",
             kubectl.patch_spec(ref, {"type": "NodePort", "loadBalancerClass": None}),
             kubectl.patch_spec(ref, back),
         ),

@@ -151,6 +151,7 @@ BGP = (NO_LAYER2, bgp_ad(), peer_object(), announced(kind="ServiceBGPStatus"), s
 OF_METALLB = (pod("controller", image=METALLB), pod("speaker", image=METALLB), state("speaker-n1"))
 DUAL = {"clusterIPs": ["10.96.0.9", "fd00::9"], "ipFamilyPolicy": "RequireDualStack"}
 EXCLUDED = node("n1", **{EXCLUDE_LABEL: ""})
+EXCLUDED_N2 = node("n2", **{EXCLUDE_LABEL: ""})
 FULL = (pool("lan", f"{IP}/32"), web("holder"), web(ip=""))
 
 
@@ -361,6 +362,22 @@ def test_other_subjects(ask, words, status, first, changes):
     output = ask(words, *changes)
     assert first in output.first
     assert output.status == status
+
+
+@pytest.mark.parametrize(
+    ("cost", "changes"),
+    [
+        ("replace the address", [web(annotations={"metallb.io/address-pool": "lam"})]),
+        ("client addresses", [web(externalTrafficPolicy="Local"), node("n2"), endpoints("n2")]),
+        ("one family", [web(ip="", **DUAL)]),
+        ("exposes", [web(ip="", type="NodePort")]),
+    ],
+)
+def test_command_that_costs_something_is_commented_out(ask, cost, changes):
+    do = ask("default/web", *changes, pod("speaker", on="n2"), EXCLUDED_N2).do
+    assert cost in do
+    assert "# kubectl" in do
+    assert {line.split()[0] for line in do.splitlines()} == {"#"}
 
 
 def test_nothing_is_said_to_work_that_was_not_tried(ask):

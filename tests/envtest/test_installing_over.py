@@ -147,7 +147,8 @@ def test_chart_refuses_to_delete_or_bypass_frr_k8s_that_has_routes(cluster, term
     before = frr_k8s_uids(cluster)
     plain = documented("migrating.md", "Upgrade MetalLB's Helm release")
     *careful, _wait = documented("migrating.md", "Keep frr-k8s")
-    assert "routers would lose their routes" in terminal.paste(*plain, ok=False)
+    for upgrade in (plain[-1], f"{plain[-1]} --set fullnameOverride=other"):
+        assert "routers would lose their routes" in terminal.paste(plain[0], upgrade, ok=False)
 
     cluster.kubectl("annotate", "daemonset", FRR_K8S, SYSTEM, "helm.sh/resource-policy=keep")
     refusal = terminal.paste(careful[-1], ok=False)

@@ -17,12 +17,22 @@ Argo CD uses, finds no objects.
 {{- $namespace := .Release.Namespace }}
 {{- $manual := "see \"Keep frr-k8s\" in docs/migrating.md" }}
 
-{{- /* MetalLB's chart sets the label helm.sh/chart, and this one does not. */}}
+{{- /* By labels, since the new values may give other names. This chart sets no helm.sh/chart. */}}
 {{- $isMetalLB := false }}
-{{- range $kind, $program := dict "Deployment" "controller" "DaemonSet" "speaker" }}
-{{- $found := lookup "apps/v1" $kind $namespace (print (include "ferrolb.fullname" $) "-" $program) }}
-{{- if and (dig "metadata" "labels" "helm.sh/chart" "" $found) (not (hasKey ((get $.Values $program).labels | default dict) "helm.sh/chart")) }}
+{{- $frrK8s := "" }}
+{{- range $kind := list "Deployment" "DaemonSet" }}
+{{- range (lookup "apps/v1" $kind $namespace "").items }}
+{{- $labels := .metadata.labels | default dict }}
+{{- if eq (get $labels "app.kubernetes.io/instance") $.Release.Name }}
+{{- $component := get $labels "app.kubernetes.io/component" }}
+{{- $chart := get $labels "helm.sh/chart" }}
+{{- /* A parent chart may give MetalLB's an alias, and may have other controllers. */}}
+{{- if or (and (eq $component "speaker") $chart) (and (eq $component "controller") (regexMatch "^metallb-[0-9]" $chart)) }}
 {{- $isMetalLB = true }}
+{{- else if eq $component "frr-k8s" }}
+{{- $frrK8s = get $labels "app.kubernetes.io/name" }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -31,14 +41,6 @@ Argo CD uses, finds no objects.
 {{- if not .Values.crds.enabled }}
 {{- if include "ferrolb.isDeletable" (list . (lookup $definitions "CustomResourceDefinition" "" "ipaddresspools.metallb.io")) }}
 {{- fail "crds.enabled=false would delete MetalLB's definitions, and all pools with them: set it in a later upgrade" }}
-{{- end }}
-{{- end }}
-
-{{- $frrK8s := "" }}
-{{- range (lookup "apps/v1" "DaemonSet" $namespace "").items }}
-{{- $labels := .metadata.labels | default dict }}
-{{- if and (eq (get $labels "app.kubernetes.io/component") "frr-k8s") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
-{{- $frrK8s = get $labels "app.kubernetes.io/name" }}
 {{- end }}
 {{- end }}
 

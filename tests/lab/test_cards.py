@@ -11,7 +11,9 @@ from ipaddress import ip_address
 import pytest
 from tests.cluster import advertisement, pool, service, wait_until
 from tests.lab_cluster import LabCluster
+from tests.repetitions import IS_LONG
 
+from ferrolb.announce import PROXY_WAIT_S
 from ferrolb.election import elect
 from ferrolb.sandbox.lab import Lab, LabOptions
 
@@ -106,8 +108,8 @@ def served_by(cluster: LabCluster, node: str, *names: str) -> None:
         assert cluster.curl(ADDRESSES[name])["pod"].endswith("web-1")
 
 
-def statuses(cluster: LabCluster) -> set[str]:
-    found = cluster.get("servicel2statuses", "-n=metallb-system")["items"]
+def statuses(cluster: LabCluster, *options: str) -> set[str]:
+    found = cluster.get("servicel2statuses", "-n=metallb-system", *options)["items"]
     return {one["metadata"]["uid"] for one in found}
 
 
@@ -166,6 +168,21 @@ def test_an_address_leaves_the_gossips_card_although_another_card_hears_the_next
     served_by(cluster, "n1", *ADDRESSES)
 
 
+def test_the_status_stays_although_the_old_node_never_hears_the_new_one(cluster):
+    isolate = "for port in q-n1 q-n3; do bridge link set dev $port isolated {}; done"
+    run(cluster, "sw", isolate.format("on"))
+    try:
+        cluster.kubectl("annotate", "node", "n1", "ferrolb.io/maintenance=true")
+        served_by(cluster, "n3", "named")
+        before = statuses(cluster, "-l=metallb.io/service-name=named")
+        time.sleep(3)
+        assert statuses(cluster, "-l=metallb.io/service-name=named") == before
+    finally:
+        run(cluster, "sw", isolate.format("off"))
+        cluster.kubectl("annotate", "node", "n1", "ferrolb.io/maintenance-")
+    served_by(cluster, "n1", *ADDRESSES)
+
+
 @pytest.mark.rule("W-20")
 def test_a_spare_port_on_the_same_switch_attracts_no_request(cluster):
     ip = ADDRESSES["first-card"]
@@ -221,3 +238,17 @@ def test_a_node_that_returns_takes_nothing_back_until_it_can_forward(cluster, tm
             run(cluster, "n1", "nft delete table inet boot")
             synced.touch()
             served_by(cluster, "n1", *ADDRESSES)
+
+
+@pytest.mark.skipif(not IS_LONG, reason="it waits for a minute")
+def test_a_node_without_the_others_proxy_warns_and_takes_its_addresses_back(cluster, tmp_path):
+    def warnings() -> list[str]:
+        events = cluster.get("events", "--field-selector=reason=proxyNotHealthy")["items"]
+        return [one["involvedObject"]["name"] for one in events]
+
+    with proxy_on(cluster, "n2", tmp_path):
+        cluster.lab.fault("restart", "n1")
+        time.sleep(PROXY_WAIT_S - 10)
+        assert cluster.nodes_answering(ADDRESSES["first-card"]) == {"n2"}
+        assert wait_until("the Node has a Warning", warnings) == ["n1"]
+        served_by(cluster, "n1", *ADDRESSES)

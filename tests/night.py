@@ -215,7 +215,7 @@ async def interface_is_missing(night):
 
 async def advertisement_is_deleted(night):
     night.api.remove("l2advertisements", (OWN, "l2"))
-    yield "shop/web", "noAdvertisement", "no L2Advertisement applied", 6  # held for so long
+    yield "shop/web", "noAdvertisement", "no L2Advertisement applied", 2.5  # held for so long
     night.configure()
 
 

@@ -133,15 +133,19 @@ class Engine:
         assigned until it has gone from there. Call it again whenever the statuses may have changed
         unseen; it returns the Services to wake.
         """
+        by_key = {service.key: service for service in services}
+        gone = (self._allocator.allocations.keys() | self._allocator.leavers()) - by_key.keys()
+        woken = [self.forget(key) for key in gone]
+        return self._adopt_some(by_key.values()).union(*woken)
+
+    def _adopt_some(self, services: Iterable[Service]) -> frozenset[ServiceKey]:
+        """Adopt what these Services show, and leave all others as they are."""
         if self._pools is None:
             return frozenset()
         allocator = self._allocator
         woken: set[ServiceKey] = set()
-        by_key = {service.key: service for service in services}
-        for key in (allocator.allocations.keys() | allocator.leavers()) - by_key.keys():
-            woken |= self.forget(key)
         unsettled = []
-        for service in by_key.values():
+        for service in services:
             woken |= self.set_uses(service)
             if not self._is_handled(service):
                 woken |= self._let_go(service, frozenset()).wake

@@ -444,7 +444,8 @@ async def test_the_controller_in_a_storm_of_faults_gives_each_service_one_addres
                 faults.rule({"action": {"type": "WatchError"}, "match": OURS, "times": 2})
                 faults.rule({"action": CUTS[2], "match": {"verbs": ["watch"], **OURS}, "times": 2})
         await until(lambda: len(addresses(controller)) == 30, "not every Service has an address")
-        # what repeats a write shall have the time for it
+        # the storm ends: an event that it hit six times by chance would wait for half a minute
+        assert gated.http.delete("/ferrolb/faults").status_code == 200
         await until(lambda: sum(events_of(faults).values()) >= 30, "not every event was written")
         await asyncio.sleep(0.5)
     assert len(set(addresses(controller))) == 30

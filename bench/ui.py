@@ -79,7 +79,7 @@ def _measure(title: str, address: str, services: int, keys: int) -> None:
     with chromium() as browser:
         page = browser.new_page()
         page.goto(address)
-        page.get_by_role("heading", name=f"All {services:,} Services are served").wait_for()
+        page.get_by_role("heading", name=f"All {services:,} Services are announced").wait_for()
         page.evaluate(_STOPWATCH)
         first = int(page.get_attribute("#view", "data-version"))
         while len(times) < keys:

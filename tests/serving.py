@@ -31,7 +31,8 @@ class Ui:
 
 def text_of(markup: str) -> str:
     """Return what a person reads."""
-    return " ".join(html.unescape(re.sub(r"<[^>]*>", " ", str(markup))).split())
+    markup = re.sub(r"</?bdi[^>]*>", "", str(markup))  # around an address within a sentence
+    return " ".join(html.unescape(re.sub(r"<[^>]*>", " ", markup)).split())
 
 
 def save(folder: Path, objects: list) -> Path:

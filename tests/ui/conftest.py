@@ -63,5 +63,5 @@ def ui(cluster):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("KUBECONFIG", str(cluster.kubeconfig))
         with running_ui(cluster.folder) as running:
-            running.wait_text("", "7 of 8 Services are served")
+            running.wait_text("", "7 of 8 Services are announced")
             yield running

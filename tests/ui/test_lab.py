@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 from tests.cluster import service
 from tests.repetitions import IS_LONG
-from tests.ui.looking import SCREENSHOTS, examine, follow, tab_to
+from tests.ui.looking import examine, follow, tab_to
 
 pytestmark = pytest.mark.rule("UI-1", "UI-4")
 
@@ -20,7 +20,6 @@ VIEWS = (
 def test_find_out_why_a_service_is_pending(page, ui):
     page.goto(ui.address)
     expect(page.get_by_role("list", name="Current problems")).to_contain_text("default/shop")
-    page.screenshot(path=SCREENSHOTS / "ui.png", caret="initial")
     follow(page, "default/shop")
     expect(page.locator("#verdict")).to_have_text(re.compile(r'has no address: .*"dmz".* full'))
     expect(page.locator("pre")).to_contain_text("kubectl")
@@ -47,13 +46,16 @@ def test_watch_a_failover(page, ui, cluster):
     expect(page.get_by_role("log")).to_contain_text(f"2 results for “{WEB}”")
     follow(page, "default/web")
     former = cluster.wait_owner(WEB)
-    expect(page.locator("#verdict")).to_contain_text(f"announced by {former}")
+    expect(page.locator("#verdict")).to_contain_text(f"by {former}")
     cluster.lab.fault("kill", former)
     new = cluster.wait_owner(WEB, among={"n1", "n2", "n3"} - {former})
-    expect(page.locator("#verdict")).to_contain_text(f"announced by {new}")
+    expect(page.locator("#verdict")).to_contain_text(f"by {new}")
     move = re.compile(rf"{WEB} {former} {new} .+ \d+\.\d\d s")
     expect(page.get_by_role("row", name=move).first).to_be_visible()
     follow(page, "Moves")
+    incident = page.get_by_role("listitem").filter(has_text=f"the speaker on {former}")
+    incident.filter(has_text=WEB).first.locator("summary").press("Enter")
+    move = re.compile(rf"{WEB} {former} {new} \d+\.\d\d s")
     expect(page.get_by_role("row", name=move).first).to_be_visible()
 
 
@@ -83,7 +85,7 @@ def test_search_results_are_live_and_typing_goes_on(page, ui, cluster):
     page.keyboard.type("h")
     expect(page.locator("h1")).to_have_text("1 result for “fresh”")
     page.keyboard.press("Escape")
-    expect(page.locator("h1")).to_contain_text("Services are served")
+    expect(page.locator("h1")).to_contain_text("Services are announced")
 
 
 @pytest.mark.parametrize(

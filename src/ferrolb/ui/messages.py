@@ -16,6 +16,8 @@ class Entry(msgspec.Struct, frozen=True, array_like=True, gc=False):
     nodes: tuple[str, ...] = ()
     words: str = ""
     """What a search looks at, in lower case."""
+    pool: str = ""
+    ports: tuple[str, ...] = ()
 
 
 class Update(msgspec.Struct, frozen=True, kw_only=True):
@@ -33,9 +35,27 @@ class Update(msgspec.Struct, frozen=True, kw_only=True):
     """None while the cluster cannot be read."""
 
 
+class Selection(msgspec.Struct, frozen=True):
+    """Filters and order for the list of Services, named as in the URL. Empty: no filter."""
+
+    match: str = ""
+    """Words that the name, an address or a node must contain."""
+    state: str = ""
+    pool: str = ""
+    node: str = ""
+    port: str = ""
+    sort: str = ""
+    """A column; after a minus sign, descending."""
+
+
 class Question(msgspec.Struct, frozen=True):
     """Sent by the server; the reader replies with HTML."""
 
     view: str
     name: str = ""
     page: int = 1
+    selection: Selection = Selection()
+
+    def parameters(self) -> dict[str, object]:
+        """Return the query of the URL that asks this question."""
+        return {"name": self.name, "page": self.page, **msgspec.structs.asdict(self.selection)}

@@ -2,28 +2,34 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.announce import addresses_of
 from ferrolb.answer import Answer, Severity
 from ferrolb.explain import Census, State, as_sentence, cluster_status
 from ferrolb.model import array_at, text_at
 from ferrolb.ui.messages import Entry
 from ferrolb.ui.search import words_of
+from ferrolb.ui.sessions import session_rows
 from ferrolb.ui.strips import pool_strips
 
 if TYPE_CHECKING:
-    from ferrolb.model import PoolName, ServiceKey
+    from ferrolb.model import NodeName, PoolName, Service, ServiceKey
     from ferrolb.snapshot import Decisions
+    from ferrolb.ui.sessions import Cell
     from ferrolb.ui.strips import Strip
 
 _SEVERITIES: Final = {
-    State.SERVED: Severity.OK,
     State.WAITING: Severity.ERROR,
     State.SILENT: Severity.ERROR,
     State.STARTING: Severity.UNKNOWN,
     State.UNKNOWN: Severity.UNKNOWN,
 }
+
+_ANNOUNCED: Final = "announced"
+"""The page opens no connection, so it cannot know more of a Service."""
 
 
 class Overview:
@@ -52,7 +58,7 @@ class Overview:
 
     @property
     def headline(self) -> str:
-        """How many Services are served."""
+        """How many Services are announced."""
         counts, total = self.census.counts(), len(self.census.states)
         if not total:
             return "There are no Services to serve"
@@ -60,10 +66,10 @@ class Overview:
             return f"The state of {counts[State.UNKNOWN]:,} of {total:,} Services is not known"
         served = counts[State.SERVED]
         if total == 1:
-            return f"The only Service is {'' if served else 'not '}served"
+            return f"The only Service is {'' if served else 'not '}announced"
         if served == total:
-            return f"All {total:,} Services are served"
-        return f"{served:,} of {total:,} Services {'is' if served == 1 else 'are'} served"
+            return f"All {total:,} Services are announced"
+        return f"{served:,} of {total:,} Services {'is' if served == 1 else 'are'} announced"
 
     @cached_property
     def entries(self) -> tuple[Entry, ...]:
@@ -91,6 +97,16 @@ class Overview:
         """The addresses of each pool."""
         return pool_strips(self.decisions)
 
+    @cached_property
+    def sessions(self) -> dict[NodeName, dict[str, Cell]]:
+        """The sessions of each node, by BGPPeer."""
+        return session_rows(self.decisions)
+
+    @cached_property
+    def states(self) -> Counter[str]:
+        """The number of Services in each state."""
+        return Counter(one.state for one in self.services.values())
+
     def affected(self, code: str) -> list[Entry]:
         """Return the Services whose explanation has this code."""
         return [self.services[key] for key, own in self.census.codes.items() if own == code]
@@ -102,12 +118,28 @@ class Overview:
                 Severity.UNKNOWN,
                 "being deleted" if service.is_being_deleted else "other class",
             )
-        elif state is State.SERVED and key in self.census.codes:
-            severity, text = Severity.WARNING, "served, with a finding"
+        elif state is State.SERVED:
+            severity, text = Severity.OK, _ANNOUNCED
+            if key in self.census.codes:
+                severity, text = Severity.WARNING, f"{_ANNOUNCED}, with a finding"
         else:
             code = self.census.codes.get(key, "")
             severity, text = self._severities.get(code, _SEVERITIES[state]), state.value
         addresses = tuple(map(str, service.addresses_in_status))
         nodes = self.census.announcers(key) if state is State.SERVED else ()
         words = words_of(str(key), key.name, *addresses, *nodes)
-        return Entry("service", str(key), severity.value, text, addresses, nodes, words)
+        return Entry(
+            "service",
+            str(key),
+            severity.value,
+            text,
+            addresses,
+            nodes,
+            words,
+            pool="" if state is None else self._pool_of(service),
+            ports=tuple(map(str, service.ports)),
+        )
+
+    def _pool_of(self, service: Service) -> str:
+        ips = addresses_of(service)
+        return (self.decisions.view.pool_of(service, ips) or "") if ips else ""

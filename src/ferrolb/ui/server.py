@@ -17,7 +17,7 @@ from starlette.staticfiles import StaticFiles
 
 from ferrolb.runtime import serve_http
 from ferrolb.ui.guard import Guard
-from ferrolb.ui.messages import Question, Update
+from ferrolb.ui.messages import Question, Selection, Update
 from ferrolb.ui.rendering import render
 from ferrolb.ui.search import MAX_RESULTS, search
 from ferrolb.ui.views import VIEWS
@@ -127,5 +127,8 @@ def _question_of(request: Request) -> Question:
     page = 1
     with suppress(ValueError):
         page = int(request.query_params.get("page", ""))
-    name = request.query_params.get("name", "")[:_MAX_CHARS].strip()
-    return Question(request.path_params.get("view", "status"), name, page)
+    name, *selection = (
+        request.query_params.get(key, "")[:_MAX_CHARS].strip()
+        for key in ("name", *Selection.__struct_fields__)
+    )
+    return Question(request.path_params.get("view", "status"), name, page, Selection(*selection))

@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, Generic, TypeVar
 
 from ferrolb.answer import Answer, Severity
-from ferrolb.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, POOL_KIND
-from ferrolb.explain import explain_address, explain_node, explain_pool, explain_service, users_of
+from ferrolb.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, PEER_KIND, POOL_KIND
+from ferrolb.explain import (
+    explain_address,
+    explain_node,
+    explain_peer,
+    explain_pool,
+    explain_service,
+    users_of,
+)
 from ferrolb.model import (
     BadAddress,
     NodeName,
@@ -20,8 +28,9 @@ from ferrolb.model import (
     text_at,
 )
 from ferrolb.ui.rendering import render
+from ferrolb.ui.selection import choices, natural, order_of, select
 from ferrolb.ui.strips import Use
-from ferrolb.ui.timeline import complete_moves
+from ferrolb.ui.timeline import Incident, complete_moves, find_incidents
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -35,6 +44,8 @@ T = TypeVar("T")
 _Values = dict[str, object]
 
 _ROWS: Final = 200
+_SESSION_ROWS: Final = 50
+_INCIDENTS: Final = 25
 _POOLS: Final = 20
 """On one page, so that the browser's work does not grow with the cluster."""
 
@@ -69,23 +80,35 @@ class Views:
         return render(question.view, question=question, overview=self._overview, **values)
 
     def status(self, _question: Question) -> _Values:
-        """Current problems, and a summary of everything else."""
+        """A summary, then the findings by cause, the fullest pools and the latest incidents."""
         overview = self._overview
+        causes: dict[str, list[Answer]] = {}
+        for one in overview.problems:
+            causes.setdefault(one.code, []).append(self._adapt(one))
+        cells = [one for row in self._overview.sessions.values() for one in row.values()]
         return {
-            "problems": [self._adapt(one) for one in overview.problems],
-            # the lines about controller, speakers and Services; those about pools follow them
-            "summary": [one for one in overview.status.causes if one.severity is None][:3],
+            "causes": causes,
+            # the lines about controller and speakers; those about Services and pools follow them
+            "programs": [one for one in overview.status.causes if one.severity is None][:2],
+            "sessions": Counter(one.is_up for one in cells),
             "fullest": [text_at(one, "name") for one in array_at(overview.status.details, "pools")][
                 :3
             ],
-            "changes": self._moves.changes,
+            "incidents": self._incidents,
         }
 
     def services(self, question: Question) -> _Values:
-        """All Services, or those with the code in `name`."""
+        """All Services, or those with the code in `name`, filtered and sorted."""
         overview, code = self._overview, question.name
-        rows = overview.affected(code) if code else list(overview.services.values())
-        return {"page": _page(rows, question)}
+        every = overview.affected(code) if code else list(overview.services.values())
+        rows = select(every, question.selection)
+        return {
+            "page": _page(rows, question),
+            "count": len(rows),
+            "total": len(every),
+            "choices": choices(every, question.selection),
+            "order": order_of(question.selection),
+        }
 
     def service(self, question: Question) -> _Values:
         """The explanation of a Service, and its moves."""
@@ -150,12 +173,48 @@ class Views:
         return {
             "answer": self._unread("Node") or self._adapt(explain_node(self._decisions, name)),
             "page": _page(self._overview.by_node.get(name, []), question),
-            "changes": [one for one in self._moves.changes if name in {one.source, one.target}],
+            "incidents": [one for one in self._incidents if name in {*one.sources, *one.targets}],
+        }
+
+    def sessions(self, question: Question) -> _Values:
+        """The BGP and BFD sessions of each node, and the explanation of each faulty BGPPeer."""
+        page = _page(list(self._overview.sessions), question, _SESSION_ROWS)
+        peers = {
+            name: one.peer
+            for row in page.rows
+            for name, one in self._overview.sessions[row].items()
+        }
+        unread = self._unread("Node", PEER_KIND)
+        names = [
+            text_at(one, "metadata", "name") for one in self._decisions.snapshot.own(PEER_KIND)
+        ]
+        answers = {} if unread else {one: explain_peer(self._decisions, one) for one in names}
+        return {
+            "page": page,
+            "rows": self._overview.sessions,
+            "peers": [peers[name] for name in sorted(peers, key=natural)],
+            "faults": {
+                name: self._adapt(one)
+                for name, one in answers.items()
+                if one.severity is not Severity.OK
+            },
+            "unread": unread,
         }
 
     def moves(self, question: Question) -> _Values:
-        """All moves, the newest first."""
-        return {"moves": self._moves, "page": _page(self._moves.changes, question)}
+        """All incidents, the newest first; or all moves of the incident in `name`."""
+        incident = next((one for one in self._incidents if one.name == question.name), None)
+        return {
+            "moves": self._moves,
+            "incident": incident,
+            "page": _page(incident.moves, question)
+            if incident
+            else _page(self._incidents, question, _INCIDENTS),
+        }
+
+    @cached_property
+    def _incidents(self) -> list[Incident]:
+        return find_incidents(self._moves.changes)
 
     @cached_property
     def _moves(self) -> Moves:
@@ -184,6 +243,7 @@ VIEWS: Final[dict[str, Callable[[Views, Question], _Values]]] = {
     "pool": Views.pool,
     "nodes": Views.nodes,
     "node": Views.node,
+    "sessions": Views.sessions,
     "moves": Views.moves,
 }
 """By the last part of the address, which is also the name of the template."""

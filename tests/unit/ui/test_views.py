@@ -17,8 +17,11 @@ pytestmark = pytest.mark.rule("UI-1")
 
 
 class Saved:
-    def __init__(self, folder, *objects):
+    def __init__(self, folder, *objects, log=""):
         self.path, updates = save(folder, list(objects)), []
+        if log:
+            self.path = folder
+            (folder / "speaker.log").write_text(log)
         origin = Origin(connect=None, adapt=lambda answer: answer, saved=self.path)
         self.reader = Reader(origin, updates.append)
         asyncio.run(self.reader.run(lambda: None))
@@ -50,8 +53,8 @@ def announced(node, first, last):
     )
 
 
-def test_the_first_view_counts_the_served_services(tmp_path):
-    assert Saved(tmp_path, *FULL).text("status").startswith("All 2 Services are served")
+def test_the_first_view_counts_the_announced_services(tmp_path):
+    assert Saved(tmp_path, *FULL).text("status").startswith("All 2 Services are announced")
     assert Saved(tmp_path, *FULL, waiting("late")).text("status").startswith("2 of 3 Services")
 
 
@@ -114,7 +117,9 @@ def test_a_crashed_speaker_is_not_shown_as_announcing(tmp_path):
 @pytest.mark.parametrize("times", [("03:14", "03:40"), ("01:00", "03:14")], ids=["new", "back"])
 def test_without_logs_events_show_the_last_move(tmp_path, times):
     saved = Saved(tmp_path, *OURS, announced("n1", *times), announced("n2", "02:00", "02:00"))
-    assert "Jan 01 03:14:00 default/web 10.0.0.8 n2 n1 not known not known" in saved.text("moves")
+    assert "Jan 01 03:14:00 1 Service moved for a cause that is not known" in saved.text("moves")
+    row = "Jan 01 03:14:00 default/web 10.0.0.8 n2 n1 not known not known"
+    assert row in saved.text("service", "default/web")
 
 
 @pytest.mark.parametrize(

@@ -3,6 +3,7 @@
 
 const SILENCE_MS = 10000; // the server sends an event twice a second
 const MAX_NEWS = 5;
+const USERS_OWN = { details: "open", input: "value", option: "selected" };
 
 const element = (id) => document.getElementById(id);
 const form = element("search");
@@ -71,6 +72,25 @@ function rememberSearch() {
   history.replaceState(null, "", address);
 }
 
+// Without a final line break, a shell waits for Enter before it runs the last command.
+async function copyCommands(button) {
+  const block = button.parentElement.querySelector("pre");
+  try {
+    await navigator.clipboard.writeText([...block.children].map((line) => line.textContent).join("\n"));
+    button.textContent = "Copied";
+    announce("Copied");
+  } catch {
+    getSelection().selectAllChildren(block);
+    button.textContent = "Selected";
+    announce("The browser does not allow copying. The commands are selected.");
+  }
+  button.addEventListener("blur", () => (button.textContent = "Copy"), { once: true });
+}
+
+// An update leaves alone what the user has unfolded, typed or chosen.
+Idiomorph.defaults.callbacks.beforeAttributeUpdated = (name, node) => name !== USERS_OWN[node.localName];
+
+document.addEventListener("click", ({ target }) => target.matches("button.copy") && copyCommands(target));
 field.addEventListener("blur", rememberSearch);
 form.addEventListener("htmx:beforeSend", ({ detail }) => requests.add(detail.xhr));
 form.addEventListener("htmx:afterRequest", ({ detail }) => {

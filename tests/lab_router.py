@@ -1,6 +1,8 @@
 """A lab whose router is FRR: what its kernel and its sessions say of the nodes."""
 
 import json
+import os
+import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
@@ -12,6 +14,9 @@ FAR: Final = "203.0.113.0/28"
 """On nobody's wire: without a route nothing gets there."""
 
 ROUTER, N1, N2 = "10.99.0.2", "10.99.0.11", "10.99.0.12"
+
+HAS_ROUTER: Final = os.getuid() == 0 and shutil.which("zebra", path="/usr/lib/frr") is not None
+"""FRR needs root for its own user."""
 
 _CONFIG: Final = """
 router bgp 64512

@@ -12,7 +12,7 @@ from tests.installers import ROOT, run
 @pytest.mark.rule("MIG-1")
 def test_pasted_commands_remove_the_obstacle_and_then_switch(tmp_path):
     ours = (ROOT / "deploy" / "ferrolb.yaml").read_text()
-    theirs = re.sub(r"image: \S+(\s+args:)\s+- (\w+)", r"image: metallb/\2:v0.16.1\1", ours)
+    theirs = re.sub(r"image: \S+\s+command:\s+- /(\w+)", r"image: metallb/\1:v0.16.1", ours)
     with running_cluster(tmp_path) as cluster:
         cluster.apply(theirs.replace("memory: 512Mi", "memory: 64Mi", 1))
         for expected in ((1, "memoryLimit"), (0, "works")):

@@ -5,9 +5,7 @@ test then follows it.
 """
 
 import json
-import os
 import re
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -20,7 +18,7 @@ import pytest
 from tests.cluster import advertisement, pool, wait_until
 from tests.explaining import paste, wait_explained
 from tests.lab_cluster import lab_options
-from tests.lab_router import N1, ROUTER, RoutedCluster, web
+from tests.lab_router import HAS_ROUTER, N1, ROUTER, RoutedCluster, web
 from tests.routing import bfd_object, bgp_ad, peer_object
 
 from ferrolb.model import EXCLUDE_LABEL
@@ -28,7 +26,6 @@ from ferrolb.sandbox.lab import Lab
 
 pytestmark = pytest.mark.rule("ASK-1")
 
-HAS_ROUTER = os.getuid() == 0 and shutil.which("zebra", path="/usr/lib/frr") is not None
 needs_router = pytest.mark.skipif(not HAS_ROUTER, reason="needs frr, and root for its user")
 
 POOL, IPS, SHARE = (

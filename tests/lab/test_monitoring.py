@@ -12,8 +12,9 @@ from functools import partial
 import pytest
 from tests.cluster import advertisement, free_port, pool, service, start
 from tests.lab_cluster import LabCluster
+from tests.lab_router import HAS_ROUTER, ROUTER, RoutedCluster
 from tests.prometheus import MONITORING, RULES, Prometheus, running_prometheus
-from tests.routing import bgp_ad, peer_object
+from tests.routing import bfd_object, bgp_ad, peer_object
 from tests.scraping import curl
 
 from ferrolb.sandbox.lab import Lab, LabOptions
@@ -26,6 +27,7 @@ pytestmark = [
 WEB, TAKEN, IDLE = "192.168.100.1", "192.168.100.2", "192.168.100.3"
 NODES = ("n1", "n2")
 FAILOVERS = "ferrolb_layer2_failover_seconds"
+OF_SESSIONS = ("FerroLBBFDSessionDown", "FerroLBGracefulRestartRefused")
 
 METALLB_RULES = (
     'metallb_k8s_client_config_stale_bool{job=~"metallb.*"} == 1',
@@ -51,7 +53,7 @@ def prometheus(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Prometheus]
     """A server that has seen all faults."""
     folder = tmp_path_factory.mktemp("lab")
     with Lab.up(LabOptions(name="alerts", root=folder, nodes=2)) as lab:
-        cluster = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
+        cluster = RoutedCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         lab.fault("stop", "controller")  # it serves no metrics
         port = free_port()
         flags = (f"--kubeconfig={lab.kubeconfig}", f"--port={port}", "--health-probe-port=0")
@@ -60,7 +62,8 @@ def prometheus(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Prometheus]
         targets["controller"] = partial(controller_metrics, port)
         try:
             with running_prometheus(folder, targets) as server:
-                for step in (be_healthy, move_often, misconfigure, cut_network, lose_speakers):
+                steps = (be_healthy, move_often, misconfigure, add_router, cut_network)
+                for step in (*steps, lose_speakers):
                     step(cluster, server)
                 controller.stop()
                 server.wait_alert("FerroLBNoLeader")
@@ -122,6 +125,18 @@ def misconfigure(cluster: LabCluster, server: Prometheus) -> None:
     cluster.kubectl("delete", "ipaddresspool", "broken", "-n=metallb-system")
 
 
+def add_router(cluster: RoutedCluster, server: Prometheus) -> None:
+    """It has neither BFD nor graceful restart for the nodes."""
+    if not HAS_ROUTER:
+        return
+    cluster.start_router()
+    cluster.configure_router("bgp graceful-restart-disable")
+    asked = {"bfdProfile": "fast", "enableGracefulRestart": True}
+    cluster.apply(bfd_object(), peer_object(address=ROUTER, myASN=64513, peerASN=64512, **asked))
+    for alert in OF_SESSIONS:
+        server.wait_alert(alert, pod="n1")
+
+
 def cut_network(cluster: LabCluster, server: Prometheus) -> None:
     """n1 takes over from n2, which keeps running, and cannot write its status."""
     cluster.lab.fault("api-stop", "n1")
@@ -143,7 +158,7 @@ def lose_speakers(cluster: LabCluster, server: Prometheus) -> None:
 
 def test_every_alert_has_fired(prometheus):
     fired = {one["alertname"] for one in prometheus.history("last_over_time(ALERTS[1m])")}
-    assert fired == {rule["alert"] for rule in RULES}
+    assert fired == {rule["alert"] for rule in RULES}.difference(() if HAS_ROUTER else OF_SESSIONS)
 
 
 @pytest.mark.parametrize("condition", METALLB_RULES)

@@ -45,6 +45,8 @@ def explain_peer(decisions: Decisions, name: str) -> Answer:
         return Finding(
             WithholdReason.NO_PEER, "its nodeSelectors match no node with a speaker", (do,)
         ).answer(snapshot, f"{subject} has no session:")
+    lacking = {node: one for node in states for one in shortfalls(decisions, node, name)}
+    states |= {node: one for node, one in lacking.items() if states[node].severity is Severity.OK}
     for severity in (Severity.ERROR, Severity.UNKNOWN):
         if nodes := [node for node, one in states.items() if one.severity is severity]:
             found = states[nodes[0]]
@@ -52,11 +54,10 @@ def explain_peer(decisions: Decisions, name: str) -> Answer:
             others = {node: one for node, one in states.items() if one.text != found.text}
             verb = "has no session" if severity is Severity.ERROR else "is configured"
             return found.answer(snapshot, f"{subject} {verb} on {same}:", by_nodes(others))
-    lacking = {node: one for node in states for one in shortfalls(decisions, node, name)}
     if lacking:
         found = next(iter(lacking.values()))
         same = name_some(node for node, one in lacking.items() if one.text == found.text)
-        others = {node: one for node, one in (states | lacking).items() if one.text != found.text}
+        others = {node: one for node, one in states.items() if one.text != found.text}
         return found.answer(snapshot, f"{subject} is connected, but on {same}", by_nodes(others))
     return working(f"the session is up on {count_of(len(states), 'node')}").answer(
         snapshot, f"{subject} is connected:", by_nodes(states)

@@ -380,6 +380,13 @@ def test_command_that_costs_something_is_commented_out(ask, cost, changes):
     assert {line.split()[0] for line in do.splitlines()} == {"#"}
 
 
+def test_missing_bfd_is_named_beside_another_nodes_fault(ask):
+    dead = (node("n2"), pod("speaker", on="n2", waiting="CrashLoopBackOff"))
+    output = ask("router", *BGP, *dead, session(bfd="down", bfd_fault="no packets"))
+    assert "CrashLoopBackOff" in output.first
+    assert "without BFD" in output.text
+
+
 def test_nothing_is_said_to_work_that_was_not_tried(ask):
     text = ask("default/web").text
     assert "works" not in text

@@ -66,8 +66,8 @@ class Session:
 
     peer: OpenMessage
     terms: SessionTerms
-    families: frozenset[AddressFamily]
-    """Those that both sides have offered."""
+    families: frozenset[AddressFamily] = frozenset()
+    """Those that both sides have offered; by default those of `next_hops`."""
     next_hops: Mapping[AddressFamily, IPAddress]
     """Own address for each of them that has one. Routes of the others are withheld."""
     hold_time_s: int
@@ -80,6 +80,9 @@ class Session:
     """It also keeps them after a NOTIFICATION, except a hard reset (RFC 8538)."""
     has_extended_next_hop: bool = False
     """IPv4 routes may have an IPv6 next hop (RFC 8950)."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "families", self.families or frozenset(self.next_hops))
 
     def with_next_hops(self, next_hops: Mapping[AddressFamily, IPAddress]) -> Session:
         """Return the session with those of the next hops that the peer can use."""

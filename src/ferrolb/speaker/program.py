@@ -66,7 +66,7 @@ if TYPE_CHECKING:
     from ferrolb.speaker.peers.membership import Members
 
 _MEMBERS: Final = "members"
-"""Step of the start: finding the other speakers."""
+"""Step of the start: finding the other speakers, and telling them about this node."""
 
 _SESSIONS: Final = "BGP sessions"
 """Step of the start: a rolling update must not stop the next speaker before this one has routes."""
@@ -211,6 +211,7 @@ class _Speaker:
             self._start_passes(group)
             if self._bgp.lacks_sessions():
                 self._health.wait_for(_SESSIONS)
+            self._health.done(_MEMBERS)  # only now, or a probe could find it ready in between
             get_logger().info(
                 "started", services=len(shared.watches.services), nodes=len(shared.watches.nodes)
             )
@@ -254,7 +255,6 @@ class _Speaker:
             shared.life.on(Input.DECLARED_DEAD)
         await wait_for_lists(lists, self._health.done)
         await self._peers.wait_for_members()
-        self._health.done(_MEMBERS)
 
     def _start_passes(self, group: asyncio.TaskGroup) -> None:
         self._shared.life.on(Input.READY)

@@ -206,6 +206,7 @@ class _Speaker:
             group.create_task(self._layer2.cards.run(), name="cards")
             await self._read_cluster(group)
             self._configuration.load()
+            self._subscribe()
             freeze_loaded_objects()  # takes a while, and no address is answered yet
             await self._layer2.fitness.start()
             self._start_passes(group)
@@ -261,8 +262,6 @@ class _Speaker:
         self._shared.recording.start()
         if self._peers.failover is not None:
             self._wire.frames.notice_stalls()
-        self._subscribe()
-        self._wake()
         self._reload()
         services = self._layer2.services
         reunion = self._peers.reunion.run(name_heirs=services.name_heirs, reclaim=services.reclaim)

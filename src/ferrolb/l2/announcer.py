@@ -150,6 +150,15 @@ class Announcer:
             if ip.packed in responder.addresses:
                 self._schedule.start((index, ip.packed), now=now)
 
+    def expect_successor(self, ip: IPAddress, *, now: float) -> None:
+        """Another node is about to announce an address.
+
+        A repeated announcement that crossed its first one would pull the clients back, and break
+        their connections a second time.
+        """
+        for index in self._responders:
+            self._schedule.postpone((index, ip.packed), now=now)
+
     def reassert(self, *, now: float) -> None:
         """Announce all that is held once more, as if it had just been acquired."""
         for index, responder in self._responders.items():

@@ -67,6 +67,11 @@ class GratuitousSchedule:
             self._later.set(target, now)
             self._rounds_left.setdefault(target, 1)
 
+    def postpone(self, target: Target, *, now: float) -> None:
+        """Let a whole interval pass before the next round of a burst, unless it is the first."""
+        if target in self._later:
+            self._later.set(target, now + ROUND_INTERVAL_S)
+
     def stop(self, target: Target) -> None:
         """Send nothing more, until started again."""
         self._first.discard(target)

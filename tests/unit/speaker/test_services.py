@@ -167,6 +167,15 @@ def test_a_lost_address_is_answered_for_until_its_new_owner_speaks(speaker):
     assert speaker.metrics() == []
 
 
+def test_no_repeated_announcement_crosses_the_new_owners_first_one(speaker):
+    speaker.run()
+    assert speaker.announcer.frames_to_send(now=speaker.now)
+    speaker.now += 1.05
+    lose(speaker)
+    assert speaker.announcer.frames_to_send(now=speaker.now + 1.0) == []
+    assert speaker.announcer.frames_to_send(now=speaker.now + 1.1), "it has not spoken"
+
+
 def test_a_new_owner_that_never_speaks_is_waited_for_some_time(speaker):
     speaker.run()
     lose(speaker)

@@ -191,9 +191,11 @@ class ServiceAnnouncer:
         return self._decision(key, service, self._endpoints.endpoints(key), view)
 
     def _set_passing(self, key: ServiceKey, *, is_passing: bool) -> None:
-        if is_passing:
+        if is_passing and key not in self._passing:
             self._passing.add(key)
-        elif key in self._passing:
+            for ip in self._announced[key].addresses if key in self._announced else ():
+                self._announcer.announcer.expect_successor(ip, now=self._announcer.now())
+        elif not is_passing and key in self._passing:
             self._passing.remove(key)
             self._reports.status_changed(key)
 

@@ -9,6 +9,7 @@ import pytest
 from tests.announcing import ad
 from tests.announcing_speaker import IP, KEY, NODE, OTHER_IP, AnnouncingSpeaker, view
 from tests.config_objects import pool_object
+from tests.failover_world import interface_of
 from tests.fakes.virtual_time import run_virtual
 
 from ferrolb.announce import ADVERTISEMENT_HOLD_S, Former
@@ -168,6 +169,7 @@ def test_a_lost_address_is_answered_for_until_its_new_owner_speaks(speaker):
 
 
 def test_no_repeated_announcement_crosses_the_new_owners_first_one(speaker):
+    speaker.announcer.set_interfaces({1: interface_of(1)}, now=speaker.now)
     speaker.run()
     assert speaker.announcer.frames_to_send(now=speaker.now)
     speaker.now += 1.05

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from bench.bgp import create_service
 from bench.cluster import at_once
+from bench.labs import running_lab
 from bench.objects import pool_object
 from ferrolb.model import Json, JsonObject
 from ferrolb.platform.kube import (
@@ -89,7 +90,7 @@ class BfdLab:
 def bfd_lab(router: str = "FRR", *, nodes: int = 1) -> Iterator[BfdLab]:
     with tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as folder:
         options = LabOptions(name="bfd", root=Path(folder), nodes=nodes, kube_proxy=ProxyKind.NONE)
-        with Lab.up(options) as lab:
+        with running_lab(options) as lab:
             find_router(router).start(lab)
             yield BfdLab(lab)
 

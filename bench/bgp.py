@@ -15,7 +15,7 @@ from bench.cluster import at_once
 from bench.counts import Requests
 from bench.figures import Case, Measurement, percentile
 from bench.frr import Frr, moment
-from bench.labs import lab_of
+from bench.labs import lab_of, running_lab
 from bench.objects import POOL_NAME, address_text, pool_object, service_name
 from bench.routes import RUNS, measure_routes
 from ferrolb.model import JsonObject
@@ -74,7 +74,7 @@ class BgpStep:
             options = LabOptions(
                 name="routes", root=folder, nodes=1, has_controller=False, has_speakers=False
             )
-            with Lab.up(options) as lab, closing(Frr(lab)) as frr:
+            with running_lab(options) as lab, closing(Frr(lab)) as frr:
                 for count, runs in RUNS.items():
                     for _ in range(runs):
                         progress.step(f"BGP: {count:,} routes")

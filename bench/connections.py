@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 from bench import passing
 from bench.connection_figures import Event, Speakers, for_goals
 from bench.figures import Case, Measurement
+from bench.labs import running_lab
 from bench.programs import BenchError, metallb_speaker
 from ferrolb.model import EXCLUDE_LABEL, MAINTENANCE_ANNOTATION, Json, JsonObject
 from ferrolb.platform.kube import (
@@ -75,7 +76,7 @@ class ConnectionsStep:
                 keeps_connections=speakers is Speakers.KEEPING,
             )
             try:
-                with Lab.up(options) as lab:
+                with running_lab(options) as lab:
                     found = _Trial(lab, speakers, self.count, progress).measure()
             except (DemoError, LabError) as error:
                 raise BenchError(f"connections, {speakers.value}: {error}") from error
@@ -104,7 +105,11 @@ class _Trial:
             self._await_ready(node)
         time.sleep(_SETTLE_S)
         self._create(L2_ADVERTISEMENTS, "on-link", ipAddressPools=["on-link"])
+        # A try that reaches a node before its service proxy knows the address leaves a conntrack
+        # entry without translation, which swallows later connections from that port.
+        self._use_ports(2_000)
         self._add_service("on-link", _ON_LINK)
+        self._use_ports(32_768, 60_999)
         owner = self._owner()
         self._on_layer2(owner)
         self._pass_on(owner, [f"{node}={ip}" for node, ip in pods.items()])
@@ -164,9 +169,9 @@ class _Trial:
             self._mark(node, is_out=False)
             self._await_ways(len(self._nodes))
 
-    def _use_ports(self, first: int) -> None:
+    def _use_ports(self, first: int, last: int | None = None) -> None:
         """Avoid the ports of earlier connections, whose entries the announcing nodes still have."""
-        ports = f"net.ipv4.ip_local_port_range={first} {first + 9_999}"
+        ports = f"net.ipv4.ip_local_port_range={first} {last or first + 9_999}"
         run(self._lab, "client", ["sysctl", "-qw", ports])
 
     @contextmanager

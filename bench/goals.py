@@ -50,6 +50,16 @@ _START: Final = (
     "Loading the code takes about 1 s. Announcing the Services, with three writes for each, costs "
     "more than the lists."
 )
+_LABELS: Final = (
+    "No Service is decided again. Most of what a change costs is reading its watch event. Both "
+    "rows consist mainly of ARP answers and gossip, whose CPU time varies."
+)
+_BREACHES: Final = (
+    "They come when a restarted speaker takes back its share of 2,000 addresses. On cores that "
+    "three speakers share with the API server, that outlasts the 10 s which the invariants allow. "
+    "A former owner can then still send a frame for an address, up to a second after the new "
+    "owner's first. The new owner's repeated frames follow it."
+)
 _CODE: Final = "Most of it is code: Python, the libraries and FerroLB's own."
 
 GOALS: Final = (
@@ -151,7 +161,7 @@ GOALS: Final = (
         for figure, limit, text, reason in (
             ("default_start_cpu_s", 3.0, "CPU for a speaker's start in s", _START),
             ("default_large_rss_mb", 80 * 2**20 / 1e6, "RSS in MB", _CODE),
-            ("labels_ratio", 1.1, "CPU while unused labels change, times that at rest", ""),
+            ("labels_ratio", 1.1, "CPU while unused labels change, times that at rest", _LABELS),
             ("default_labels_arp_ms", 10.0, "longest wait for an ARP answer in ms", _WAITING),
         )
     ),
@@ -186,7 +196,13 @@ GOALS: Final = (
         )
     ),
     *(
-        Goal(case=case, figure="violations", limit=0.0, text="breaches of invariants")
+        Goal(
+            case=case,
+            figure="violations",
+            limit=0.0,
+            text="breaches of invariants",
+            reason=_BREACHES if case is Case.SPEAKER_START else "",
+        )
         for case in Case
         if case in LAYER2
     ),

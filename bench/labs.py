@@ -1,5 +1,8 @@
 """Labs in which FerroLB's speakers or MetalLB's run, so that both meet the same measurement."""
 
+import shutil
+import sys
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
@@ -20,6 +23,24 @@ _AWAIT_READY: Final = (
 
 
 @contextmanager
+def running_lab(options: LabOptions) -> Iterator[Lab]:
+    """Run a lab until the block ends. If the block fails, keep the logs and say where they are.
+
+    Raises:
+        LabError: the lab does not start.
+    """
+    with Lab.up(options) as lab:
+        try:
+            yield lab
+        except Exception:
+            kept = tempfile.mkdtemp(prefix="ferrolb-failed-")
+            for log in lab.folder.glob("*.log"):
+                shutil.copy(log, kept)
+            sys.stderr.write(f"the logs of lab {lab.name} are kept in {kept}\n")
+            raise
+
+
+@contextmanager
 def lab_of(options: LabOptions, *, is_metallb: bool) -> Iterator[Lab]:
     """Run a lab until the block ends; all of its speakers are ready.
 
@@ -32,7 +53,7 @@ def lab_of(options: LabOptions, *, is_metallb: bool) -> Iterator[Lab]:
     if is_metallb:
         command = (str(metallb_program("speaker")),)
         options = replace(options, speaker_command=command, speaker_arguments=())
-    with Lab.up(options) as lab:
+    with running_lab(options) as lab:
         for node in lab.status().nodes:
             lab.exec(node.name, _ADD_PROBER.split())
             if lab.exec(node.name, _AWAIT_READY.split(), timeout_s=2 * _START_S).returncode:

@@ -20,6 +20,7 @@ from bench import arp_waits
 from bench.cluster import at_once
 from bench.connection_figures import Speakers
 from bench.figures import Case, Measurement
+from bench.labs import running_lab
 from bench.large_figures import MEMORY, Phase
 from bench.large_objects import conditions, slice_object, worker_name, worker_object
 from bench.objects import (
@@ -88,7 +89,7 @@ class LargeStep:
             speaker_command=("sh", "-c", choice, "sh"),
         )
         speakers = {_OURS: Speakers.DEFAULT, **({_OTHER: Speakers.METALLB} if theirs else {})}
-        with Lab.up(options) as lab:
+        with running_lab(options) as lab:
             async with connect(lab.kubeconfig) as api:
                 found = await _Trial(lab, api, self.nodes, progress).measure()
         figures = {

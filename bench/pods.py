@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from bench.figures import Case, Measurement
+from bench.labs import running_lab
 from bench.programs import ROOT, BenchError
 from bench.servers import Server
 from bench.usage import Usage, container_usage, usage_of
@@ -70,7 +71,7 @@ def measure_pods(folder: Path, rest_s: float, progress: "Progress") -> Measureme
     """
     image = _build_image(folder, progress)
     progress.step("pods: three nodes")
-    with Lab.up(_options(folder, 3, image)) as lab:
+    with running_lab(_options(folder, 3, image)) as lab:
         pods = _Pods(lab)
         progress.step("pods: installing")
         figures = {"image_mb": image.stat().st_size / 1e6, **pods.install(folder / "ferrolb.yaml")}
@@ -103,7 +104,7 @@ def measure_pods_at_rest(folder: Path, nodes: int, progress: "Progress") -> Meas
         images.append(archive)
     progress.step(f"pods: {nodes} nodes")
     figures: dict[str, float] = {}
-    with Lab.up(_options(folder, nodes, *images)) as lab:
+    with running_lab(_options(folder, nodes, *images)) as lab:
         pods, installed = _Pods(lab), None
         for name, manifest in manifests.items():
             progress.step(f"pods: {manifest.name} at rest on {nodes} nodes")

@@ -18,10 +18,18 @@ def service_writes(cluster):
     return sum(n for name, n in cluster.writes().items() if name.partition("/")[0] == "services")
 
 
+def with_cpu_request(objects):
+    """As docs/migrating.md advises for busy nodes: a starting Pod stalls a speaker without one."""
+    (speakers,) = (one for one in objects if one["kind"] == "DaemonSet")
+    (speaker,) = speakers["spec"]["template"]["spec"]["containers"]
+    speaker["resources"] = {"requests": {"cpu": "20m"}}
+    return objects
+
+
 @pytest.mark.skipif(not (FOLDER / METALLB).exists(), reason=MISSING)
 def test_swap_with_metallbs_manifest_loses_no_request_and_writes_no_service(cluster, web):
     before = cluster.get("services", "-A")["items"]
-    theirs = objects_of(METALLB, PROGRAMS)
+    theirs = with_cpu_request(objects_of(METALLB, PROGRAMS))
     # kubectl makes one, for the webhooks
     own = [one["metadata"]["name"] for one in theirs if one["kind"] == "Service"]
     ours = MANIFEST.read_text(encoding="utf-8")

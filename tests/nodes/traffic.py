@@ -4,15 +4,18 @@ import json
 import os
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from ipaddress import ip_address
+from itertools import groupby
 
 from tests.nodes import download
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import LabCluster
 
 from ferrolb.sandbox.envtest import find_binaries
-from ferrolb.sandbox.lab import holding
+from ferrolb.sandbox.lab import Witness, holding
 from ferrolb.sandbox.lab.measuring import requesting
 
 RATE = 1000
@@ -66,6 +69,7 @@ def asked_meanwhile(cluster: LabCluster, address: str) -> Iterator[None]:
         cluster.lab.exec("client", ["ip", "address", "replace", f"{source}/24", "dev", "eth0"])
     backend = str(find_binaries(os.environ).backend)
     argv = [backend, "load", str(RATE), ",".join(SOURCES), ours, control]
+    began = time.monotonic()
     asking = subprocess.Popen(
         cluster.lab.enter_argv("client", argv),
         stdin=subprocess.PIPE,
@@ -80,9 +84,16 @@ def asked_meanwhile(cluster: LabCluster, address: str) -> Iterator[None]:
     seen = json.loads(printed)
     sys.stdout.write(f"{seen}\n{errors}")
     assert seen[control]["lost"] == 0, f"lost without a load balancer too:\n{errors[-2000:]}"
-    assert seen[ours]["lost"] == 0, errors[-2000:]
+    assert seen[ours]["lost"] == 0, f"{moves(cluster, address, began)}\n{errors[-2000:]}"
     # a connection that is open while its address moves to another node breaks; few are at a time
     assert seen[ours]["repeated"] < RATE
+
+
+def moves(cluster: LabCluster, address: str, since: float) -> str:
+    """Say which nodes have claimed the address in turn, and after how many seconds."""
+    frames = Witness(cluster.lab.folder).claims(since, ip_address(address))
+    turns = groupby((one for one in frames if one.kind.is_claim), lambda one: one.node)
+    return ", ".join(f"{node} at {next(claims).t - since:.2f} s" for node, claims in turns)
 
 
 @contextmanager

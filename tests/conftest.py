@@ -3,6 +3,8 @@
 import gc
 import os
 import re
+import shutil
+import tempfile
 from collections.abc import Generator, Iterator
 from pathlib import Path
 
@@ -11,6 +13,8 @@ import structlog
 from hypothesis import HealthCheck, settings
 from tests.fakes.devserver import DevServer, Kubectl, run_devserver
 from tests.support.repetitions import examples
+
+from ferrolb.sandbox.lab import Lab
 
 # The same examples in every run; `HYPOTHESIS_PROFILE=random make test` looks for new ones.
 _UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -90,6 +94,23 @@ def pytest_collection() -> Generator[None, object, object]:
     finally:
         gc.freeze()
         gc.enable()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(
+    item: pytest.Item,
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Keep the logs of a failed test's labs: a lab removes its folder when it ends."""
+    report = yield
+    if report.failed:
+        for value in getattr(item, "funcargs", {}).values():
+            lab = getattr(value, "lab", value)
+            if isinstance(lab, Lab) and (logs := [*lab.folder.glob("*.log")]):
+                kept = tempfile.mkdtemp(prefix="failed-", dir=lab.folder.parent)
+                for log in logs:
+                    shutil.copy(log, kept)
+                report.sections.append(("The lab's logs", kept))
+    return report
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:

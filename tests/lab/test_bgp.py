@@ -164,4 +164,4 @@ def test_bad_and_changed_peers_cost_no_other_session_and_no_address(cluster: Rou
     cluster.wait_led(cluster.wait_address("afterwards"), "n1", "n2")
     after = cluster.sessions()
     assert [after[one] for one in (N1, N2)] == [before[one] for one in (N1, N2)]
-    assert cluster.nodes_answering(ip, within_s=1.0) == {owner}
+    cluster.assert_answering(ip, owner)

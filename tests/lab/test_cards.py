@@ -197,7 +197,7 @@ def test_a_spare_port_on_the_same_switch_attracts_no_request(cluster):
         before = statuses(cluster)
     finally:
         run(cluster, "sw", "ip link del spare")
-    assert cluster.nodes_answering(ip) == {"n1"}
+    cluster.assert_answering(ip, "n1")
     assert statuses(cluster) == before
 
 
@@ -220,7 +220,7 @@ def test_a_node_that_returns_takes_nothing_back_until_it_can_forward(cluster, tm
 
     def stays_away(cause: str) -> None:
         wait_until(f"explain says {cause}", lambda: cause in explain(cluster, "node", "n1"))
-        assert cluster.nodes_answering(ip) == {"n2"}
+        cluster.assert_answering(ip, "n2")
         served_by(cluster, "n2", "first-card")
 
     with proxy_on(cluster, "n2", tmp_path):
@@ -250,6 +250,6 @@ def test_a_node_without_the_others_proxy_warns_and_takes_its_addresses_back(clus
     with proxy_on(cluster, "n2", tmp_path):
         cluster.lab.fault("restart", "n1")
         time.sleep(PROXY_WAIT_S - 10)
-        assert cluster.nodes_answering(ADDRESSES["first-card"]) == {"n2"}
+        cluster.assert_answering(ADDRESSES["first-card"], "n2")
         assert wait_until("the Node has a Warning", warnings) == ["n1"]
         served_by(cluster, "n1", *ADDRESSES)

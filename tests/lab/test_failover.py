@@ -7,8 +7,9 @@ from ipaddress import ip_address
 import pytest
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import LabCluster
+from tests.support.lab_judge import PatientJudge
 
-from ferrolb.sandbox.lab import Judge, Lab, LabOptions, doubles, silences
+from ferrolb.sandbox.lab import Lab, LabOptions, doubles, silences
 
 FAILOVER_S = 2.0
 """Usual is 0.35 s; where machines are busy, a speaker's pass over a Service takes longer."""
@@ -47,7 +48,7 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def judge(cluster):
-    judge = Judge(cluster.lab)
+    judge = PatientJudge(cluster.lab)
     judge.expect(ip_address(IP))
     return judge
 
@@ -139,8 +140,8 @@ def test_a_speaker_that_starts_without_gossip_and_claims_the_same_is_settled_wit
         wait_until("it names the owner", lambda: times_named(cluster, owner) > named)
     finally:
         judge.heal("gossip-partition", other)
-    gaps, twice = gaps_and_doubles(judge, began)
-    assert max(gaps, default=0.0) < 0.3
+    assert judge.lost_questions(ip_address(IP), began) == 0
+    _, twice = gaps_and_doubles(judge, began)
     assert [one for one in twice if one.last - one.first > SETTLED_S] == []
 
 

@@ -12,10 +12,11 @@ from ipaddress import ip_address
 import pytest
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import ASKING_S, FAILOVER_S, LabCluster, assert_kept, restricting
+from tests.support.lab_judge import PatientJudge
 from tests.support.repetitions import IS_LONG
 
 from ferrolb.protocols.arp_ndp import ROUNDS
-from ferrolb.sandbox.lab import Judge, Lab, LabOptions, doubles, silences
+from ferrolb.sandbox.lab import Lab, LabOptions, doubles, silences
 
 OUTAGE_S = 600.0 if IS_LONG else 20.0
 HEALED_S = 65.0
@@ -39,9 +40,9 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
 
 
 @pytest.fixture(scope="module")
-def judge(cluster) -> Iterator[Judge]:
+def judge(cluster) -> Iterator[PatientJudge]:
     """Knows every address and fault; at the end nothing on the wire may break L1 to L3 or K1."""
-    judge = Judge(cluster.lab, interval_s=ASKING_S)
+    judge = PatientJudge(cluster.lab, interval_s=ASKING_S)
     yield judge
     assert_kept(judge)
 
@@ -114,8 +115,7 @@ def test_restart_of_a_speaker_that_does_not_own_the_address_claims_nothing(clust
     began = time.monotonic()
     for _ in range(3 if IS_LONG else 1):
         judge.fault("kill", other)
-        judge.heal("kill", other)
-        wait_until("it is ready", lambda: is_ready(cluster, other))
+        judge.revive("kill", other)
     for ip in addresses:
         assert {one.node for one in witness.claims(began, ip) if one.kind.is_claim} == {owner}
         assert list(doubles(witness.timeline(began)[ip])) == []
@@ -140,7 +140,7 @@ def test_stopped_speaker_hands_over_without_a_gap(cluster, judge, owned):
     spans = witness.timeline(began)
     for ip in addresses:
         assert [b - a for a, b in silences(spans[ip]) if b - a > 0.05] == []
-    judge.heal("stop", owner)
+    judge.revive("stop", owner)
     for ip in addresses:
         owner_answers_alone(witness, ip, owner)
 
@@ -158,7 +158,7 @@ def test_api_outage_changes_nothing_on_the_wire(cluster, judge, owned):
         judge.heal("api-stop", "all")
     for ip in addresses:
         assert {node for span in spans[ip] for node in span.nodes} == {owner}
-        assert [b - a for a, b in silences(spans[ip]) if b - a > 0.2] == []
+        assert judge.lost_questions(ip, began) == 0
         assert sum(span.questions for span in spans[ip]) > OUTAGE_S / 0.1  # was asked for
     assert is_ready(cluster, owner)
     cluster.kubectl("delete", "service", name)

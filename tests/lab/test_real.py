@@ -324,7 +324,7 @@ def test_api_outage_leaves_announcements_and_traffic_alone(cluster, judge):
     try:
         end = time.monotonic() + 10
         while time.monotonic() < end:
-            assert cluster.nodes_answering(ip) == {owner}
+            cluster.assert_answering(ip, owner)
             assert cluster.curl(ip)["pod"] == "kept-1"
     finally:
         judge.heal("api-stop", "all")
@@ -345,13 +345,13 @@ def test_killed_api_server_comes_back_and_meanwhile_nothing_was_withdrawn(cluste
     owner = cluster.wait_owner(ip)
     cluster.curl(ip)
     cluster.lab.fault("kill", "envtest")
-    assert cluster.nodes_answering(ip) == {owner}
+    cluster.assert_answering(ip, owner)
     assert cluster.curl(ip)["pod"] == "outlived-1"
     cluster.lab.heal("kill", "envtest")
     argv = ["curl", "-sk", "-m", "2", "https://127.0.0.1:6443/readyz"]
     wait_until("the API answers", lambda: cluster.lab.exec("n1", argv).stdout == "ok")
     assert cluster.address("outlived") == ip
-    assert cluster.nodes_answering(ip) == {owner}
+    cluster.assert_answering(ip, owner)
     withdraw(cluster, judge, (ip,), "service", "outlived")
     cluster.wait_silent(ip)
 

@@ -58,11 +58,11 @@ def test_address_that_kube_proxy_keeps_is_reported_only_without_strict_arp(clust
     run(cluster, "ip", "link", "add", "kube-ipvs0", "type", "bridge")
     run(cluster, "ip", "address", "add", f"{IPV4}/32", "dev", "kube-ipvs0")
     run(cluster, "ip", "address", "add", "192.168.100.77/32", "dev", "eth0")  # a look follows
-    assert cluster.nodes_answering(IPV4) == {"n1"}
+    cluster.assert_answering(IPV4, "n1")
     assert reports(cluster, "kube-ipvs0") == []
     run(cluster, "sysctl", "-w", "net.ipv4.conf.all.arp_ignore=0")
     try:
-        assert cluster.nodes_answering(IPV4) == {"n1", "n2"}
+        cluster.assert_answering(IPV4, "n1", "n2")
         wait_until("the remedy is named", lambda: reports(cluster, '"n2"', "strictARP: true"))
     finally:
         run(cluster, "sysctl", "-w", "net.ipv4.conf.all.arp_ignore=1")
@@ -81,7 +81,8 @@ def test_of_two_cards_on_one_segment_one_answers_and_an_event_names_both(cluster
         wait_until("separate segments", lambda: reports(cluster, *names, "both answer"))
         run(cluster, "ip", "link", "set", "second", "master", "br0", host="sw")
         wait_until("one segment", lambda: reports(cluster, *names, 'only "eth0"'))
-        assert cluster.nodes_answering(IPV4) == cluster.nodes_answering(IPV6) == {"n1"}
+        for ip in (IPV4, IPV6):
+            cluster.assert_answering(ip, "n1")
     finally:
         run(cluster, "ip", "link", "del", "second", host="sw")
 

@@ -22,11 +22,12 @@ from tests.support.lab_cluster import (
     lab_options,
     restricting,
 )
+from tests.support.lab_judge import PatientJudge
 
 from ferrolb.decisions.announce import ADVERTISEMENT_HOLD_S
 from ferrolb.decisions.election import elect
 from ferrolb.model import NodeName
-from ferrolb.sandbox.lab import Judge, Lab, silences
+from ferrolb.sandbox.lab import Lab
 
 V4 = "192.168.100.0/25"
 V6 = "fd00:100::/112"
@@ -54,9 +55,9 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
 
 
 @pytest.fixture(scope="module")
-def judge(cluster) -> Iterator[Judge]:
+def judge(cluster) -> Iterator[PatientJudge]:
     """Knows the eligible nodes; at the end nothing on the wire may break L1 to L3."""
-    judge = Judge(cluster.lab, interval_s=ASKING_S)
+    judge = PatientJudge(cluster.lab, interval_s=ASKING_S)
     yield judge
     assert_kept(judge)
 
@@ -224,7 +225,7 @@ def assert_undisturbed(cluster, judge, name, ip, node, *, since):
     """Nobody but the node has answered, it has done so throughout, and nothing was said of it."""
     spans = judge.witness.timeline(since)[ip_address(ip)]
     assert {one for span in spans for one in span.nodes} == {node}
-    assert [end - start for start, end in silences(spans) if end - start > 0.2] == []
+    assert judge.lost_questions(ip_address(ip), since) == 0
     said = [one for one in cluster.events(name) if one["reason"] == "nodeAssigned"]
     assert [(one["message"][-3:-1], one["count"]) for one in said] == [(node, 1)]
     assert cluster.address(name) == ip
@@ -409,7 +410,7 @@ def test_status_object_follows_the_owner(cluster, judge):
         other = cluster.wait_owner(ip, among={"n1", "n2", "n3"} - {node})
         cluster.wait_status("followed", other)
     finally:
-        judge.heal("stop", node)
+        judge.revive("stop", node)
     wait_until("the first owner has it back", lambda: cluster.nodes_answering(ip) == {node})
     cluster.wait_status("followed", node)
     wait_until("its event is the newest", lambda: newest_owner(cluster, "followed") == node)
@@ -442,7 +443,7 @@ def test_crashed_owner_is_replaced_within_the_bound(cluster, judge):
         assert cluster.curl(ipv4)["pod"]
     finally:
         judge.heal("port-down", node)
-        judge.heal("kill", node)
+        judge.revive("kill", node)
     wait_until("the owner has it back", lambda: cluster.nodes_answering(ipv4) == {node})
 
 

@@ -13,12 +13,13 @@ import pytest
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.explaining import wait_explained
 from tests.support.lab_cluster import LabCluster, assert_kept, lab_options
+from tests.support.lab_judge import PatientJudge
 
-from ferrolb.sandbox.lab import Judge, Lab, holding, silences
+from ferrolb.sandbox.lab import Lab, holding, silences
 
 pytestmark = pytest.mark.rule("L1", "L2")
 
-GRACE_S = 15
+SHORT_GRACE_S = 8
 NODES = ("n1", "n2", "n3")
 IPS = ("192.168.100.1", "fd00:100::1")
 IP = IPS[0]
@@ -49,10 +50,12 @@ class Cluster(LabCluster):
         self.kubelets[node] = self.stack.enter_context(kubelet)
         kubelet.stdout.readline()
 
+    def is_ready(self, node):
+        return self.lab.exec(node, ["curl", "-sf", "http://127.0.0.1:17472/readyz"]).returncode == 0
+
     def wait_started(self, node):
         self.wait_members()
-        argv = ["curl", "-sf", "http://127.0.0.1:17472/readyz"]
-        wait_until(f"{node} is ready", lambda: self.lab.exec(node, argv).returncode == 0)
+        wait_until(f"{node} is ready", partial(self.is_ready, node))
         wait_until("no node stands in", lambda: not self.standing_in(NODES))
 
     def standing_in(self, nodes):
@@ -65,8 +68,12 @@ class Cluster(LabCluster):
         try:
             yield [one for one in NODES if one != node]
         finally:
-            self.judge.heal(fault, node)
+            self.judge.revive(fault, node)
             self.wait_started(node)
+
+    def expect_move(self):
+        for ip in IPS:
+            self.judge.expect(ip_address(ip))
 
     def claimants(self, since):
         return {one.node for one in self.judge.witness.claims(since) if one.kind.is_claim}
@@ -79,7 +86,7 @@ class Cluster(LabCluster):
             claims = self.judge.witness.claims(began)
             return next((one.t for one in claims if one.kind.is_claim and one.node != owner), 0)
 
-        return wait_until("another node claims the address", first, deadline_s=2 * GRACE_S)
+        return wait_until("another node claims the address", first, deadline_s=30)
 
     def owner(self):
         owner = self.wait_owner(IP)
@@ -87,14 +94,12 @@ class Cluster(LabCluster):
         return owner
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("lab")
-    arguments = (f"--restart-grace={GRACE_S}s",)
+@contextmanager
+def running(folder, *arguments):
     options = lab_options(name="stand-in", root=folder, speaker_arguments=arguments)
     with Lab.up(options) as lab, ExitStack() as stack:
         up = Cluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
-        up.stack, up.kubelets, up.judge = stack, {}, Judge(lab, interval_s=0.02)
+        up.stack, up.kubelets, up.judge = stack, {}, PatientJudge(lab, interval_s=0.02)
         for node in NODES:
             up.start_kubelet(node)
             lab.add_pod(f"web-{node}", node, labels={"app": "web"})
@@ -115,6 +120,24 @@ def cluster(tmp_path_factory):
         assert_kept(up.judge)
 
 
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    """It has the default grace: on a busy machine, a speaker's start would race a short one."""
+    with running(tmp_path_factory.mktemp("lab")) as up:
+        yield up
+
+
+def test_the_address_moves_when_the_grace_is_over(tmp_path_factory):
+    """It comes first, so that its lab has ended when the other one starts."""
+    with running(tmp_path_factory.mktemp("lab"), f"--restart-grace={SHORT_GRACE_S}s") as cluster:
+        for fault, grace_s in (("stop", SHORT_GRACE_S), ("freeze", 3)):
+            owner = cluster.owner()
+            with cluster.absent(fault, owner):
+                assert grace_s <= cluster.wait_moved(owner) - cluster.began < grace_s + 3, fault
+                spans = cluster.judge.witness.timeline(cluster.began)[ip_address(IP)]
+                assert max((b - a for a, b in silences(spans)), default=0) < 1, fault
+
+
 def test_a_rollout_breaks_no_connection_of_either_family(cluster):
     owner = cluster.owner()
     with holding(cluster.lab, IPS[0], 20) as ipv4, holding(cluster.lab, IPS[1], 20) as ipv6:
@@ -132,7 +155,7 @@ def test_new_clients_reach_the_node_of_a_killed_speaker(cluster):
         wait_until("one node stands in", lambda: cluster.standing_in(others) == [line])
         cluster.lab.exec("client", ["ip", "neighbour", "flush", "all"])
         for ip in IPS:
-            assert cluster.nodes_answering(ip) == {owner}
+            cluster.assert_answering(ip, owner)
             assert cluster.curl(ip)["pod"]
         # as the garbage collector does when the speaker's Pod is deleted
         cluster.kubectl("delete", "servicel2statuses", "--all", "-n=metallb-system")
@@ -141,15 +164,6 @@ def test_new_clients_reach_the_node_of_a_killed_speaker(cluster):
     assert held.broken == 0
     assert cluster.claimants(cluster.began) == {owner}
     cluster.wait_status("web", owner)
-
-
-@pytest.mark.parametrize(("fault", "grace_s"), [("stop", GRACE_S), ("freeze", 3)])
-def test_the_address_moves_when_the_grace_is_over(cluster, fault, grace_s):
-    owner = cluster.owner()
-    with cluster.absent(fault, owner):
-        assert grace_s <= cluster.wait_moved(owner) - cluster.began < grace_s + 3
-        spans = cluster.judge.witness.timeline(cluster.began)[ip_address(IP)]
-        assert max((b - a for a, b in silences(spans)), default=0) < 1
 
 
 @pytest.mark.parametrize("end", ["port-down", "kubelet", "cordon"])
@@ -202,8 +216,7 @@ def test_with_failback_never_an_address_stays_until_the_annotation_says_otherwis
         [sys.executable, "-m", "ferrolb", *words], capture_output=True, text=True, check=False
     )
     assert re.search(rf"{second}\b.*\b{first}\b", plan.stdout), plan.stdout + plan.stderr
-    for ip in IPS:  # the judge has to know of each move
-        cluster.judge.expect(ip_address(ip))
+    cluster.expect_move()
     annotate("2s")
     wait_until("it returns", lambda: cluster.nodes_answering(IP) == {first})
     annotate("immediate")

@@ -56,7 +56,7 @@ def test_claim_of_a_stranger_is_counted_and_does_not_silence_the_owner(cluster, 
         cluster.lab.exec("rogue", ["arping", "-c3", "-w3", "-U", "-I", "eth0", IPV4])
         series = f'ferrolb_layer2_claims_total{{ip="{IPV4}"}}'
         wait_until("the claim is counted", lambda: series in cluster.metrics(owner))
-        assert owner in cluster.nodes_answering(IPV4)
+        assert owner in cluster.nodes_answering(IPV4, at_least=2)
         wait_until(
             "the log names the address",
             lambda: "another host claims" in cluster.lab.log(f"speaker-{owner}"),
@@ -83,7 +83,7 @@ def test_address_that_a_host_has_already_is_not_announced_until_it_is_free(clust
             ),
         )
         message = cluster.wait_event(name, "addressClaimed")["message"]
-        assert cluster.nodes_answering(ip) == {mac}
+        cluster.assert_answering(ip, mac)
     finally:
         judge.heal(f"duplicate-address:{ip}", "rogue")
     assert f'"{ip}"' in message
@@ -125,7 +125,7 @@ def test_flood_leaves_the_speaker_answering_and_its_memory_bounded(cluster, judg
     judge.resume()
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout)["arp"] / FLOOD_S > 1_000
-    assert cluster.nodes_answering(IPV4) == {owner}
+    cluster.assert_answering(IPV4, owner)
     assert resident_mb(cluster, owner) - before < 20
     metrics = cluster.metrics(owner)
     assert 'ferrolb_gossip_dropped_total{reason="undecryptable"}' in metrics
@@ -148,7 +148,7 @@ def test_ten_thousand_claimed_members_leave_the_speaker_answering(cluster, judge
         "as many are members as may be",
         lambda: "ferrolb_gossip_members 5000.0" in cluster.metrics(owner),
     )
-    assert cluster.nodes_answering(IPV4) == {owner}
+    cluster.assert_answering(IPV4, owner)
     gaps = [end - start for start, end in silences(judge.witness.timeline(began)[ip_address(IPV4)])]
     assert max(gaps, default=0.0) < 1.0
     assert resident_mb(cluster, owner) - before < 20

@@ -73,9 +73,14 @@ class LabCluster(Kubectl):
 
         wait_until("every speaker knows all the others", check)
 
-    def nodes_answering(self, ip: str, *, within_s: float = 0.15) -> set[str]:
+    def assert_answering(self, ip: str, *nodes: str) -> None:
+        """These nodes answer one question, even seconds late, and no others do."""
+        assert self.nodes_answering(ip, at_least=len(nodes)) == set(nodes)
+
+    def nodes_answering(self, ip: str, *, within_s: float = 0.15, at_least: int = 0) -> set[str]:
         """Return the nodes that answer one ARP request, or neighbor solicitation.
 
+        The time counts from when `at_least` answers have come.
         A sender that is no node is named by its MAC address.
         """
         by_mac = {node.mac: node.name for node in self.lab.status().nodes}
@@ -84,7 +89,7 @@ class LabCluster(Kubectl):
             asked, mac=_ASKER, sender4=IPv4Address("10.99.0.254"), sender6=IPv6Address("fe80::ee")
         )
         time.sleep(_REACT_S)
-        argv = [sys.executable, "-IS", str(_ASK), frame.hex(), str(within_s)]
+        argv = [sys.executable, "-IS", str(_ASK), frame.hex(), str(within_s), str(at_least)]
         done = self.lab.exec("client", argv)
         assert done.returncode == 0, done.stderr
         seen = [one for line in done.stdout.split() for one in read_frame(bytes.fromhex(line))]

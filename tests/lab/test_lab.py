@@ -461,6 +461,19 @@ def test_a_demo_whose_lab_does_not_start_leaves_no_folder(tmp_path):
     assert list(root.iterdir()) == []
 
 
+def test_a_lab_is_not_up_before_its_controller(tmp_path, monkeypatch):
+    (tmp_path / "sitecustomize.py").write_text(
+        "import os, sys, time\n"
+        "if 'controller' in sys.orig_argv:\n"
+        "    time.sleep(1)\n"
+        "    os.write(2, b'a slow start that fails')\n"
+        "    os._exit(1)\n"
+    )
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    with pytest.raises(LabError, match="controller did not start:\na slow start that fails"):
+        Lab.up(LabOptions(nodes=1, root=tmp_path, has_speakers=False)).down()
+
+
 def test_a_name_is_taken_while_its_lab_is_up_and_free_afterwards(tmp_path):
     options = LabOptions(
         name="once", nodes=1, root=tmp_path, has_speakers=False, has_controller=False

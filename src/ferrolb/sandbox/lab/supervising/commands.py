@@ -47,15 +47,16 @@ class Commands:
             argv.append(f"--node-folder={self._folder}")
         return argv, {"TMPDIR": str(self._folder)}
 
-    def controller(self) -> list[str]:
-        """Return the controller's."""
+    def controller(self, probe_port: int) -> list[str]:
+        """Return the controller's; it answers probes on that port of the loopback address."""
         return ferrolb_argv(
             "controller",
             f"--kubeconfig={self._folder / KUBECONFIG_NAME}",
             f"--namespace={DEFAULT_NAMESPACE}",
             f"--log-level={self._options.log_level}",
             "--port=0",
-            "--health-probe-port=0",
+            "--health-probe-host=127.0.0.1",
+            f"--health-probe-port={probe_port}",
         )
 
     def speaker(self, node: NodeHost) -> tuple[list[str], dict[str, str]]:

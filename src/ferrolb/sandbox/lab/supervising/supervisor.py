@@ -16,11 +16,12 @@ from ferrolb.platform.telemetry import configure_logging, get_logger
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.folders import KUBECONFIG_NAME, NODE_KUBECONFIG
 from ferrolb.sandbox.lab.judging.witness import WITNESS_SOCKET, witness_argv
-from ferrolb.sandbox.lab.network.namespaces import build_network, keep_private
+from ferrolb.sandbox.lab.network.namespaces import build_network, keep_private, run
 from ferrolb.sandbox.lab.network.relay import ApiRelay
 from ferrolb.sandbox.lab.network.topology import CLIENT, SWITCH, plan
 from ferrolb.sandbox.lab.nodes.cluster import RealCluster
 from ferrolb.sandbox.lab.options import ApiKind, KubeletKind, LabOptions, ProxyKind
+from ferrolb.sandbox.lab.ports import reserve_port
 from ferrolb.sandbox.lab.supervising.access import Kubeconfig, write_secret
 from ferrolb.sandbox.lab.supervising.commands import (
     SECRET_FOLDER,
@@ -44,7 +45,7 @@ if TYPE_CHECKING:
 
 _POLL_S: Final = 0.02
 _SERVER_S: Final = 50.0
-"""Seconds for a server or a speaker to answer; a real API server takes four on an idle machine."""
+"""Seconds for a program to answer; a real API server takes four on an idle machine."""
 _CROWD: Final = 10
 """Speakers that start at the same time. Further ones start one by one: on shared cores, a crowd
 delays the running speakers, whose false suspicions then use up the rest of the CPU."""
@@ -67,6 +68,11 @@ def supervise(options: LabOptions, folder: Path) -> int:
         sys.stdout.write(f"{error}\n")
         return 1
     return asyncio.run(_Supervisor(options, folder).run())
+
+
+async def _is_ready_at(port: int) -> bool:
+    probe = ["curl", "-sf", "-m1", "-o/dev/null", f"http://127.0.0.1:{port}/readyz"]
+    return (await run(probe)).returncode == 0
 
 
 class _Supervisor:
@@ -152,7 +158,7 @@ class _Supervisor:
         self._progress.say("nodes registered, pods and services served")
         # before the first frame of a speaker
         await self._await_file(self._folder / WITNESS_SOCKET, self._programs["witness"])
-        await self._start_programs()
+        await asyncio.gather(self._start_controller(), self._start_speakers())
         speakers = SpeakerPods(client, self._topology.nodes, self._programs)
         group.create_task(speakers.run(), name="speakers' pods")
         return keeper
@@ -202,26 +208,38 @@ class _Supervisor:
                 raise LabError(f"{program.name} did not answer within {_SERVER_S:.0f} s")
             await asyncio.sleep(_POLL_S)
 
-    async def _start_programs(self) -> None:
-        options = self._options
-        if options.has_controller:
-            await self._add("controller", self._commands.controller())
-        if options.has_speakers:
-            write_secret(self._folder / SECRET_FOLDER)
-            for number, node in enumerate(self._topology.nodes):
-                if number >= _CROWD:
-                    earlier = self._topology.nodes[number - 1].name
-                    await self._programs[f"speaker-{earlier}"].reaches(
-                        partial(is_ready, earlier),
-                        lacking="was not ready",
-                        within_s=_SERVER_S,
-                        every_s=LOOK_S,
-                    )
-                    self._progress.say(f"the speaker of {earlier} is ready")
-                argv, environment = self._commands.speaker(node)
-                await self._add(f"speaker-{node.name}", argv, node.name, environment)
-            what = " ".join(options.speaker_command) or "ferrolb speaker"
-            self._progress.say(f"{what} started on {len(self._topology.nodes)} nodes")
+    async def _start_controller(self) -> None:
+        """Return when it is ready: whoever then waits for an address does not wait for a start."""
+        if not self._options.has_controller:
+            return
+        port = reserve_port()
+        await self._add("controller", self._commands.controller(port))
+        if self._options.kubeconfig is None:  # another server may get its definitions later
+            await self._programs["controller"].reaches(
+                partial(_is_ready_at, port),
+                lacking="was not ready",
+                within_s=_SERVER_S,
+                every_s=LOOK_S,
+            )
+
+    async def _start_speakers(self) -> None:
+        if not self._options.has_speakers:
+            return
+        write_secret(self._folder / SECRET_FOLDER)
+        for number, node in enumerate(self._topology.nodes):
+            if number >= _CROWD:
+                earlier = self._topology.nodes[number - 1].name
+                await self._programs[f"speaker-{earlier}"].reaches(
+                    partial(is_ready, earlier),
+                    lacking="was not ready",
+                    within_s=_SERVER_S,
+                    every_s=LOOK_S,
+                )
+                self._progress.say(f"the speaker of {earlier} is ready")
+            argv, environment = self._commands.speaker(node)
+            await self._add(f"speaker-{node.name}", argv, node.name, environment)
+        what = " ".join(self._options.speaker_command) or "ferrolb speaker"
+        self._progress.say(f"{what} started on {len(self._topology.nodes)} nodes")
 
     async def _add(
         self,

@@ -18,8 +18,9 @@ from pathlib import Path
 import pytest
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import FAILOVER_S, LabCluster, assert_kept, real_options
+from tests.support.lab_judge import PatientJudge
 
-from ferrolb.sandbox.lab import ApiKind, Judge, Lab, ProxyKind
+from ferrolb.sandbox.lab import ApiKind, Lab, ProxyKind
 
 pytestmark = pytest.mark.alone
 
@@ -42,9 +43,9 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
 
 
 @pytest.fixture(scope="module")
-def judge(cluster) -> Iterator[Judge]:
+def judge(cluster) -> Iterator[PatientJudge]:
     """Knows the eligible nodes; at the end nothing on the wire may break L1 to L3 or K1."""
-    judge = Judge(cluster.lab)
+    judge = PatientJudge(cluster.lab)
     yield judge
     assert_kept(judge)
 
@@ -306,7 +307,7 @@ def test_failover_by_kill_is_within_the_bound_and_traffic_goes_on(cluster, judge
         assert cluster.curl(ipv4)["pod"] == cluster.curl(ipv6)["pod"] == pod
     finally:
         judge.heal("port-down", owner)
-        judge.heal("kill", owner)
+        judge.revive("kill", owner)
     wait_until("the owner has it back", lambda: cluster.nodes_answering(ipv4) == {owner})
     assert cluster.curl(ipv4)["pod"] == pod
 

@@ -29,11 +29,12 @@ CONNECTIONS = 1000
 WEB = "203.0.113.100"
 """The Service's address, of a pool of its own."""
 WEB_POOL = (pool("web", f"{WEB}/32", autoAssign=False), advertisement("web"))
+_NODES = ("n1", "n2", "n3")
 
 
 def serve_web(cluster: LabCluster, protocols: tuple[str, ...] = ("TCP",)) -> str:
     """Return the address of a Service with a pod on each node, once all of them answer."""
-    for node in ("n1", "n2", "n3"):
+    for node in _NODES:
         cluster.lab.add_pod(f"web-{node}", node, labels={"app": "web"})
     web = service(
         "web",
@@ -50,6 +51,10 @@ def serve_web(cluster: LabCluster, protocols: tuple[str, ...] = ("TCP",)) -> str
     wait_until(
         "every pod is reached", lambda: len({cluster.curl(WEB)["pod"] for _ in range(12)}) == 3
     )
+    # A try that came before kube-proxy's rules has left an entry without translation. For two
+    # minutes, a connection from the same port would follow it and find no host.
+    for node in _NODES:
+        cluster.lab.exec(node, ["conntrack", "--delete", f"--orig-dst={WEB}", f"--reply-src={WEB}"])
     return WEB
 
 

@@ -15,6 +15,8 @@ import yaml
 from tests.fakes.devserver import Kubectl
 from tests.support.cluster import DEADLINE_S, wait_until
 
+from ferrolb.sandbox import START_S
+
 GONE_S: Final = 4.0
 """Within these seconds nothing may be left, whatever the end was."""
 
@@ -52,7 +54,7 @@ class Program:
         return str(yaml.safe_load(self.kubeconfig.read_text())["users"][0]["user"]["token"])
 
     def wait_ready(self) -> None:
-        wait_until("an API server", self._is_ready, deadline_s=90)
+        wait_until("an API server", self._is_ready, deadline_s=START_S)
 
     def _is_ready(self) -> bool:
         assert self.popen.poll() is None, self.output

@@ -22,8 +22,8 @@ import yaml
 from tests.fakes.devserver import Kubectl
 from tests.support.starter import Program, starter
 
-START_S: Final = 60.0
-"""Seconds for a server to answer; a real one takes four on an idle machine."""
+from ferrolb.sandbox import START_S
+
 REQUEST_S: Final = 30.0
 END_S: Final = 15.0
 

@@ -19,14 +19,15 @@ from typing import Any, Final
 import yaml
 from prometheus_client.parser import text_string_to_metric_families
 from tests.fakes.devserver import SHORT_LIVED
-from tests.support.api_server import START_S, Kind, argv, wait_served, wanted_kind
+from tests.support.api_server import Kind, argv, wait_served, wanted_kind
 from tests.support.starter import Program, starter
 
 from ferrolb.platform.kube import SERVICES, ApiClient, connect, parse_object
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.ports import reserve_port
 
 DEADLINE_S: Final = 60.0
-"""For anything to happen; only a broken program comes near it."""
+"""For anything but a start to happen; only a broken program comes near it."""
 
 _WRITES: Final = ("POST", "PUT", "PATCH", "DELETE", "APPLY")
 
@@ -228,6 +229,7 @@ class Cluster(Kubectl):
         wait_until(
             "the controller has started",
             lambda: '"msg": "started"' in process.text() or process.popen.poll() is not None,
+            deadline_s=START_S,
         )
         assert process.popen.poll() is None, process.text()
         return process

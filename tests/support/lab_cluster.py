@@ -18,6 +18,7 @@ from tests.support.api_server import Kind, wanted_kind
 from tests.support.cluster import Kubectl, wait_until
 
 from ferrolb.model import MacAddress
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.envtest import find_binaries
 from ferrolb.sandbox.lab import ApiKind, Judge, Lab, LabOptions, ProxyKind
 from ferrolb.sandbox.lab.judging.frames import question, read_frame
@@ -71,7 +72,7 @@ class LabCluster(Kubectl):
             argv = ["curl", "-sS", "http://127.0.0.1:9120/metrics"]
             return all(line in self.lab.exec(name, argv).stdout for name in names)
 
-        wait_until("every speaker knows all the others", check)
+        wait_until("every speaker knows all the others", check, deadline_s=START_S)
 
     def assert_answering(self, ip: str, *nodes: str) -> None:
         """These nodes answer one question, even seconds late, and no others do."""

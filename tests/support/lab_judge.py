@@ -7,6 +7,7 @@ from itertools import dropwhile
 from tests.support.cluster import wait_until
 
 from ferrolb.model import IPAddress
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab import Judge
 
 _CLOCKS_DIFFER_S = 0.005
@@ -27,7 +28,7 @@ class PatientJudge(Judge):
             argv = ["curl", "-sf", "http://127.0.0.1:17472/readyz"]
             return self._lab.exec(node, argv).returncode == 0
 
-        wait_until(f"the speaker of {node} is ready", is_ready)
+        wait_until(f"the speaker of {node} is ready", is_ready, deadline_s=START_S)
 
     def lost_questions(self, ip: IPAddress, since: float) -> int:
         """Return how many questions got no answer, not even a late one."""

@@ -12,13 +12,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Final
 
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab import ApiKind, Judge, Lab, LabError, LabOptions, lab_folder
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-START_DEADLINE_S: Final = 50.0
-"""Seconds for the API server to answer; a real one takes four on an idle machine."""
 STOP_DEADLINE_S: Final = 5.0
 """Seconds for a program to end after SIGTERM before it is killed; each promises two."""
 _POLL_S: Final = 0.05
@@ -164,12 +163,12 @@ def _start(name: str, options: Sequence[str], log: IO[bytes]) -> Program:
 
 def _wait_for(file: Path, program: Program) -> None:
     """Wait until `program` has written `file`, which it does once it answers."""
-    deadline = time.monotonic() + START_DEADLINE_S
+    deadline = time.monotonic() + START_S
     while not file.exists():
         if program.process.poll() is not None:
             raise DemoError(f"{program.name} did not start:\n{program.log_tail()}")
         if time.monotonic() > deadline:
-            raise DemoError(f"{program.name} did not answer within {START_DEADLINE_S:.0f} s")
+            raise DemoError(f"{program.name} did not answer within {START_S:.0f} s")
         time.sleep(_POLL_S)
 
 

@@ -13,14 +13,12 @@ from ferrolb.model import array_at, object_at
 from ferrolb.model.crds import JsonObject, load_crds
 from ferrolb.platform.kube import USER_AGENT
 from ferrolb.platform.runtime import StartupError
+from ferrolb.sandbox import START_S
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterator
 
     from ferrolb.platform.pki import Endpoint
-
-START_S: Final = 90.0
-"""Seconds for everything to be there. An idle machine takes four, a loaded one twenty."""
 
 REQUEST_S: Final = 10.0
 _POLL_S: Final = 0.05

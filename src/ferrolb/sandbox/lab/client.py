@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final, Self
 
 from ferrolb.model import array_at
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.errors import LabError, NoLabError, RefusedError
 from ferrolb.sandbox.lab.folders import KUBECONFIG_NAME, lab_folder, remove_folder
 from ferrolb.sandbox.lab.options import DEFAULT_NAME, LabOptions
@@ -31,8 +32,8 @@ if TYPE_CHECKING:
 
 _ANSWER_S: Final = 30.0
 """Seconds for an ordinary answer; the slowest, starting a speaker, takes about one."""
-_UP_S: Final = 60.0
-"""Seconds for a starting lab to report its next step."""
+_UP_S: Final = START_S + _ANSWER_S
+"""Seconds for a starting lab to report its next step, or to say which program hangs."""
 _DOWN_S: Final = 15.0
 
 Progress = Callable[[str], None]

@@ -20,6 +20,7 @@ from ferrolb.platform.kube import (
     parse_object,
 )
 from ferrolb.platform.pki import NodeAccess
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.errors import LabError, RefusedError
 from ferrolb.sandbox.lab.network.namespaces import exec_argv
 from ferrolb.sandbox.lab.network.topology import ROUTER
@@ -43,8 +44,6 @@ if TYPE_CHECKING:
     from ferrolb.sandbox.lab.supervising.commands import Commands
     from ferrolb.sandbox.lab.supervising.programs import Program
 
-_READY_S: Final = 90.0
-"""Seconds from the kubelets' start until their nodes are ready; an idle machine takes ten."""
 _CROWD: Final = 10
 """Nodes that boot or join at the same time; more would starve the API server."""
 _POD_S: Final = 30.0
@@ -138,11 +137,11 @@ class RealCluster:
             node, kubelet = self.nodes[name], Kubeconfig(self._access.kubelet_kubeconfig(name))
             node.give_kubeconfigs(kubelet, Kubeconfig(self._access.proxy_kubeconfig))
             await node.join()
-        deadline = asyncio.get_running_loop().time() + _READY_S
+        deadline = asyncio.get_running_loop().time() + START_S
         while waiting := [name for name in names if not await self._is_ready(name)]:
             if asyncio.get_running_loop().time() > deadline:
                 words = self.programs[f"kubelet-{waiting[0]}"].last_words()
-                raise LabError(f"not ready after {_READY_S:.0f} s: {', '.join(waiting)}\n{words}")
+                raise LabError(f"not ready after {START_S:.0f} s: {', '.join(waiting)}\n{words}")
             await asyncio.sleep(_POLL_S)
 
     async def end(self) -> None:

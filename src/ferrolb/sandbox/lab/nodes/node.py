@@ -6,6 +6,7 @@ import asyncio
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.errors import LabError, RefusedError
 from ferrolb.sandbox.lab.network.namespaces import run
 from ferrolb.sandbox.lab.nodes.cgroups import empty_groups
@@ -22,10 +23,6 @@ if TYPE_CHECKING:
     from ferrolb.sandbox.lab.supervising.access import Kubeconfig
 
 _SCRIPT: Final = Path(__file__).with_name("node.sh")
-_START_S: Final = 60.0
-"""Seconds for a machine to boot, and for its container runtime; both take less than one."""
-_IMAGE_S: Final = 120.0
-"""Seconds to unpack an image; a node takes two for FerroLB's on an idle machine."""
 _POLL_S: Final = 0.05
 
 _CTR: Final = ("ctr", "--namespace=k8s.io")
@@ -93,13 +90,13 @@ class RealNode:
         booted = self._disk / "booted"
         booted.unlink(missing_ok=True)
         await self._machine.start()
-        async with asyncio.timeout(_START_S):
+        async with asyncio.timeout(START_S):
             while not await asyncio.to_thread(booted.exists):
                 self._check(self._machine)
                 await asyncio.sleep(_POLL_S)
         self._write_pid()
         await self._runtime.start()
-        async with asyncio.timeout(_START_S):
+        async with asyncio.timeout(START_S):
             while (await self.run([*_CTR, "version"])).returncode:
                 self._check(self._runtime)
                 await asyncio.sleep(_POLL_S)
@@ -111,7 +108,7 @@ class RealNode:
             LabError: one is none.
         """
         for image in images:
-            done = await self.run([*_CTR, "images", "import", str(image)], timeout_s=_IMAGE_S)
+            done = await self.run([*_CTR, "images", "import", str(image)], timeout_s=START_S)
             if done.returncode:
                 raise LabError(f"{image} is no image: {done.stderr.strip()}")
 

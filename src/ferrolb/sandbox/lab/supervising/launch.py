@@ -16,6 +16,7 @@ import sys
 import time
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.folders import make_folder
 from ferrolb.sandbox.lab.machine import check_machine, tool_path, unshare_argv
@@ -27,8 +28,6 @@ if TYPE_CHECKING:
 OPTIONS_NAME: Final = "options"
 """The supervisor's settings, a file in the lab's folder."""
 
-_SOCKET_S: Final = 60.0
-"""Seconds until the supervisor listens; its start takes one, on a busy machine twenty."""
 _END_S: Final = 5.0
 _POLL_S: Final = 0.01
 
@@ -54,12 +53,12 @@ class Launched:
         Raises:
             LabError: it ended before, or took too long.
         """
-        deadline = time.monotonic() + _SOCKET_S
+        deadline = time.monotonic() + START_S
         while not path.exists():
             if self._process.poll() is not None:
                 raise LabError(self.why_ended())
             if time.monotonic() > deadline:
-                raise LabError(f"the lab did not start within {_SOCKET_S:.0f} s")
+                raise LabError(f"the lab did not start within {START_S:.0f} s")
             time.sleep(_POLL_S)
 
     def why_ended(self) -> str:

@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.network.namespaces import exec_argv
 from ferrolb.sandbox.lab.status import ProgramStatus
@@ -95,8 +96,8 @@ class Program:
         is_reached: Callable[[], Awaitable[bool]],
         *,
         lacking: str,
-        within_s: float,
         every_s: float,
+        within_s: float = START_S,
     ) -> None:
         """Look again and again until it is as far as that; `lacking` says what is missing.
 

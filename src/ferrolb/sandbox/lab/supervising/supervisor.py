@@ -44,8 +44,6 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 _POLL_S: Final = 0.02
-_SERVER_S: Final = 50.0
-"""Seconds for a program to answer; a real API server takes four on an idle machine."""
 _CROWD: Final = 10
 """Speakers that start at the same time. Further ones start one by one: on shared cores, a crowd
 delays the running speakers, whose false suspicions then use up the rest of the CPU."""
@@ -199,14 +197,8 @@ class _Supervisor:
         return access
 
     async def _await_file(self, path: Path, program: Program) -> None:
-        loop = asyncio.get_running_loop()
-        deadline = loop.time() + _SERVER_S
-        while not await asyncio.to_thread(path.exists):
-            if not program.is_running:
-                raise LabError(f"{program.name} did not start:\n{program.last_words()}")
-            if loop.time() > deadline:
-                raise LabError(f"{program.name} did not answer within {_SERVER_S:.0f} s")
-            await asyncio.sleep(_POLL_S)
+        is_written = partial(asyncio.to_thread, path.exists)
+        await program.reaches(is_written, lacking="did not answer", every_s=_POLL_S)
 
     async def _start_controller(self) -> None:
         """Return when it is ready: whoever then waits for an address does not wait for a start."""
@@ -216,10 +208,7 @@ class _Supervisor:
         await self._add("controller", self._commands.controller(port))
         if self._options.kubeconfig is None:  # another server may get its definitions later
             await self._programs["controller"].reaches(
-                partial(_is_ready_at, port),
-                lacking="was not ready",
-                within_s=_SERVER_S,
-                every_s=LOOK_S,
+                partial(_is_ready_at, port), lacking="was not ready", every_s=LOOK_S
             )
 
     async def _start_speakers(self) -> None:
@@ -230,10 +219,7 @@ class _Supervisor:
             if number >= _CROWD:
                 earlier = self._topology.nodes[number - 1].name
                 await self._programs[f"speaker-{earlier}"].reaches(
-                    partial(is_ready, earlier),
-                    lacking="was not ready",
-                    within_s=_SERVER_S,
-                    every_s=LOOK_S,
+                    partial(is_ready, earlier), lacking="was not ready", every_s=LOOK_S
                 )
                 self._progress.say(f"the speaker of {earlier} is ready")
             argv, environment = self._commands.speaker(node)

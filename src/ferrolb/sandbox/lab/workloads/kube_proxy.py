@@ -19,8 +19,6 @@ TABLE: Final = "ferrolb-pods"
 MASQUERADE: Final = "0x4000"
 """kube-proxy's own mark on packets whose source is to become the node's (bit 14, its default)."""
 
-_START_S: Final = 50.0
-"""Seconds until kube-proxy has written its rules; it takes one on an idle machine."""
 _POLL_S: Final = 0.1
 
 
@@ -63,12 +61,7 @@ async def await_serving(programs: Mapping[NodeHost, Program]) -> None:
     """
     await asyncio.gather(
         *(
-            program.reaches(
-                partial(_has_rules, node),
-                lacking="wrote no rules",
-                within_s=_START_S,
-                every_s=_POLL_S,
-            )
+            program.reaches(partial(_has_rules, node), lacking="wrote no rules", every_s=_POLL_S)
             for node, program in programs.items()
         )
     )

@@ -33,6 +33,8 @@ _COUNTED: Final = {
     "thefts": "claims of what is not its own",
     "requests": "requests",
     "lost_requests": "lost",
+    "late_requests": "late",
+    "unread_requests": "dropped by the lab's Pods",
 }
 
 Parts = Sequence[Mapping[str, Any]]

@@ -123,6 +123,11 @@ def _print_times(found: JsonObject) -> None:
     unit = found["unit"]
     click.echo(f"{found['name']}: p50 {found['p50']} {unit}, p99 {found['p99']} {unit}")
     click.echo(f"max {found['max']} {unit}, {found['samples']} samples, {found['lost']} lost")
+    if "requests" in found:
+        click.echo(
+            f"{found['requests']} requests: {found['lost_requests']} lost, "
+            f"{found['late_requests']} late, {found['unread_requests']} dropped by the lab's Pods"
+        )
     kernel = found.get("kernel")
     if isinstance(kernel, dict):
         click.echo(f"kernel: p50 {kernel['p50']} {unit}, p99 {kernel['p99']} {unit}")

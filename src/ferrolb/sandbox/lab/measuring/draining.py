@@ -55,6 +55,8 @@ def drain(stage: Stage, how: str, samples: int) -> JsonObject:
         "series": {"no answer": [*gaps_ms], "two answer": [*overlaps_ms]},
         "requests": requests.made,
         "lost_requests": requests.lost,
+        "late_requests": requests.late,
+        "unread_requests": requests.unread,
         "question_every_ms": 1000 * ASK_S,
     }
 

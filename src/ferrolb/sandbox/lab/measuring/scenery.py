@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 SERVICE: Final = "measured"
 PORT: Final = 80
 """Of the Service, over TCP and UDP."""
+POD_PORT: Final = 8080
 IPV4: Final = IPv4Address("203.0.113.5")
 IPV6: Final = IPv6Address("fd00:100::5")
 _END_S: Final = 20.0

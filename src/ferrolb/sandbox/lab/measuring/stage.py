@@ -10,11 +10,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ferrolb.model import IPAddress, Json, JsonObject, MacAddress, NodeName
+from ferrolb.sandbox import START_S
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.judging.invariants import Bounds
 from ferrolb.sandbox.lab.judging.judge import Judge
 from ferrolb.sandbox.lab.measuring.asking import Settings
-from ferrolb.sandbox.lab.measuring.scenery import IPV4, IPV6, SERVICE, prepare
+from ferrolb.sandbox.lab.measuring.scenery import IPV4, IPV6, POD_PORT, SERVICE, prepare
 from ferrolb.sandbox.lab.network.topology import INTERFACE, SEGMENT
 
 if TYPE_CHECKING:
@@ -66,7 +67,9 @@ class Stage:
         """
         status = lab.status()
         for node in status.nodes[:2]:
-            lab.add_pod(f"{SERVICE}-{node.name}", node.name, labels={"app": SERVICE})
+            lab.add_pod(
+                f"{SERVICE}-{node.name}", node.name, labels={"app": SERVICE}, ports=(POD_PORT,)
+            )
         stage = cls(lab=lab, judge=Judge(lab), status=status)
         for ip in (IPV4, IPV6):
             stage.judge.expect(ip)
@@ -145,8 +148,8 @@ class Stage:
             LabError: it does not in time.
         """
         ask = ["curl", "-sf", "-o", "/dev/null", "http://127.0.0.1:17472/readyz"]
-        if _await_some(lambda: self.lab.exec(node, ask).returncode == 0 or None, _OWNER_S) is None:
-            raise LabError(f"the speaker of {node} is not ready after {_OWNER_S:.0f} s")
+        if _await_some(lambda: self.lab.exec(node, ask).returncode == 0 or None, START_S) is None:
+            raise LabError(f"the speaker of {node} is not ready after {START_S:.0f} s")
 
     def speaker_pid(self, node: NodeName) -> int:
         """Return the process of a node's speaker, as the lab sees it."""

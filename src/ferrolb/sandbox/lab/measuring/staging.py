@@ -34,7 +34,7 @@ from ferrolb.platform.kube import (
 )
 from ferrolb.platform.runtime import DEFAULT_NAMESPACE
 from ferrolb.sandbox.lab.errors import LabError
-from ferrolb.sandbox.lab.measuring.scenery import IPV4, IPV6, PORT, SERVICE
+from ferrolb.sandbox.lab.measuring.scenery import IPV4, IPV6, POD_PORT, PORT, SERVICE
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -139,7 +139,12 @@ def _service() -> JsonObject:
             "ipFamilyPolicy": "RequireDualStack",
             "selector": {"app": SERVICE},
             "ports": [
-                {"name": protocol.lower(), "protocol": protocol, "port": PORT, "targetPort": 8080}
+                {
+                    "name": protocol.lower(),
+                    "protocol": protocol,
+                    "port": PORT,
+                    "targetPort": POD_PORT,
+                }
                 for protocol in ("TCP", "UDP")
             ],
         },

@@ -23,6 +23,9 @@ _IPV6_FREEBIND: Final = 78
 _MAX_HEAD_BYTES: Final = 16 * 1024
 """Of a request; curl's is a hundred."""
 _REQUEST_S: Final = 10.0
+_RECEIVE_BUFFER_BYTES: Final = 4 << 20
+"""Some 10,000 requests, which wait there while the supervisor is busy or gets no CPU. The kernel
+grants at most `net.core.rmem_max`."""
 _SEPARATOR: Final = b"\r\n\r\n"
 
 
@@ -53,7 +56,10 @@ class Backend:
                     if protocol == "TCP":
                         listener = self._bind(ip, port, socket.SOCK_STREAM)
                         server = await asyncio.start_server(
-                            self._serve, sock=listener, limit=_MAX_HEAD_BYTES
+                            self._serve,
+                            sock=listener,
+                            limit=_MAX_HEAD_BYTES,
+                            backlog=socket.SOMAXCONN,
                         )
                         self._servers.append(server)
                     elif protocol == "UDP":
@@ -90,6 +96,8 @@ class Backend:
         opened = inside(self.pod.node, lambda: socket.socket(family, kind))
         try:
             opened.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            if kind is socket.SOCK_DGRAM:
+                opened.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _RECEIVE_BUFFER_BYTES)
             if is_ipv6:
                 opened.setsockopt(socket.IPPROTO_IPV6, _IPV6_FREEBIND, 1)
             opened.setblocking(False)  # noqa: FBT003 - the standard library's only form

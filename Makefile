@@ -2,6 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
+unexport PYTHONDONTWRITEBYTECODE # or each program that a test starts compiles the same files again
 VENV := .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.set-up
@@ -15,11 +16,20 @@ OLDEST := 1.34.3
 SITE_VENV := build/site-venv
 PYTHONS ?= 3.11 3.15
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
+IN_VENV = PATH="$(CURDIR)/$(BIN):$$PATH"
 
-.PHONY: help can-run-nodes setup run test test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
+# The folders of tests, by what they need.
+QUICK := tests/unit tests/conformance tests/e2e
+SIMULATIONS := tests/simulation tests/property
+LABS := tests/lab tests/interop tests/roles tests/integration tests/deploy
+TOOLS := tests/tools tests/contract tests/image
+# Runs the tests in some folders; with ARGS just `pytest ARGS`.
+run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
+
+.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: $(STAMP) ## install what the project needs into .venv (as root on Debian also missing system packages)
 
@@ -28,23 +38,43 @@ $(STAMP): pyproject.toml requirements/dev.txt requirements/kubectl.txt scripts/s
 	@touch $@
 
 run: $(STAMP) ## the main job: a lab, the requirement's Services, traffic, a failover; KEEP=1 stays up, MODE=bgp, API=real
-	@PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/ferrolb demo --mode $(MODE) --api $(API) $(if $(KEEP),--keep) $(ARGS)
+	@$(IN_VENV) $(BIN)/ferrolb demo --mode $(MODE) --api $(API) $(if $(KEEP),--keep) $(ARGS)
 
-test: check ## every check, and the tests of the load balancer
-	@PATH="$(CURDIR)/$(BIN):$$PATH" MARKED="not tools" scripts/test.sh $(ARGS)
+test: check ## the checks, the quick tests, and one lab with a failover; needs no Go
+	@$(call run_tests,$(QUICK))
+	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
+
+test-all: can-run-nodes ## all that CI runs, one part after the other, with the time of each (as root, needs Go)
+	@times=; for part in test-programs test test-simulation test-lab test-tools test-ui envtest test-nodes test-kubernetes; do \
+	  began=$$SECONDS; echo "== make $$part"; $(MAKE) --no-print-directory $$part; \
+	  times+="$$part: $$((SECONDS - began)) s\n"; \
+	done; printf "== all have passed\n$$times"
+
+test-programs: $(STAMP) envtest-build ## build or fetch every program of others that test-all needs, once (needs Go)
+	scripts/build_nodes.sh agnhost network.test
+	$(BIN)/python -m tests.peers.build
+	scripts/fetch_tool.sh helm3
+	scripts/fetch_tool.sh helm4
+
+test-simulation: $(STAMP) ## simulated clusters and property tests, all in memory
+	@$(call run_tests,$(SIMULATIONS))
+
+test-lab: $(STAMP) ## our programs as processes, in labs and beside routers, memberlist and Helm (needs Go)
+	$(BIN)/python -m tests.peers.build
+	@$(call run_tests,$(LABS))
 
 test-tools: $(STAMP) ## the tests of dev server, lab, demo, image build, benchmarks and scripts
-	@PATH="$(CURDIR)/$(BIN):$$PATH" MARKED=tools scripts/test.sh $(ARGS)
+	@$(call run_tests,$(TOOLS))
 
-coverage: check ## both, slower, and which branches of the code no test has been to
-	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/coverage.sh
+coverage: check ## test, test-simulation, test-lab and test-tools, slower, and which branches of the code no test has been to
+	@$(IN_VENV) scripts/coverage.sh $(QUICK) tests/smoke $(SIMULATIONS) $(LABS) $(TOOLS)
 
 test-ui: $(STAMP) ## the web page in Chromium, which it installs; writes build/screenshots
 	scripts/setup.sh $(VENV) browser
-	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/test.sh -q tests/ui $(ARGS)
+	@$(IN_VENV) $(BIN)/pytest -q tests/ui $(ARGS)
 
 test-rootless: $(STAMP) ## the tests that make networks, without any right (root gives all of them up)
-	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/test_rootless.sh $(ARGS)
+	@$(IN_VENV) scripts/test_rootless.sh $(ARGS)
 
 envtest-build: ## build the real API server and what real nodes need, once (needs Go)
 	scripts/build_envtest.sh
@@ -52,51 +82,51 @@ envtest-build: ## build the real API server and what real nodes need, once (need
 
 envtest: $(STAMP) ## the same tests on a real API server, traffic and roles included
 	scripts/build_envtest.sh
-	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/envtest.sh $(ARGS)
+	@$(IN_VENV) scripts/envtest.sh $(ARGS)
 
 can-run-nodes: $(STAMP) # before minutes go into building for them
 	@$(BIN)/python scripts/check_nodes.py
 
 cluster: can-run-nodes envtest-build $(IMAGE) ## a Kubernetes cluster on this machine with FerroLB installed (as root)
-	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/cluster.sh $(IMAGE)
+	@$(IN_VENV) scripts/cluster.sh $(IMAGE)
 
 test-nodes: can-run-nodes envtest-build $(IMAGE) ## FerroLB as Pods on real nodes, with traffic (as root)
-	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_NODES=1 FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs tests/nodes $(ARGS)
+	@$(IN_VENV) FERROLB_TEST_NODES=1 FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs tests/nodes $(ARGS)
 
 test-manifests: can-run-nodes envtest-build $(IMAGE) ## MetalLB's manifests with our images, on real nodes (as root, long)
-	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs \
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs \
 	  tests/nodes/test_manifests.py tests/nodes/test_bgp.py tests/nodes/test_bfd.py \
 	  tests/nodes/test_from_frr_k8s.py $(ARGS)
 
 test-kubernetes: can-run-nodes envtest-build $(IMAGE) ## Kubernetes' own tests of LoadBalancer Services (as root)
 	scripts/build_nodes.sh agnhost network.test
-	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
+	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
 
 test-upgrades: can-run-nodes envtest-build $(IMAGE) ## from each earlier release to this one and back, under traffic (as root, long)
-	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_upgrades.py $(ARGS)
+	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_upgrades.py $(ARGS)
 
 test-connections: can-run-nodes envtest-build $(IMAGE) ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root, long)
-	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_connections.py tests/nodes/test_placement.py $(ARGS)
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_connections.py tests/nodes/test_placement.py $(ARGS)
 
 test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second registry, and install from there (as root, long)
 	scripts/setup.sh $(VENV) emulator
-	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_NODES=1 $(BIN)/pytest -q tests/nodes/test_publish.py $(ARGS)
+	@$(IN_VENV) FERROLB_TEST_NODES=1 $(BIN)/pytest -q tests/nodes/test_publish.py $(ARGS)
 
 test-observer: can-run-nodes envtest-build $(IMAGE) ## the observers beside MetalLB from FERROLB_METALLB_DIR (as root); MINUTES=60 SEED=1 BGP=native
 	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
-	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
 	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
 
 test-switch: can-run-nodes envtest-build $(IMAGE) ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
 	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
-	@PATH="$(CURDIR)/$(BIN):$$PATH" FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_switch.py $(ARGS)
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_switch.py $(ARGS)
 
 test-oldest: ## envtest, test-nodes and test-kubernetes on the oldest supported Kubernetes (as root, long, needs micromamba)
 	FERROLB_KUBERNETES=$(OLDEST) FERROLB_ENVTEST_DIR=$(HOME)/.cache/ferrolb/envtest-$(OLDEST) \
 	  $(MAKE) envtest test-nodes test-kubernetes
 
 test-pythons: $(STAMP) ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
-	@PATH="$(CURDIR)/$(BIN):$$PATH" scripts/test_pythons.sh $(PYTHONS)
+	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)
 
 check: $(STAMP) ## format, lint, import contracts, types, generated files, links of the documentation
 	$(BIN)/ruff format --check .
@@ -117,10 +147,10 @@ soak: $(STAMP) ## random faults in clusters that exist in memory only, for ten m
 	@$(BIN)/python -m tests.support.failover_soak $(ARGS)
 
 bench: $(STAMP) ## measure for about two hours, and write docs/benchmarks.md; resumes if restarted
-	@PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python -m bench $(ARGS)
+	@$(IN_VENV) $(BIN)/python -m bench $(ARGS)
 
 bench-failover: $(STAMP) ## measure failovers for three hours, into docs/long-runs.md; resumes if restarted
-	@PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python -m bench.failover $(ARGS)
+	@$(IN_VENV) $(BIN)/python -m bench.failover $(ARGS)
 
 image: $(STAMP) ## write the container image, its manifest and its chart into dist/ (on Debian; elsewhere `podman build .`); ARCH=arm64
 	$(BIN)/python scripts/image.py $(if $(ARCH),--arch $(ARCH)) $(ARGS)

@@ -27,7 +27,7 @@ _NAMED: Final = re.compile(
 
 _FOLDERS: Final = ("docs", "changes", "src", "tests", "scripts", "bench")
 _READ: Final = (".md", ".py", ".sh", ".toml", ".yaml", "Makefile")
-_EXAMPLES: Final = "tests/unit/scripts"
+_EXAMPLES: Final = "tests/tools/scripts"
 """The tests of this check name files that are not there."""
 _TEMPLATES: Final = "bench"
 """Markdown here becomes a part of a page below `docs/`, and its links count from there."""

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs every test with branch coverage, also of the programs that tests start, and prints what is
+# Runs the tests of these folders with branch coverage, also of the programs that tests start, and prints what is
 # missing. All is slower by half then: tests that judge by time may fail on a slow machine.
 set -euo pipefail
 cd "$(dirname "$0")/.."

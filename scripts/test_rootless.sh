@@ -9,6 +9,6 @@ if grep -q '^CapEff:.*[1-9a-f]' /proc/self/status; then
   # kernel does not let uid 0 be mapped into a user namespace
   drop=(setpriv --bounding-set=-all,+setfcap --inh-caps=-all --ambient-caps=-all --no-new-privs)
 fi
-[ $# -gt 0 ] || set -- tests/lab tests/interop tests/integration/test_packet_sockets.py tests/integration/test_links.py \
-  tests/integration/test_surroundings.py
+[ $# -gt 0 ] || set -- tests/smoke tests/lab tests/tools/lab tests/interop tests/integration/test_packet_sockets.py \
+  tests/integration/test_links.py tests/integration/test_surroundings.py
 exec "${drop[@]}" .venv/bin/pytest -q "$@"

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test, test-tools, test-ui, envtest, site]
+        target: [test, test-simulation, test-lab, test-tools, test-ui, envtest, site]
     name: make ${{ matrix.target }}
     runs-on: ubuntu-latest
     timeout-minutes: 60

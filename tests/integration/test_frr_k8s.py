@@ -19,8 +19,6 @@ from tests.support.netns import new_world
 
 from ferrolb.model.crds import crd_text
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:

@@ -15,8 +15,6 @@ from tests.support.cluster import (
     wait_until,
 )
 
-pytestmark = pytest.mark.slow
-
 DELAY_S = 10.0
 REASON = "notAnnounced"
 

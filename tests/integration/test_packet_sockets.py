@@ -219,7 +219,6 @@ def test_join_is_reported_by_mld_on_the_wire(segment):
     assert (frame[20], frame[62]) == (0, 143)
 
 
-@pytest.mark.slow
 def test_snooping_switch_lets_solicitations_through_because_of_the_join():
     with new_segment(
         bridge="mcast_snooping 1 mcast_querier 1 mcast_startup_query_interval 100"

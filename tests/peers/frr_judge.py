@@ -50,7 +50,7 @@ class Judgement:
 def judge(version: str, *specs: Any) -> Judgement:
     """Return what a version of frr-k8s makes of the specs of all FRRConfigurations of a node."""
     objects = [{"metadata": {"name": str(n)}, "spec": spec} for n, spec in enumerate(specs)]
-    words = [_program(version)]
+    words = [build_judge(version)]
     found = subprocess.run(words, input=json.dumps(objects), stdout=-1, check=True, text=True)
     answer = json.loads(found.stdout)
     return Judgement(refusal=answer["Refusal"], configuration=answer["Configuration"])
@@ -62,7 +62,7 @@ def has_go() -> bool:
 
 
 @cache
-def _program(version: str) -> Path:
+def build_judge(version: str) -> Path:
     """Return the program, built once for each state of its sources."""
     ours = sorted(path for path in _OURS.rglob("*") if path.is_file())
     state = hashlib.sha256(b"".join(path.read_bytes() for path in ours)).hexdigest()[:16]

@@ -8,7 +8,7 @@ import os
 import sys
 import time
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from ipaddress import IPv4Address, IPv6Address, ip_address
 from pathlib import Path
@@ -16,11 +16,12 @@ from typing import Any, Final
 
 from tests.support.api_server import Kind, wanted_kind
 from tests.support.cluster import Kubectl, wait_until
+from tests.support.lab_report import frame_lines
 
 from ferrolb.model import MacAddress
 from ferrolb.sandbox import START_S
 from ferrolb.sandbox.envtest import find_binaries
-from ferrolb.sandbox.lab import ApiKind, Judge, Lab, LabOptions, ProxyKind
+from ferrolb.sandbox.lab import ApiKind, Judge, Lab, LabError, LabOptions, ProxyKind
 from ferrolb.sandbox.lab.judging.frames import question, read_frame
 
 FAILOVER_S: Final = 10.0
@@ -37,6 +38,9 @@ _ASK: Final = Path(__file__).with_name("lab_ask.py")
 
 _ASKER: Final = MacAddress(b"\x02\xfe\x00\x00\xee\x01")
 """No host has this address, so that no kernel takes part."""
+
+_AROUND_S: Final = 3.0
+"""Frames are shown from so long before a violation until so long after it."""
 
 _REACT_S: Final = 0.5
 """For speakers to react to the test's last step: "no node answers" would mean nothing before."""
@@ -180,8 +184,13 @@ def restricting(judge: Judge, nodes: Iterable[str], *ips: object) -> Iterator[No
 
 
 def assert_kept(judge: Judge) -> None:
-    """Nothing on the wire may have broken an invariant; say all that did."""
+    """Nothing on the wire may have broken an invariant; say all that did, with the frames."""
     found = judge.verdict()
-    assert not found, "\n".join(
-        f"{one.at:.2f} {one.invariant} {one.ip}: {one.text}" for one in found
-    )
+    lines = [f"{one.at:.2f} {one.invariant} {one.ip}: {one.text}" for one in found]
+    if found:
+        lines.append(f"frames, faults and logs: {judge.keep_records(found)}")
+        at, ip = found[0].at, found[0].ip
+        with suppress(LabError):  # the witness was paused
+            seen = judge.witness.claims(at - _AROUND_S, ip)
+            lines += frame_lines([frame for frame in seen if frame.t < at + _AROUND_S])
+    assert not found, "\n".join(lines)

@@ -79,7 +79,6 @@ def test_a_second_signal_ends_it_at_once_with_1():
     assert "by force" not in output
 
 
-@pytest.mark.slow
 def test_a_program_that_does_not_stop_is_ended_by_force():
     status, output, _ = _run(
         """

@@ -8,7 +8,7 @@ read and rewritten. Servers are forked from one process that has imported everyt
 a start ten times as quick.
 
 A loss of power is not judged here, since the kernel's page cache survives a kill. What a torn file
-does is seen in `tests/unit/sandbox/devserver/journal/test_journal.py`, which cuts a journal at
+does is seen in `tests/tools/sandbox/devserver/journal/test_journal.py`, which cuts a journal at
 every byte.
 """
 

@@ -1,7 +1,4 @@
-"""frr-k8s itself applies the speakers' objects, and a router's kernel shows the result.
-
-Collected only when `FERROLB_TEST_API=real` says that a real API server is there.
-"""
+"""frr-k8s itself applies the speakers' objects, and a router's kernel shows the result."""
 
 import os
 import sys
@@ -14,11 +11,15 @@ from tests.support.cluster import pool, wait_until
 from tests.support.frr_k8s_node import frr_k8s_definitions, start_frr_k8s
 from tests.support.lab_cluster import real_options
 from tests.support.lab_router import FAR, N1, ROUTER, RoutedCluster, web
+from tests.support.repetitions import IS_LONG
 from tests.support.routing import bgp_ad, peer_object
 
 from ferrolb.sandbox.lab import Lab, ProxyKind
 
-pytestmark = pytest.mark.skipif(os.getuid() != 0, reason="FRR needs a user of its own")
+pytestmark = [
+    pytest.mark.skipif(os.getuid() != 0, reason="FRR needs a user of its own"),
+    pytest.mark.skipif(not IS_LONG, reason="left to the long profile: it builds frr-k8s"),
+]
 
 SPEAKER: Final = ("env", "METALLB_BGP_TYPE=frr-k8s", sys.executable, "-m", "ferrolb", "speaker")
 

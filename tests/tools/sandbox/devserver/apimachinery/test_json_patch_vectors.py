@@ -7,7 +7,7 @@ import pytest
 
 from ferrolb.sandbox.devserver.apimachinery import PatchError, json_patch, merge_patch
 
-VECTORS = Path(__file__).parents[2] / "vectors" / "json_patch"
+VECTORS = Path(__file__).parents[4] / "vectors" / "json_patch"
 
 
 def cases(name: str, count: int) -> list[dict[str, object]]:

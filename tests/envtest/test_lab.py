@@ -1,7 +1,4 @@
-"""The user's view where everything but us is real: kube-apiserver, controller manager, kube-proxy.
-
-Collected only when `FERROLB_TEST_API=real` says that their binaries are there.
-"""
+"""A lab where everything but us is real: kube-apiserver, controller manager, kube-proxy."""
 
 import importlib.resources
 import json

@@ -3,7 +3,7 @@ import json
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from tests.unit.sandbox.devserver.apimachinery.schemas import POOL, SERVICE
+from tests.tools.sandbox.devserver.apimachinery.schemas import POOL, SERVICE
 
 from ferrolb.model import JsonArray, JsonObject
 from ferrolb.sandbox.devserver.apimachinery import (

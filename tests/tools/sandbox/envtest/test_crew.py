@@ -7,7 +7,7 @@ import signal
 from pathlib import Path
 
 import pytest
-from tests.unit.sandbox.envtest.programs import write_program
+from tests.tools.sandbox.envtest.programs import write_program
 
 from ferrolb.platform.runtime import StartupError
 from ferrolb.sandbox.envtest.crew import LAST_LINES, STOP_S, gathered, last_lines

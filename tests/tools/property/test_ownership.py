@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.unit.sandbox.devserver.apimachinery.schemas import SERVICE
+from tests.tools.sandbox.devserver.apimachinery.schemas import SERVICE
 
 from ferrolb.model import JsonObject
 from ferrolb.sandbox.devserver.apimachinery import (

@@ -1,7 +1,7 @@
 import copy
 
 import pytest
-from tests.unit.sandbox.devserver.apimachinery.schemas import POD_SPEC, SERVICE
+from tests.tools.sandbox.devserver.apimachinery.schemas import POD_SPEC, SERVICE
 
 from ferrolb.model import Json, JsonObject
 from ferrolb.sandbox.devserver.apimachinery import MalformedPatchError, PatchError, strategic_patch

@@ -1,7 +1,7 @@
 from typing import TYPE_CHECKING
 
 import pytest
-from tests.unit.sandbox.devserver.apimachinery.schemas import SERVICE
+from tests.tools.sandbox.devserver.apimachinery.schemas import SERVICE
 
 from ferrolb.sandbox.devserver.apimachinery.structure import remove
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 import pytest
-from tests.unit.sandbox.envtest.programs import SCRIPTS, make_binaries, write_program
+from tests.tools.sandbox.envtest.programs import SCRIPTS, make_binaries, write_program
 
 from ferrolb.sandbox.envtest import find_binaries
 

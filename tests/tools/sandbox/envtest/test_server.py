@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 import structlog
 import yaml
-from tests.unit.sandbox.envtest.programs import make_binaries
+from tests.tools.sandbox.envtest.programs import make_binaries
 
 from ferrolb.model.crds import crd_names
 from ferrolb.platform.runtime import StartupError

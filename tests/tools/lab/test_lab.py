@@ -72,6 +72,12 @@ def point_client_at(lab, address, node):
 
 
 @pytest.fixture(scope="module")
+def quiet_lab(start_lab):
+    """Two nodes without speakers: nobody but the test answers for an address."""
+    return start_lab(name="quiet", nodes=2, has_speakers=False)
+
+
+@pytest.fixture(scope="module")
 def served(quiet_lab):
     """The lab with a pod on each node and a dual-stack Service for them: its two addresses."""
     apply(

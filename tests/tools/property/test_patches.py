@@ -2,7 +2,7 @@ from contextlib import suppress
 
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.unit.sandbox.devserver.apimachinery.schemas import POD_SPEC, SERVICE
+from tests.tools.sandbox.devserver.apimachinery.schemas import POD_SPEC, SERVICE
 
 from ferrolb.model import Json, JsonObject
 from ferrolb.sandbox.devserver.apimachinery import (

@@ -3,7 +3,7 @@
 from dataclasses import replace
 
 import pytest
-from tests.unit.sandbox.envtest.programs import make_binaries
+from tests.tools.sandbox.envtest.programs import make_binaries
 
 from ferrolb.sandbox.envtest import EnvtestError, find_binaries
 

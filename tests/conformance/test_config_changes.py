@@ -4,9 +4,8 @@ import copy
 
 import pytest
 from tests.support.builders import make_key, make_pool, make_pools, make_service
-from tests.support.world import World
+from tests.support.world import World, make_engine
 
-from ferrolb.decisions.assign import Engine
 from ferrolb.model import IPFamilyPolicy
 
 A = make_pool("a", "10.1.0.0/24")
@@ -16,11 +15,12 @@ CLEARED = (
     'Normal ClearAssignment current IP for "default/svc" not allowed by config, '
     "will attempt for new IP assignment: "
 )
+SEE_STATES = "`kubectl get configurationstates -n metallb-system -o yaml` says why"
 
 
 @pytest.mark.rule("S-50")
 def test_before_the_first_configuration_nothing_happens():
-    engine = Engine()
+    engine = make_engine()
     service = make_service(status="1.2.3.4")
     engine.adopt([service])
     outcome = engine.converge(service)
@@ -30,7 +30,7 @@ def test_before_the_first_configuration_nothing_happens():
 
 @pytest.mark.rule("S-50")
 def test_no_address_is_given_before_adoption():
-    engine = Engine()
+    engine = make_engine()
     engine.set_pools(make_pools(A))
     outcome = engine.converge(make_service())
     assert (outcome.is_changed, outcome.events) == (False, ())
@@ -41,13 +41,24 @@ def test_no_address_is_given_before_adoption():
 def test_empty_configuration_clears_and_says_why():
     w = World()
     w.put(make_service(status="10.1.0.5", from_pool="a"))
-    w.put(make_service("none", hostnames=["x"]))
+    w.put(make_service("none"))
     w.set_pools()
+    assert (w.ips(), w.told()) == (["10.1.0.5"], [])
+    w.wait_out_delay()
     assert (w.ips(), w.ips("none"), w.mark()) == ([], [], None)
     text = "no address pools are configured"
-    assert w.told() == [CLEARED + text, FAILED + text]
-    assert w.reasons("none") == ["AllocationFailed"]
+    assert w.told()[:2] == [CLEARED + text, FAILED + text]
+    assert w.reasons()[2:] == ["NoAddressPool"]
+    assert w.reasons("none") == ["AllocationFailed", "NoAddressPool"]
     w.forget_history().rerun()
+    assert (w.writes, w.events) == ([], [])
+
+
+@pytest.mark.rule("S-51", "C-73")
+def test_empty_configuration_leaves_the_status_of_another_load_balancer():
+    w = World()
+    w.put(make_service(hostnames=["x"]))
+    w.set_pools().wait_out_delay()
     assert (w.writes, w.events) == ([], [])
 
 
@@ -60,10 +71,12 @@ def test_without_cluster_ip_nobody_is_told_of_missing_pools():
 @pytest.mark.rule("S-52")
 def test_deleting_the_only_pool_clears_and_wakes_nobody_else():
     w = World().set_pools(make_pool("a", "10.1.0.0/32"))
-    w.apply(make_service(), make_service("pending")).forget_history()
+    w.apply(make_service()).apply(make_service("pending")).forget_history()
     w.set_pools()
-    assert w.ips() == []
+    assert w.ips() == ["10.1.0.0"]
     assert w.passes == [make_key("pending"), make_key("svc")]
+    assert w.forget_history().wait_out_delay().ips() == []
+    assert w.passes == [make_key("svc")]
 
 
 @pytest.mark.rule("S-53")
@@ -71,6 +84,8 @@ def test_deleting_the_pool_in_use_moves_to_another():
     w = World().set_pools(A, B).apply(make_service())
     assert w.mark() == "a"
     w.forget_history().set_pools(B)
+    assert (w.ips(), w.told()) == (["10.1.0.0"], [])
+    w.wait_out_delay()
     assert (w.ips(), w.mark()) == (["10.2.0.0"], "b")
     assert w.told()[0] == CLEARED + '"10.1.0.0" is not allowed in config'
 
@@ -79,7 +94,7 @@ def test_deleting_the_pool_in_use_moves_to_another():
 def test_adding_a_pool_runs_no_pass_over_assigned_services():
     w = World().set_pools(B)
     w.apply(*(make_service(f"s{n}") for n in range(100))).forget_history()
-    w.set_pools(A, B)
+    w.set_pools(A, B).wait_out_delay()
     assert (w.passes, w.writes) == ([], [])
 
 
@@ -112,7 +127,7 @@ def test_address_is_kept_while_the_pool_contains_it(ranges, is_kept):
             cluster_ips="10.96.0.1,fd00::1", policy=policy, status="10.1.0.5,1000::5", from_pool="a"
         ),
     )
-    w.forget_history().set_pools(make_pool("a", *ranges))
+    w.forget_history().set_pools(make_pool("a", *ranges)).wait_out_delay()
     if is_kept:
         assert (w.ips(), w.told()) == (["10.1.0.5", "1000::5"], [])
     else:
@@ -124,7 +139,7 @@ def test_address_is_kept_while_the_pool_contains_it(ranges, is_kept):
 @pytest.mark.rule("S-56")
 def test_renamed_pool_keeps_the_address():
     w = World().set_pools(A).apply(make_service()).forget_history()
-    w.set_pools(make_pool("renamed", "10.1.0.0/24"))
+    w.set_pools(make_pool("renamed", "10.1.0.0/24")).wait_out_delay()
     assert (w.ips(), w.mark(), w.told()) == (["10.1.0.0"], "renamed", [])
     assert w.usage("renamed").services == 1
 
@@ -132,7 +147,7 @@ def test_renamed_pool_keeps_the_address():
 @pytest.mark.rule("S-56")
 def test_split_pool_keeps_the_address():
     w = World().set_pools(A).apply(make_service(ip="10.1.0.200")).forget_history()
-    w.set_pools(make_pool("a", "10.1.0.0/25"), make_pool("z", "10.1.0.128/25"))
+    w.set_pools(make_pool("a", "10.1.0.0/25"), make_pool("z", "10.1.0.128/25")).wait_out_delay()
     assert (w.ips(), w.mark(), w.told()) == (["10.1.0.200"], "z", [])
 
 
@@ -141,9 +156,12 @@ def test_split_pool_keeps_the_address():
 def test_turning_on_avoid_buggy_ips_replaces_the_address(ip):
     w = World().set_pools(A)
     w.apply(make_service(status=ip, from_pool="a")).forget_history()
-    w.set_pools(make_pool("a", "10.1.0.0/24", avoid_buggy_ips=True))
+    w.set_pools(make_pool("a", "10.1.0.0/24", avoid_buggy_ips=True)).wait_out_delay()
     assert w.ips() == ["10.1.0.1"]
-    assert w.told()[0] == CLEARED + f'"{ip}" is not allowed in config'
+    assert w.told()[0] == CLEARED + (
+        f'"{ip}" is not allowed in config: "{ip}" is in address pool "a", whose avoidBuggyIPs '
+        "leaves out addresses that end in .0 or .255; request another address"
+    )
 
 
 @pytest.mark.rule("S-58")
@@ -160,7 +178,7 @@ def test_without_a_new_configuration_the_last_one_stays_in_force():
 def test_the_configuration_is_never_modified():
     pools = make_pools(A, make_pool("p", "10.3.0.0/24", namespaces=["x"], priority=3))
     before = copy.deepcopy(dict(pools.pools))
-    engine = Engine()
+    engine = make_engine()
     engine.set_pools(pools)
     engine.adopt([])
     for name in ("default/a", "x/b"):
@@ -171,7 +189,7 @@ def test_the_configuration_is_never_modified():
 @pytest.mark.rule("S-60")
 def test_invalid_pool_with_a_last_good_version_stays_in_force():
     w = World().set_pools(A, B).apply(make_service()).forget_history()
-    w.set_pools(A, B, invalid=["a"])
+    w.set_pools(A, B, invalid=["a"]).wait_out_delay()
     assert (w.ips(), w.writes, w.events) == (["10.1.0.0"], [], [])
     assert w.apply(make_service("new")).ips("new") == ["10.1.0.1"]
 
@@ -183,7 +201,7 @@ def frozen(**service) -> World:
     """A restart with a pool that cannot be read and a Service that holds an address of it."""
     w = World()
     w.put(make_service(**{"status": "10.1.0.5", "from_pool": "a", **service}))
-    return w.set_pools(B, invalid=["a"])
+    return w.set_pools(B, invalid=["a"]).wait_out_delay()
 
 
 @pytest.mark.rule("C-17")
@@ -206,16 +224,16 @@ def test_frozen_service_without_annotation_is_not_written():
 @pytest.mark.rule("C-17")
 def test_pool_that_becomes_invalid_freezes_its_addresses():
     w = World().set_pools(A, B).apply(make_service()).forget_history()
-    w.set_pools(B, invalid=["a"])
+    w.set_pools(B, invalid=["a"]).wait_out_delay()
     assert (w.ips(), w.mark(), w.writes) == (["10.1.0.0"], "a", [])
     assert w.reasons() == ["AddressFrozen"]
-    w.forget_history().set_pools(A, B)
+    w.forget_history().set_pools(A, B).wait_out_delay()
     assert (w.ips(), w.mark(), w.writes, w.events) == (["10.1.0.0"], "a", [], [])
 
 
 @pytest.mark.rule("C-17")
 def test_mended_pool_without_the_address_clears_it():
-    w = frozen().set_pools(B)
+    w = frozen().set_pools(B).wait_out_delay()
     assert (w.ips(), w.mark()) == (["10.2.0.0"], "b")
 
 
@@ -240,7 +258,7 @@ def test_frozen_address_is_shared_only_where_sharing_is_legal():
     w = World()
     for name, port in (("one", 80), ("two", 443), ("three", 80)):
         w.put(make_service(name, status="10.1.0.5", sharing="k", ports=[port], age=9 - port % 9))
-    w.set_pools(B, invalid=["a"])
+    w.set_pools(B, invalid=["a"]).wait_out_delay()
     kept = [name for name in ("one", "two", "three") if w.ips(name) == ["10.1.0.5"]]
     assert len(kept) == 2
     assert "two" in kept
@@ -250,15 +268,15 @@ def test_frozen_address_is_shared_only_where_sharing_is_legal():
 def test_invalid_pool_asked_for_by_name_gives_no_fallback():
     w = World().set_pools(B, invalid=["a"]).apply(make_service(pool="a"))
     assert w.ips() == []
-    assert w.told() == [FAILED + "the configuration of address pool a is invalid"]
+    assert w.told() == [FAILED + f"the configuration of address pool a is invalid: {SEE_STATES}"]
 
 
 @pytest.mark.rule("C-17")
 def test_invalid_pool_takes_nothing_from_a_service_that_names_it():
     w = World().set_pools(B).apply(make_service(pool="a")).forget_history()
-    w.set_pools(B, invalid=["a"])
+    w.set_pools(B, invalid=["a"]).wait_out_delay()
     assert (w.ips(), w.writes) == (["10.2.0.0"], [])
-    w.set_pools(A, B)
+    w.set_pools(A, B).wait_out_delay()
     assert w.ips() == ["10.1.0.0"]
 
 
@@ -271,20 +289,22 @@ def test_requested_ip_outside_an_invalid_named_pool_is_refused():
 @pytest.mark.rule("C-17")
 def test_invalid_pool_gives_no_addresses():
     w = World().set_pools(invalid=["a"]).apply(make_service(), make_service("ip", ip="10.1.0.5"))
-    assert w.told() == [FAILED + "no available IPs; a: its configuration is invalid"]
+    assert w.told() == [
+        FAILED + f"no available IPs; a: its configuration is invalid ({SEE_STATES})"
+    ]
     assert w.ips("ip") == []
 
 
 @pytest.mark.rule("C-17")
 def test_buggy_address_of_a_valid_pool_is_not_frozen():
     w = World().set_pools(A).apply(make_service()).forget_history()
-    w.set_pools(make_pool("a", "10.1.0.0/24", avoid_buggy_ips=True), invalid=["z"])
+    w.set_pools(make_pool("a", "10.1.0.0/24", avoid_buggy_ips=True), invalid=["z"]).wait_out_delay()
     assert w.ips() == ["10.1.0.1"]
 
 
 def test_changed_pool_is_looked_at_by_its_own_services_only():
     w = World().set_pools(A, B)
     w.apply(make_service("one", pool="a"), make_service("two", pool="b")).forget_history()
-    w.set_pools(make_pool("a", "10.1.0.0/16"), B)
+    w.set_pools(make_pool("a", "10.1.0.0/16"), B).wait_out_delay()
     assert w.passes == [make_key("one")]
     assert w.writes == []

@@ -14,6 +14,7 @@ DUAL = make_pool("dual", "10.9.0.0/24", "1000::/64")
 FOUR = make_pool("four", "10.4.0.0/24")
 SIX = make_pool("six", "2000::/64")
 FAILED = 'Warning AllocationFailed Failed to allocate IP for "default/svc": '
+ADD_A_RANGE = ": the pool needs a range for each of the Service's ipFamilies; add the missing one"
 
 
 def dual_service(policy=PREFER, **more):
@@ -39,7 +40,7 @@ def test_prefer_dual_stack_gets_both_families_where_a_pool_has_them(pool):
 def test_prefer_dual_stack_gets_one_family_from_a_named_single_stack_pool():
     w = World().set_pools(DUAL, FOUR).apply(dual_service(pool="four"))
     assert (w.ips(), w.mark()) == (["10.4.0.0"], "four")
-    w.rerun()
+    w.rerun().wait_out_delay()
     assert w.reasons() == ["IPAllocated"]
 
 
@@ -55,14 +56,22 @@ def test_family_follows_the_cluster_ips_not_the_policy(cluster_ips, given, pool)
         .apply(make_service(cluster_ips=cluster_ips, policy=PREFER, pool=pool))
     )
     assert w.ips() == given
-    w.forget_history().rerun()
+    w.forget_history().rerun().wait_out_delay()
     assert (w.ips(), w.writes, w.events) == (given, [], [])
 
 
 @pytest.mark.rule("S-24")
-def test_require_dual_stack_with_one_cluster_ip_is_refused():
-    w = World().set_pools(DUAL).apply(make_service(policy=REQUIRE, status="10.9.0.7"))
-    assert w.ips() == []
+@pytest.mark.parametrize(
+    ("status", "left"),
+    [
+        pytest.param({}, [], id="pending"),
+        pytest.param({"status": "10.9.0.7", "from_pool": "dual"}, [], id="our address"),
+        pytest.param({"status": "10.9.0.7"}, ["10.9.0.7"], id="another load balancer's"),
+    ],
+)
+def test_require_dual_stack_with_one_cluster_ip_is_refused(status, left):
+    w = World().set_pools(DUAL).apply(make_service(policy=REQUIRE, **status))
+    assert (w.ips(), w.mark(), w.usage("dual").assigned) == (left, None, 0)
     assert w.told() == [
         "Warning not enough clusterips Service requires dual stack but not enough clusterips "
         "[10.96.0.1]"
@@ -75,7 +84,11 @@ def test_require_dual_stack_with_one_cluster_ip_is_refused():
 def test_dual_stack_service_that_asks_for_one_ip_is_refused(form, policy):
     w = World().set_pools(DUAL).apply(dual_service(policy, **{form: "10.9.0.5"}))
     text = 'requested loadBalancer IP(s) ["10.9.0.5"] does not match the ipFamily of the service'
-    assert (w.writes, w.told()) == ([], [FAILED + text])
+    advice = (
+        ": the Service is dual-stack; request one IPv4 and one IPv6 address in "
+        "metallb.io/loadBalancerIPs, or set spec.ipFamilyPolicy to SingleStack"
+    )
+    assert (w.writes, w.told()) == ([], [FAILED + text + advice])
 
 
 @pytest.mark.rule("S-26")
@@ -87,16 +100,23 @@ def test_dual_stack_service_gets_the_pair_it_asks_for():
 @pytest.mark.rule("S-26")
 def test_a_pair_from_two_pools_is_refused():
     w = World().set_pools(DUAL, SIX).apply(dual_service(ips="10.9.0.5,2000::5"))
-    assert w.told() == [FAILED + '["10.9.0.5" "2000::5"] is not allowed in config']
+    assert w.told() == [
+        FAILED + '["10.9.0.5" "2000::5"] is not allowed in config: "10.9.0.5" is in pool "dual" '
+        'and "2000::5" is in pool "six", but both must come from the same pool; '
+        "list both ranges in one pool"
+    ]
 
 
 @pytest.mark.rule("S-27")
-@pytest.mark.parametrize("cluster_ips", ["10.96.0.1", "fd00::1"])
-def test_single_stack_service_that_asks_for_a_pair_is_refused(cluster_ips):
+@pytest.mark.parametrize(("cluster_ips", "family"), [("10.96.0.1", "IPv4"), ("fd00::1", "IPv6")])
+def test_single_stack_service_that_asks_for_a_pair_is_refused(cluster_ips, family):
     w = World().set_pools(DUAL)
     w.apply(make_service(cluster_ips=cluster_ips, ips="10.9.0.5,1000::5"))
     text = 'requested loadBalancer IP(s) ["10.9.0.5" "1000::5"] does not match the ipFamily'
-    assert w.told() == [FAILED + text + " of the service"]
+    assert w.told() == [
+        f"{FAILED}{text} of the service: the Service has only an {family} cluster IP; "
+        f"request one {family} address, or change spec.ipFamilies and spec.ipFamilyPolicy"
+    ]
 
 
 @pytest.mark.rule("S-28")
@@ -118,7 +138,7 @@ def test_pool_extended_to_dual_stack_gives_a_second_address():
 def test_dual_pool_that_becomes_single_stack_costs_both_addresses():
     w = World().set_pools(DUAL).apply(make_service("first"), dual_service())
     assert w.ips() == ["10.9.0.1", "1000::"]
-    w.delete("first").forget_history().set_pools(make_pool("dual", "10.9.0.0/24"))
+    w.delete("first").forget_history().set_pools(make_pool("dual", "10.9.0.0/24")).wait_out_delay()
     assert w.ips() == ["10.9.0.0"]
     assert w.reasons() == ["ClearAssignment", "IPAllocated"]
 
@@ -126,6 +146,7 @@ def test_dual_pool_that_becomes_single_stack_costs_both_addresses():
 @pytest.mark.rule("S-29")
 def test_a_separate_dual_pool_changes_nothing():
     w = World().set_pools(FOUR).apply(dual_service()).forget_history().set_pools(FOUR, DUAL)
+    w.wait_out_delay()
     assert (w.ips(), w.writes, w.events) == (["10.4.0.0"], [], [])
 
 
@@ -142,7 +163,7 @@ def test_require_dual_stack_never_gets_one_family_only():
 @pytest.mark.rule("S-30")
 def test_require_dual_stack_from_a_named_single_stack_pool_is_refused():
     w = World().set_pools(DUAL, FOUR).apply(dual_service(REQUIRE, pool="four"))
-    assert w.told() == [FAILED + "no available IPs in pool four for dual IPFamily"]
+    assert w.told() == [FAILED + "no available IPs in pool four for dual IPFamily" + ADD_A_RANGE]
 
 
 @pytest.mark.rule("S-31")
@@ -163,7 +184,7 @@ def test_prefer_dual_stack_takes_the_other_family_if_it_must():
 
 def test_named_pool_without_the_family_is_refused():
     w = World().set_pools(FOUR).apply(make_service(cluster_ips="fd00::1", pool="four"))
-    assert w.told() == [FAILED + "no available IPs in pool four for ipv6 IPFamily"]
+    assert w.told() == [FAILED + "no available IPs in pool four for ipv6 IPFamily" + ADD_A_RANGE]
 
 
 def test_second_address_comes_when_there_is_room_for_it():
@@ -195,7 +216,7 @@ def test_single_address_of_a_service_that_now_must_have_two_is_replaced():
 
 def test_service_that_asked_for_one_address_gets_no_second():
     w = World().set_pools(DUAL).apply(make_service(ip="10.9.0.5"))
-    w.forget_history().apply(dual_service(ip="10.9.0.5")).rerun()
+    w.forget_history().apply(dual_service(ip="10.9.0.5")).rerun().wait_out_delay()
     assert (w.ips(), w.writes, w.events) == (["10.9.0.5"], [], [])
 
 

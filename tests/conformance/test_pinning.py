@@ -8,6 +8,9 @@ FAILED = 'Warning AllocationFailed Failed to allocate IP for "{}": '
 
 
 APP_X = make_selector(app="x")
+RESERVED = (
+    "pool pinned not compatible for ip assignment: its spec.serviceAllocation reserves it for "
+)
 
 
 def give(w: World, count: int, **service) -> list[str]:
@@ -112,9 +115,14 @@ def test_equal_priorities_by_name_and_zero_last():
 @pytest.mark.rule("S-44")
 @pytest.mark.parametrize("requested", [{"ip": "10.1.0.5"}, {"pool": "pinned"}])
 @pytest.mark.parametrize(
-    ("name", "labels"), [("other/svc", {"app": "x"}), ("team/svc", {"app": "y"}), ("o/svc", {})]
+    ("name", "labels", "cause"),
+    [
+        ("other/svc", {"app": "x"}, 'other namespaces ("team"); add the namespace "other" there'),
+        ("team/svc", {"app": "y"}, 'Services whose labels match "app in (x)"; label this Service'),
+        ("o/svc", {}, 'other namespaces ("team"); add the namespace "o" there'),
+    ],
 )
-def test_explicit_request_for_a_pool_pinned_elsewhere_is_refused(name, labels, requested):
+def test_explicit_request_for_a_pool_pinned_elsewhere_is_refused(name, labels, cause, requested):
     pinned = make_pool("pinned", "10.1.0.0/24", namespaces=["team"], selectors=[APP_X])
     w = (
         World()
@@ -122,7 +130,7 @@ def test_explicit_request_for_a_pool_pinned_elsewhere_is_refused(name, labels, r
         .apply(make_service(name, labels=labels, **requested))
     )
     assert w.ips(name) == []
-    assert w.told(name) == [FAILED.format(name) + "pool pinned not compatible for ip assignment"]
+    assert w.told(name) == [FAILED.format(name) + f"{RESERVED}{cause}, or use another pool"]
     w.apply(make_service("team/fits", labels={"app": "x"}, **requested))
     assert w.mark("team/fits") == "pinned"
 
@@ -134,10 +142,13 @@ def test_namespace_that_stops_matching_costs_the_address():
     w.apply(make_service("team/svc"), make_service("kept"))
     assert w.ips("team/svc") == ["10.1.0.0"]
     w.forget_history().set_pools(make_pool("pinned", "10.1.0.0/24", namespaces=[]), free)
+    assert (w.ips("team/svc"), w.events) == (["10.1.0.0"], [])
+    w.wait_out_delay()
     assert w.ips("team/svc") == ["10.0.0.1"]
     assert w.told("team/svc") == [
         'Normal ClearAssignment current IP for "team/svc" not allowed by config, will attempt for '
-        "new IP assignment: pool pinned not compatible for ip assignment",
+        f"new IP assignment: {RESERVED}other namespaces (none matches its namespaceSelectors); "
+        'add the namespace "team" there, or use another pool',
         'Normal IPAllocated Assigned IP ["10.0.0.1"]',
     ]
     assert w.ips("kept") == ["10.0.0.0"]
@@ -152,6 +163,8 @@ def test_label_change_on_the_service_costs_the_address():
     w.apply(make_service(labels={"app": "x"}))
     assert w.mark() == "pinned"
     w.apply(make_service(labels={"app": "y"}))
+    assert w.mark() == "pinned"
+    w.wait_out_delay()
     assert (w.ips(), w.mark()) == (["10.0.0.0"], "free")
 
 
@@ -170,6 +183,7 @@ def test_better_pools_and_priorities_never_move_a_service():
     w.set_pools(
         make_pool("a", "10.0.0.0/24", namespaces=["team"], priority=50),
         make_pool("b", "10.1.0.0/24", namespaces=["team"], priority=1),
-    )
+    ).wait_out_delay()
     w.set_pools(make_pool("a", "10.0.0.0/24", auto_assign=False), make_pool("b", "10.1.0.0/24"))
+    w.wait_out_delay()
     assert (w.ips("team/svc"), w.writes, w.events) == (["10.0.0.0"], [], [])

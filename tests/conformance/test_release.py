@@ -2,10 +2,9 @@
 
 import pytest
 from tests.support.builders import make_key, make_pool, make_pools, make_service
-from tests.support.world import World
+from tests.support.world import World, make_engine
 
-from ferrolb.decisions.assign import Engine
-from ferrolb.model import IPFamilyPolicy
+from ferrolb.model import TAKEAWAY_DELAY_S, IPFamilyPolicy
 
 ONE = make_pool("one", "10.0.0.1/32")
 BIG = make_pool("big", "10.9.0.0/24")
@@ -69,7 +68,7 @@ def test_services_keep_their_addresses_over_a_restart():
     w.apply(*(make_service(f"s{n}") for n in range(4)))
     w.apply(*(make_service(f"a{n}") for n in range(4)))  # sorts before the assigned ones
     before = {name: service.ingress for name, service in w.services.items()}
-    w.forget_history().restart()
+    w.forget_history().restart().wait_out_delay()
     assert {name: service.ingress for name, service in w.services.items()} == before
     assert w.writes == []
 
@@ -78,6 +77,7 @@ def test_services_keep_their_addresses_over_a_restart():
 def test_restart_with_a_thousand_services_writes_nothing():
     w = World().set_pools(make_pool("p", "10.0.0.0/16", "1000::/64"))
     w.apply(*(make_service(f"s{n}") for n in range(1000))).forget_history().restart()
+    w.wait_out_delay()
     assert (w.writes, w.events, len(w.passes)) == ([], [], 1000)
 
 
@@ -88,12 +88,14 @@ def test_sharing_follows_policy_and_selector():
     both = ["10.0.0.1"]
     assert (w.ips("first"), w.ips("second")) == (both, both)
     w.apply(local("second", "x", 443))
-    assert (w.ips("first"), w.ips("second")) == (both, [])
-    w.apply(local("first", "x", 80))
     assert (w.ips("first"), w.ips("second")) == (both, both)
-    w.apply(local("first", "y", 80))
+    w.wait_out_delay()
+    assert (w.ips("first"), w.ips("second")) == (both, [])
+    w.apply(local("first", "x", 80)).wait_out_delay()
+    assert (w.ips("first"), w.ips("second")) == (both, both)
+    w.apply(local("first", "y", 80)).wait_out_delay()
     assert (w.ips("first"), w.ips("second")) == ([], both)
-    w.apply(local("second", "y", 443))
+    w.apply(local("second", "y", 443)).wait_out_delay()
     assert (w.ips("first"), w.ips("second")) == (both, both)
 
 
@@ -124,11 +126,14 @@ def test_released_port_lets_a_waiting_service_share():
 @pytest.mark.rule("C-4")
 def test_legal_assignments_are_adopted_before_anything_is_given():
     w = World()
-    w.put(make_service("a-illegal", status="1.2.3.4"))
+    w.put(make_service("a-foreign", status="1.2.3.5"))
+    w.put(make_service("a-illegal", status="1.2.3.4", from_pool="gone"))
     w.put(make_service("b-pending"))
     w.put(make_service("z-legal", status="10.0.0.1", from_pool="one"))
-    w.set_pools(ONE)
+    w.set_pools(ONE).wait_out_delay()
     assert (w.ips("a-illegal"), w.ips("b-pending"), w.ips("z-legal")) == ([], [], ["10.0.0.1"])
+    assert w.ips("a-foreign") == ["1.2.3.5"]  # there is no replacement for it
+    assert w.writes == [make_key("a-illegal")]
 
 
 @pytest.mark.rule("C-19")
@@ -148,7 +153,7 @@ def test_of_two_holders_at_start_the_older_keeps_the_address(a, b, winner):
     w.set_pools(ONE)
     loser = "b" if winner == "a" else "a"
     assert (w.ips(winner), w.ips(loser)) == (["10.0.0.1"], [])
-    assert w.reasons(loser) == ["ClearAssignment", "AllocationFailed"]
+    assert w.reasons(loser) == ["ClearAssignment", "DuplicateAddress", "AllocationFailed"]
     assert w.engine.duplicates_resolved == 1
 
 
@@ -160,7 +165,11 @@ def test_at_run_time_the_adopted_holder_keeps_the_address():
     assert w.told("z-other") == [
         'Normal ClearAssignment current IP for "default/z-other" not allowed by config, will '
         'attempt for new IP assignment: can\'t change sharing key for "default/z-other", '
-        "address also in use by default/a-holder",
+        "address also in use by default/a-holder: default/a-holder has this address; request "
+        "another address, or set metallb.io/allow-shared-ip to the same value on both to share it",
+        'Warning DuplicateAddress "10.9.0.0" was also assigned to default/a-holder, which keeps '
+        "it. The two may not share it, so it is removed from this Service. The usual causes are a "
+        "restored backup, and another program that writes the status",
         'Normal IPAllocated Assigned IP ["10.9.0.1"]',
     ]
     assert w.engine.duplicates_resolved == 1
@@ -181,13 +190,16 @@ def test_duplicate_is_counted_once_although_writes_are_lost():
 
 def test_address_lost_by_the_services_own_change_is_no_duplicate():
     w = World().set_pools(ONE)
-    w.apply(local("a", "x", 80), local("b", "x", 443), local("b", "y", 443))
+    w.apply(local("a", "x", 80), local("b", "x", 443))
+    assert w.ips("b") == ["10.0.0.1"]
+    w.apply(local("b", "y", 443)).wait_out_delay()
     assert w.ips("b") == []
     assert w.engine.duplicates_resolved == 0
 
 
 def test_foreign_write_of_a_free_address_is_adopted():
     w = World().set_pools(BIG).apply(make_service()).foreign_write("svc", "10.9.0.77")
+    w.wait_out_delay()
     assert (w.ips(), w.mark()) == (["10.9.0.77"], "big")
 
 
@@ -199,8 +211,10 @@ def test_adoption_respects_what_the_service_asks_for_now():
     w.put(make_service("takes", ip="10.9.0.5"))
     w.set_pools(ONE, BIG)
     assert w.ips("moves") == ["10.9.0.6"]
-    assert w.ips("moves-pool") == ["10.0.0.1"]
     assert w.ips("takes") == ["10.9.0.5"]
+    # a starting controller cannot tell whether the request has changed or the pools have
+    assert w.ips("moves-pool") == ["10.9.0.7"]
+    assert w.wait_out_delay().ips("moves-pool") == ["10.0.0.1"]
 
 
 # lost writes, late caches
@@ -274,7 +288,7 @@ def test_released_address_is_reserved_until_the_status_is_written():
 
 @pytest.mark.rule("A1")
 def test_pass_over_the_written_status_frees_the_address():
-    engine = Engine()
+    engine = make_engine()
     engine.set_pools(make_pools(ONE))
     engine.adopt([make_service("first", status="10.0.0.1", from_pool="one")])
     engine.converge(make_service("first", status="10.0.0.1", from_pool="one"))
@@ -288,7 +302,7 @@ def test_pass_over_the_written_status_frees_the_address():
 
 @pytest.mark.rule("A1")
 def test_address_of_an_unanswered_write_is_reserved_until_the_next_write():
-    engine = Engine()
+    engine = make_engine()
     engine.set_pools(make_pools(ONE))
     engine.adopt([])
     assert engine.converge(make_service("first")).is_changed  # lands, but its answer is lost
@@ -309,6 +323,9 @@ def test_pair_split_by_new_pools_is_reserved_until_the_status_is_written():
     w.apply(make_service("six", cluster_ips="fd00::2"))
     w.pools = make_pools(make_pool("p", "10.0.0.1/32"), make_pool("q", "1000::/128"))
     w.queue |= w.engine.set_pools(w.pools)
+    w.run()
+    w.now += TAKEAWAY_DELAY_S
+    assert w.step(make_key("z-pair"), is_lost=True).addresses == ()
     w.step(make_key("six"))
     assert w.ips("six") == []
     w.run()
@@ -351,5 +368,5 @@ def test_order_of_ingress_entries_is_kept():
             from_pool="p",
         )
     )
-    w.set_pools(make_pool("p", "10.0.0.0/24", "1000::/64"))
+    w.set_pools(make_pool("p", "10.0.0.0/24", "1000::/64")).wait_out_delay()
     assert w.writes == []

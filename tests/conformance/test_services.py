@@ -11,6 +11,15 @@ from ferrolb.model import IPFamilyPolicy, ServiceKey
 REQUIRE = IPFamilyPolicy.REQUIRE_DUAL_STACK
 FAILED = 'Warning AllocationFailed Failed to allocate IP for "default/svc": '
 V6_CLUSTER = "fd00::1"
+BY_NAME = "a pool with autoAssign: false must be requested by its name"
+NO_NAMES = "is a name, and host names are not resolved"
+LIKE = "write an address like 192.168.1.10 or 2001:db8::10"
+ONE_OF_EACH = "write one, or one IPv4 and one IPv6 address"
+NOT_IN_POOL = (
+    'Warning AddressNotInPool no address pool in the namespace "metallb-system" contains '
+    '"4.3.2.1": add it to spec.addresses of an IPAddressPool, or request an address from a pool. '
+    'Pool pool has "10.0.0.0/24", "1000::/64"'
+)
 
 
 def world(*pools) -> World:
@@ -65,7 +74,7 @@ def test_first_free_address_of_an_auto_assign_pool_is_given():
 def test_pools_without_auto_assign_are_never_used():
     w = world(make_pool("a", "10.1.0.0/24", auto_assign=False)).apply(make_service())
     assert w.ips() == []
-    assert w.told() == [FAILED + "no available IPs; a: not for automatic assignment"]
+    assert w.told() == [FAILED + f"no available IPs; a: not for automatic assignment ({BY_NAME})"]
 
 
 @pytest.mark.rule("S-4")
@@ -86,20 +95,32 @@ def test_requested_ip_is_assigned(form, auto_assign, local):
 def test_load_balancer_ip_together_with_the_annotation_is_refused():
     w = world().apply(make_service(ip="10.0.0.1", ips="10.0.0.1"))
     text = "service can not have both metallb.io/loadBalancerIPs and svc.Spec.LoadBalancerIP"
-    assert (w.writes, w.told()) == ([], [FAILED + text])
+    assert (w.writes, w.told()) == ([], [FAILED + text + ": remove spec.loadBalancerIP"])
 
 
 @pytest.mark.rule("S-6")
 @pytest.mark.parametrize(
     ("request_", "text"),
     [
-        ({"ip": "please"}, 'invalid spec.loadBalancerIP "please"'),
-        ({"ip": " 10.0.0.1"}, 'invalid spec.loadBalancerIP " 10.0.0.1"'),
-        ({"ips": "10.0.0.1,x"}, 'invalid metallb.io/loadBalancerIPs: "10.0.0.1,x"'),
-        ({"ips": "10.0.0.1,"}, 'invalid metallb.io/loadBalancerIPs: "10.0.0.1,"'),
+        ({"ip": "please"}, f'invalid spec.loadBalancerIP "please": please {NO_NAMES}; {LIKE}'),
+        (
+            {"ip": " 10.0.0.1"},
+            'invalid spec.loadBalancerIP " 10.0.0.1": it has white space at the start; '
+            "write 10.0.0.1",
+        ),
+        (
+            {"ips": "10.0.0.1,x"},
+            f'invalid metallb.io/loadBalancerIPs: "10.0.0.1,x": x {NO_NAMES}; {LIKE}',
+        ),
+        (
+            {"ips": "10.0.0.1,"},
+            'invalid metallb.io/loadBalancerIPs: "10.0.0.1,": '
+            "it has a comma or semicolon at the end; write 10.0.0.1",
+        ),
         (
             {"annotations": legacy(loadBalancerIPs="010.0.0.1")},
-            'invalid metallb.io/loadBalancerIPs: "010.0.0.1"',
+            'invalid metallb.universe.tf/loadBalancerIPs: "010.0.0.1": '
+            "it has leading zeros; write 10.0.0.1",
         ),
     ],
 )
@@ -122,21 +143,21 @@ def test_ip_outside_requested_pool_is_refused():
 def test_two_ips_of_one_family_are_refused():
     w = world().apply(make_service(ips="10.0.0.1,10.0.0.2"))
     text = 'IPFamilyForAddresses: same address family ["10.0.0.1" "10.0.0.2"]'
-    assert (w.writes, w.told()) == ([], [FAILED + text])
+    assert (w.writes, w.told()) == ([], [f"{FAILED}{text}: it has 2 addresses; {ONE_OF_EACH}"])
 
 
 @pytest.mark.rule("S-8")
 def test_three_ips_are_refused():
     w = world().apply(make_service(ips="10.0.0.1,10.0.0.2,1000::1"))
     text = 'IPFamilyForAddresses: invalid ips length 3 ["10.0.0.1" "10.0.0.2" "1000::1"]'
-    assert w.told() == [FAILED + text]
+    assert w.told() == [f"{FAILED}{text}: it has 3 addresses; {ONE_OF_EACH}"]
 
 
 @pytest.mark.rule("S-9")
 def test_new_request_outside_all_pools_costs_the_address():
     w = world().apply(make_service()).forget_history().apply(make_service(ip="4.3.2.1"))
     assert (w.ips(), w.mark()) == ([], None)
-    assert w.told() == [FAILED + '"4.3.2.1" is not allowed in config']
+    assert w.told() == [FAILED + '"4.3.2.1" is not allowed in config', NOT_IN_POOL]
 
 
 @pytest.mark.rule("S-10")
@@ -158,7 +179,9 @@ def test_unknown_pool_falls_back_to_automatic_assignment():
     w = world().apply(make_service(pool="nowhere"))
     assert (w.ips(), w.mark()) == (["10.0.0.0"], "pool")
     assert w.reasons() == ["IPAllocated"]
-    w.forget_history().rerun()
+    assert w.wait_out_delay().reasons() == ["IPAllocated", "AddressPoolNotFound"]
+    assert w.ips() == ["10.0.0.0"]
+    w.forget_history().rerun().wait_out_delay()
     assert (w.writes, w.events) == ([], [])
 
 
@@ -174,8 +197,10 @@ def test_service_moves_when_the_pool_it_names_is_created():
     w = world(a).apply(make_service(pool="b"))
     assert w.mark() == "a"
     w.forget_history().set_pools(a, b)
+    assert w.mark() == "a"
+    w.wait_out_delay()
     assert (w.ips(), w.mark()) == (["10.2.0.0"], "b")
-    w.set_pools(a)
+    w.set_pools(a).wait_out_delay()
     assert (w.ips(), w.mark()) == (["10.1.0.0"], "a")
 
 
@@ -210,7 +235,7 @@ def test_hostname_and_foreign_address_give_way_to_one_proper_entry():
 @pytest.mark.rule("S-13")
 def test_hostname_beside_a_legal_address_is_removed():
     w = world().apply(make_service(hostnames=["lb.example"], status="10.0.0.5"))
-    assert w.ips() == ["10.0.0.5"]
+    assert w.wait_out_delay().ips() == ["10.0.0.5"]
 
 
 @pytest.mark.rule("S-14")
@@ -228,12 +253,17 @@ def test_losing_the_cluster_ip_costs_the_address_silently():
 @pytest.mark.rule("S-15")
 @pytest.mark.parametrize("form", ["ip", "ips"])
 @pytest.mark.parametrize(
-    ("cluster_ips", "asked"), [("10.96.0.1", "1000::5"), (V6_CLUSTER, "10.0.0.5")]
+    ("cluster_ips", "family", "asked"),
+    [("10.96.0.1", "IPv4", "1000::5"), (V6_CLUSTER, "IPv6", "10.0.0.5")],
 )
-def test_request_of_the_other_family_is_refused(cluster_ips, asked, form):
+def test_request_of_the_other_family_is_refused(cluster_ips, family, asked, form):
     w = world().apply(make_service(cluster_ips=cluster_ips, **{form: asked}))
     text = f'requested loadBalancer IP(s) ["{asked}"] does not match the ipFamily of the service'
-    assert (w.writes, w.told()) == ([], [FAILED + text])
+    advice = (
+        f": the Service has only an {family} cluster IP; request one {family} address, "
+        "or change spec.ipFamilies and spec.ipFamilyPolicy"
+    )
+    assert (w.writes, w.told()) == ([], [FAILED + text + advice])
 
 
 @pytest.mark.rule("S-16")
@@ -270,6 +300,7 @@ def test_garbage_in_the_status_is_replaced():
 @pytest.mark.parametrize("bad", [{"ip": "x"}, {"ips": "x"}, {"ip": "10.0.0.3", "ips": "10.0.0.3"}])
 def test_invalid_request_keeps_the_address(bad):
     w = world().apply(make_service()).forget_history().apply(make_service(**bad))
+    w.wait_out_delay()
     assert (w.ips(), w.mark()) == (["10.0.0.0"], "pool")
     assert w.reasons() == ["LoadBalancerFailed"]
     assert w.told()[0].startswith("Warning LoadBalancerFailed invalid requested loadbalancer IPs: ")
@@ -279,9 +310,15 @@ def test_invalid_request_keeps_the_address(bad):
 
 @pytest.mark.rule("S-18")
 def test_invalid_request_does_not_keep_an_illegal_address():
-    w = world().apply(make_service(status="1.2.3.4", ip="x")).rerun()
+    w = world().apply(make_service(status="1.2.3.4", from_pool="gone", ip="x")).rerun()
     assert w.ips() == []
     assert w.reasons() == ["ClearAssignment", "LoadBalancerFailed", "AllocationFailed"]
+
+
+@pytest.mark.rule("S-18", "C-73")
+def test_invalid_request_leaves_the_address_of_another_load_balancer():
+    w = world().apply(make_service(status="1.2.3.4", ip="x")).wait_out_delay().rerun()
+    assert (w.ips(), w.writes, w.reasons()) == (["1.2.3.4"], [], ["LoadBalancerFailed"])
 
 
 # the examples of OpenShift's documentation
@@ -301,7 +338,8 @@ def test_refused_service_is_pending_with_the_documented_event():
     assert w.ips("invalid-request") == []
     assert w.told("invalid-request") == [
         "Warning AllocationFailed Failed to allocate IP for "
-        '"default/invalid-request": "4.3.2.1" is not allowed in config'
+        '"default/invalid-request": "4.3.2.1" is not allowed in config',
+        NOT_IN_POOL,
     ]
 
 
@@ -325,7 +363,9 @@ def test_services_do_not_share_by_default():
     assert w.ips("b") == []
     assert w.told("b") == [
         'Warning AllocationFailed Failed to allocate IP for "default/b": '
-        'can\'t change sharing key for "default/b", address also in use by default/a'
+        'can\'t change sharing key for "default/b", address also in use by default/a: '
+        "default/a has this address; request another address, or set metallb.io/allow-shared-ip "
+        "to the same value on both to share it"
     ]
 
 
@@ -344,7 +384,10 @@ def test_pair_shares_the_address():
 def test_sharing_needs_different_ports():
     w = world().apply(make_service("a", ip="10.0.0.1", sharing="k", ports=[80]))
     w.apply(make_service("b", ip="10.0.0.1", sharing="k", ports=[443, 80]))
-    assert w.told("b")[0].endswith(': port TCP/80 is already in use on "10.0.0.1"')
+    assert w.told("b") == [
+        'Warning AllocationFailed Failed to allocate IP for "default/b": port TCP/80 is already '
+        'in use on "10.0.0.1": default/a uses it; choose another port or another address'
+    ]
 
 
 @pytest.mark.rule("REQ-17")
@@ -399,7 +442,8 @@ def test_tcp_and_udp_share_one_port_number():
 def test_refusal_event_is_current_until_the_request_is_fixed():
     w = world().apply(make_service(ip="4.3.2.1"))
     key = make_key("svc")
-    assert [event.reason for event in w.engine.current_events(key)] == ["AllocationFailed"]
+    reasons = [event.reason for event in w.engine.current_events(key)]
+    assert reasons == ["AllocationFailed", "AddressNotInPool"]
     w.apply(make_service(ip="10.0.0.1"))
     assert w.engine.current_events(key) == ()
 
@@ -415,6 +459,7 @@ def test_annotation_under_the_stable_name_wins_even_when_empty():
 
 def test_malformed_cluster_ip_keeps_the_address_in_the_status():
     w = world().apply(make_service(cluster_ips=["x"], status="10.0.0.5", from_pool="pool"))
+    w.wait_out_delay()
     assert (w.ips(), w.writes) == (["10.0.0.5"], [])
     assert w.told() == [
         'Warning noclusterIPsIPFamily Failed to retrieve ClusterIPs IPFamily for ["x"] x: '
@@ -446,7 +491,9 @@ def test_failed_automatic_search_names_every_pool():
     ).apply(make_service("first"), make_service())
     assert w.told() == [
         FAILED + "no available IPs; full: no free IPv4 address; six: has no IPv4 addresses; "
-        "manual: not for automatic assignment; pinned: pinned to other Services"
+        "manual: not for automatic assignment; pinned: pinned to other Services "
+        "(spec.serviceAllocation reserves a pinned pool for other namespaces or labels: "
+        f"add this Service there; {BY_NAME})"
     ]
 
 
@@ -462,13 +509,20 @@ def test_message_is_cut_at_a_kilobyte():
 @pytest.mark.rule("C-18")
 def test_hostile_request_does_not_grow_the_message():
     w = world().apply(make_service(ips="é" * 100_000))
-    assert len(w.last().events[0].message.encode()) in (1023, 1024)
+    shown = "é" * 128 + "..."
+    text = f'invalid metallb.io/loadBalancerIPs: "{shown}": it is too long; {LIKE}'
+    assert w.told() == [FAILED + text]
 
 
 @pytest.mark.rule("C-33")
 def test_service_without_any_pool_gets_an_event():
     w = World().set_pools().apply(make_service())
-    assert w.told() == [FAILED + "no address pools are configured"]
+    assert w.told() == [
+        FAILED + "no address pools are configured",
+        'Warning NoAddressPool address pools are looked for in the namespace "metallb-system" '
+        "only; `kubectl get ipaddresspools -A` shows where there are any. Pools in a ConfigMap, "
+        "as before MetalLB 0.13, are not read: create an IPAddressPool",
+    ]
 
 
 @pytest.mark.parametrize(

@@ -30,11 +30,12 @@ from tests.support.builders import (
     make_service,
 )
 from tests.support.repetitions import examples
-from tests.support.world import written
+from tests.support.world import make_engine, written
 
 from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.ipam import Allocator, Assigned, Claim, Terms, claim_of, is_compatible
 from ferrolb.model import (
+    TAKEAWAY_DELAY_S,
     Annotation,
     BadAddress,
     Family,
@@ -348,7 +349,6 @@ class Cluster(RuleBasedStateMachine):
     """Services change, writes are lost, caches lag, controllers restart."""
 
     keys: Bundle[ServiceKey] = Bundle("keys")
-    delay_s = 0.0
 
     def __init__(self) -> None:
         super().__init__()
@@ -364,7 +364,7 @@ class Cluster(RuleBasedStateMachine):
         self.queue: set[ServiceKey] = set()
 
     def make_engine(self) -> Engine:
-        return Engine(takeaway_delay_s=self.delay_s, namespace="metallb-system")
+        return make_engine()
 
     # users, administrators, and other writers
 
@@ -439,7 +439,7 @@ class Cluster(RuleBasedStateMachine):
         self.cache = dict(self.services)
         for _ in range(300):
             if not self.queue:
-                self.wait(self.delay_s)
+                self.wait(TAKEAWAY_DELAY_S)
             if not self.queue:
                 break
             self.step(min(self.queue), "lands")
@@ -559,12 +559,6 @@ class Cluster(RuleBasedStateMachine):
             assert not outcome.is_changed, (service, outcome)
 
 
-class PatientCluster(Cluster):
-    """As `Cluster`, with a time for which a loss has to last before it counts."""
-
-    delay_s = 5.0
-
-
 AllocatorAgainstReference.TestCase.settings = settings(
     max_examples=examples(60), stateful_step_count=40, deadline=None
 )
@@ -576,8 +570,6 @@ Cluster.TestCase.settings = settings(
 )
 TestAllocatorAgainstReference = AllocatorAgainstReference.TestCase
 TestCluster = Cluster.TestCase
-PatientCluster.TestCase.settings = Cluster.TestCase.settings
-TestPatientCluster = PatientCluster.TestCase
 
 
 @given(

@@ -12,6 +12,7 @@ from tests.property import test_allocation as base
 from tests.property.test_allocation import PREFER, REQUIRE, SINGLE, V4, V6, status
 from tests.support.builders import make_pools
 from tests.support.pool_rules import ruled_pool, several
+from tests.support.world import make_engine
 
 from ferrolb.decisions.assign import Engine
 from ferrolb.model import NodeName, Pool, PoolSet, Service, ServiceKey
@@ -60,15 +61,13 @@ services = st.builds(
 
 
 class RuledCluster(base.Cluster):
-    delay_s = 5.0
-
     def __init__(self) -> None:
         self.older: list[NodeName] = []
         self.probes = 0
         super().__init__()
 
     def make_engine(self) -> Engine:
-        engine = Engine(lb_class="gold,none", takeaway_delay_s=self.delay_s, namespace="system")
+        engine = make_engine(lb_class="gold,none")
         engine.set_older_speakers(self.older)
         return engine
 

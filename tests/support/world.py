@@ -13,6 +13,7 @@ from tests.support.builders import make_key, make_pools
 from ferrolb.decisions.assign import Engine, Outcome
 from ferrolb.decisions.ipam import PoolUsage
 from ferrolb.model import (
+    TAKEAWAY_DELAY_S,
     Annotation,
     EventNote,
     Ingress,
@@ -25,6 +26,7 @@ from ferrolb.model import (
     ServiceKey,
     parse_address,
 )
+from ferrolb.platform.runtime import DEFAULT_NAMESPACE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -32,15 +34,18 @@ if TYPE_CHECKING:
 POOL_MARK = Annotation.IP_ALLOCATED_FROM_POOL.stable
 
 
+def make_engine(*, lb_class: str = "") -> Engine:
+    """Return an engine with the controller's settings."""
+    return Engine(lb_class=lb_class, namespace=DEFAULT_NAMESPACE, takeaway_delay_s=TAKEAWAY_DELAY_S)
+
+
 @dataclass
 class World:
     """Services as the API server has them, under one engine."""
 
     lb_class: str = ""
-    namespace: str = ""
-    delay_s: float = 0.0
-    """How long a loss must last before it counts; the clock moves by `wait` only."""
     now: float = 0.0
+    """The clock moves only by `wait` and `wait_out_delay`."""
     later: dict[ServiceKey, float] = field(default_factory=dict)
     pools: PoolSet | None = None
     services: dict[ServiceKey, Service] = field(default_factory=dict)
@@ -54,9 +59,7 @@ class World:
         self.engine = self.make_engine()
 
     def make_engine(self) -> Engine:
-        return Engine(
-            lb_class=self.lb_class, namespace=self.namespace, takeaway_delay_s=self.delay_s
-        )
+        return make_engine(lb_class=self.lb_class)
 
     # what users and administrators do
 
@@ -126,6 +129,10 @@ class World:
             del self.later[key]
         self.queue |= due & self.services.keys()
         return self.run()
+
+    def wait_out_delay(self) -> "World":
+        """Let the takeaway delay pass: until then a Service keeps even an illegal address."""
+        return self.wait(TAKEAWAY_DELAY_S)
 
     # what the controller does
 

@@ -20,7 +20,8 @@ TAKEAWAY_DELAY_S: Final = 5.0
 
 Many removals are temporary: `kubectl replace --force` deletes an object and creates it again within
 a second, and `kubectl apply` writes its objects one after the other. A higher value only keeps
-addresses longer after a real removal. Changes to a Service, nodes or endpoints are not delayed."""
+addresses longer after a real removal. A Service's own request, and changes to nodes or endpoints,
+are not delayed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,9 +9,9 @@ import msgspec
 from tests.fakes.virtual_time import run_virtual
 from tests.support.background import in_background
 from tests.support.builders import make_pool, make_pools, make_service
+from tests.support.world import make_engine
 
 from ferrolb.controller.pool_status import PoolStatusReconciler, PoolStatusTrigger
-from ferrolb.decisions.assign import Engine
 from ferrolb.platform.kube import Cache, Change, PoolCounters, QueueDriver, RawObject, decode_raw
 
 THEIRS = {"assignedIPv4": 9, "assignedIPv6": 0, "availableIPv4": 9, "availableIPv6": 0}
@@ -24,7 +24,7 @@ class CountedPool:
         self.cache: Cache[RawObject] = Cache()
         self.version = 0
         self.writes: list[float] = []
-        self.engine = Engine()
+        self.engine = make_engine()
         self.engine.set_pools(make_pools(make_pool("p", "192.0.2.0/30")))
         self.engine.adopt([])
         reconciler = PoolStatusReconciler(

@@ -6,17 +6,16 @@ from contextlib import asynccontextmanager
 from typing import Any, cast
 
 import msgspec
-import pytest
 from tests.fakes.event_recorder import FakeRecorder
 from tests.fakes.virtual_time import run_virtual
 from tests.support.background import in_background
 from tests.support.builders import make_pool, make_pools, make_service
+from tests.support.world import make_engine
 
 from ferrolb.controller.services import ServiceReconciler
 from ferrolb.controller.signals import Signals
 from ferrolb.controller.status_conflicts import REASON
-from ferrolb.decisions.assign import Engine
-from ferrolb.model import IPAddress, PoolName, ServiceKey
+from ferrolb.model import TAKEAWAY_DELAY_S, IPAddress, PoolName, ServiceKey
 from ferrolb.platform.kube import (
     OWN_MANAGER,
     Cache,
@@ -89,9 +88,9 @@ class Api:
 class ContestedService:
     """One Service, and the controller that gives it an address."""
 
-    def __init__(self, takeaway_delay_s: float) -> None:
+    def __init__(self) -> None:
         self.api = Api()
-        self.engine = Engine(takeaway_delay_s=takeaway_delay_s)
+        self.engine = make_engine()
         self.engine.set_pools(make_pools(make_pool("p", "192.0.2.0/30")))
         self.engine.adopt([])
         self.recorder = FakeRecorder()
@@ -144,8 +143,8 @@ class ContestedService:
 
 
 @asynccontextmanager
-async def contested_service(*, takeaway_delay_s: float = 0.0) -> AsyncIterator[ContestedService]:
-    service = ContestedService(takeaway_delay_s)
+async def contested_service() -> AsyncIterator[ContestedService]:
+    service = ContestedService()
     async with in_background(service.queue.run()):
         service.change()
         await asyncio.sleep(1)
@@ -201,17 +200,13 @@ def test_users_change_is_written_at_once_despite_a_rival() -> None:
     run_virtual(story())
 
 
-@pytest.mark.parametrize("delay_s", [0.0, 5.0])
-def test_pool_change_takes_effect_at_once_despite_a_rival(delay_s: float) -> None:
+def test_pool_change_takes_effect_at_once_despite_a_rival() -> None:
     async def story() -> None:
-        async with (
-            contested_service(takeaway_delay_s=delay_s) as service,
-            service.rival("172.20.0.2"),
-        ):
+        async with contested_service() as service, service.rival("172.20.0.2"):
             await asyncio.sleep(70)
             service.engine.set_pools(make_pools(make_pool("p", "198.51.100.0/30")))
             service.queue.add(KEY)
-            await asyncio.sleep(delay_s + 1)
+            await asyncio.sleep(TAKEAWAY_DELAY_S + 1)
             assert service.api.writes[-1][1] == ["198.51.100.0"]
 
     run_virtual(story())

@@ -8,10 +8,10 @@ import pytest
 from tests.fakes.event_recorder import FakeRecorder
 from tests.fakes.object_api import ObjectApi, Refusal, serve_objects
 from tests.support.builders import make_pool, make_pools
+from tests.support.world import POOL_MARK, make_engine
 
 from ferrolb.controller.services import ServiceReconciler
 from ferrolb.controller.signals import Signals
-from ferrolb.decisions.assign import Engine
 from ferrolb.model import ServiceKey
 from ferrolb.platform.kube import (
     Cache,
@@ -36,7 +36,7 @@ class ServiceController:
         self.registry = new_registry()
         self.metrics = ControllerMetrics(self.registry)
         self.services: Cache[ServiceObject] = Cache()
-        self.engine = Engine(**options)
+        self.engine = make_engine(**options)
         self.recorder = FakeRecorder()
         self.woken: list[ServiceKey] = []
         self.reconciler = ServiceReconciler(
@@ -48,14 +48,17 @@ class ServiceController:
             signals=Signals(wake=self.woken.extend, pools_touched=lambda names: None),
         )
 
-    def put(self, name: str = "web", *, ip: str = "", requested: str = "") -> None:
+    def put(self, name: str = "web", *, ip: str = "", pool: str = "", requested: str = "") -> None:
         """Let the Service be as users and the controller have left it."""
         path = PATH.replace("web", name)
         entries = [{"ip": ip}] if ip else []
+        metadata: dict[str, Any] = {"namespace": "default", "name": name, "uid": f"u-{name}"}
+        if pool:
+            metadata["annotations"] = {POOL_MARK: pool}
         stored = self.api.put(
             path,
             {
-                "metadata": {"namespace": "default", "name": name, "uid": f"u-{name}"},
+                "metadata": metadata,
                 "spec": {
                     "type": "LoadBalancer",
                     "clusterIP": "10.96.0.9",
@@ -99,7 +102,7 @@ async def test_an_address_is_written_once_and_told_once() -> None:
 async def test_nothing_is_said_before_the_write_has_landed_and_nothing_is_lost() -> None:
     async with new_controller() as controller:
         controller.start()
-        controller.put(ip="192.0.2.1", requested="4.3.2.1")
+        controller.put(ip="192.0.2.1", pool="p", requested="4.3.2.1")
         controller.api.refuse = lambda seen: Refusal(500) if seen.method == "PATCH" else None
         for _ in range(2):
             with pytest.raises(ServerError):
@@ -156,7 +159,7 @@ async def test_a_refusal_that_lasts_is_held_until_it_ends() -> None:
         controller.start()
         controller.put(requested="4.3.2.1")
         await controller.run()
-        assert controller.recorder.held_reasons == ["AllocationFailed"]
+        assert controller.recorder.held_reasons == ["AllocationFailed", "AddressNotInPool"]
         assert controller.registry.get_sample_value("ferrolb_services_pending") == 1
         controller.put()
         await controller.run()
@@ -261,7 +264,7 @@ async def test_the_condition_follows_the_reason_and_keeps_other_conditions(metho
         other, ours = await edit(controller, status={"conditions": [WAITING, OTHER]})
         assert (other, ours["status"], ours["reason"]) == (OTHER, "False", "notInPool")
         assert ours["lastTransitionTime"] == WAITING["lastTransitionTime"]
-        assert controller.recorder.reasons == ["AllocationFailed"]
+        assert controller.recorder.reasons == ["AllocationFailed", "AddressNotInPool"]
         assert await edit(controller, spec={"loadBalancerIP": "4.3.2.2"}) == [OTHER, ours]
         other, ours = await edit(controller, spec={"loadBalancerIP": ""})
         assert (other, ours["status"], ours["reason"]) == (OTHER, "True", "assigned")
@@ -302,7 +305,7 @@ async def test_a_condition_that_another_program_removes_is_not_rewritten_without
 
 
 async def test_the_address_of_another_load_balancer_ends_the_condition_and_stays() -> None:
-    async with new_controller(takeaway_delay_s=5) as controller:
+    async with new_controller() as controller:
         controller.start()
         controller.put(requested="4.3.2.1")
         assert await edit(controller)

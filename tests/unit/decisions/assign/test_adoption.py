@@ -15,7 +15,7 @@ pytestmark = pytest.mark.rule("K2")
 
 
 def world() -> World:
-    return World(delay_s=5.0, namespace="metallb-system").set_pools(LAN)
+    return World().set_pools(LAN)
 
 
 def held(name: str, shown: str, **fields):

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 from tests.support.builders import make_pool, make_service
 from tests.support.config_objects import parse, pool_object
-from tests.support.world import World
+from tests.support.world import World, make_engine
 
 from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.config import PoolObjects, parse_pools
@@ -18,7 +18,7 @@ DUAL = "10.96.0.1,fd00::1"
 
 def world() -> World:
     pools = make_pool("lan", "10.0.0.0/24"), make_pool("six", "fd01::/120")
-    return World(namespace="metallb-system").set_pools(*pools)
+    return World().set_pools(*pools)
 
 
 def received(**metadata):
@@ -30,7 +30,7 @@ def received(**metadata):
 
 
 def engine_with(*pools) -> Engine:
-    engine = Engine(namespace="metallb-system")
+    engine = make_engine()
     engine.set_pools(parse(*pools).pools)
     engine.adopt([])
     return engine
@@ -154,7 +154,7 @@ def test_value_that_cannot_be_parsed_is_explained_with_the_users_prefix(value, c
     ],
 )
 def test_request_that_is_not_served_names_the_cause(fields, cause):
-    assert cause in world().apply(make_service(**fields)).told()[-1]
+    assert cause in world().apply(make_service(**fields)).wait_out_delay().told()[-1]
 
 
 @pytest.mark.rule("C-91")

@@ -13,7 +13,7 @@ OTHER = {"lb_class": "example.com/other"}
 
 
 def world() -> World:
-    return World(namespace="metallb-system").set_pools(LAN)
+    return World().set_pools(LAN)
 
 
 def external(name: str, *ips: str, **rest) -> object:
@@ -149,7 +149,7 @@ def test_address_of_a_node_that_is_gone_is_an_address_like_any():
 def test_anycast_address_of_a_nodes_subnet_is_given_last():
     """RFC 4291 section 2.6.1: the address with a zero interface part is the routers'."""
     pools = make_pool("a", "2001:db8:1::/127"), make_pool("b", "2001:db8:2::/127")
-    w = World(namespace="x").set_pools(*pools).set_node("n1", "2001:db8:1::9")
+    w = World().set_pools(*pools).set_node("n1", "2001:db8:1::9")
     w.apply(*(make_service(name, cluster_ips="fd00::1", pool="a") for name in "xy"))
     w.apply(make_service("z", cluster_ips="fd00::1", pool="b"))
     assert [w.ips(n) for n in "xyz"] == [["2001:db8:1::1"], ["2001:db8:1::"], ["2001:db8:2::"]]

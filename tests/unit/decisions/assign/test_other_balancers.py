@@ -16,7 +16,7 @@ RESERVED = make_pool("lan", f"{THEIRS}/32", namespaces=["other"])
 
 
 def world(*pools, invalid=()) -> World:
-    return World(delay_s=5.0).set_pools(LAN).set_pools(*pools, invalid=invalid)
+    return World().set_pools(LAN).set_pools(*pools, invalid=invalid)
 
 
 @pytest.mark.parametrize("invalid", [(), ("broken",)])

@@ -18,7 +18,7 @@ def pool(**rules):
 
 
 def world(lb_class="", **rules):
-    return World(namespace="metallb-system", delay_s=5, lb_class=lb_class).set_pools(pool(**rules))
+    return World(lb_class=lb_class).set_pools(pool(**rules))
 
 
 def reason(w, name="svc"):

@@ -12,12 +12,12 @@ LAN = make_pool("lan", "10.0.0.0/24", avoid_buggy_ips=True)
 
 
 def world(*pools, **settings) -> World:
-    return World(namespace="metallb-system").set_pools(*pools or [LAN], **settings)
+    return World().set_pools(*pools or [LAN], **settings)
 
 
 @pytest.mark.parametrize(("asked", "meant"), [("Lan", "lan"), ("lam", "lan"), ("office", None)])
 def test_pool_that_does_not_exist_is_named_and_a_similar_one(asked, meant):
-    w = world().apply(make_service(pool=asked))
+    w = world().apply(make_service(pool=asked)).wait_out_delay()
     assert w.ips() == ["10.0.0.1"]
     assert w.reasons() == ["IPAllocated", "AddressPoolNotFound"]
     assert f'"{asked}"' in w.told()[1]
@@ -43,7 +43,7 @@ def test_invalid_pool_is_said_with_where_to_look():
 
 
 def test_without_pools_the_namespace_is_told_where_they_are_looked_for():
-    w = World(namespace="metallb-system").set_pools().apply(make_service())
+    w = World().set_pools().apply(make_service())
     assert w.reasons() == ["AllocationFailed", "NoAddressPool"]
     assert '"metallb-system"' in w.told()[1]
 

@@ -17,7 +17,7 @@ LAN, SINGLE = make_pool("lan", "10.0.0.0/24", "fd00::/64"), make_pool("lan", f"{
 
 
 def world(*pools) -> World:
-    return World(delay_s=5.0, namespace="metallb-system").set_pools(*pools or [LAN])
+    return World().set_pools(*pools or [LAN])
 
 
 def report(w: World, ip: str = FIRST, mac: MacAddress | None = PRINTER) -> World:

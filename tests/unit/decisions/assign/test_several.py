@@ -14,7 +14,7 @@ DUAL = {"cluster_ips": "10.96.0.1,fd00::1", "policy": IPFamilyPolicy.REQUIRE_DUA
 
 def world(*ranges):
     pool = make_pool("p", *(ranges or ["10.0.0.1-10.0.0.20"]))
-    return World(namespace="metallb-system", delay_s=5).set_pools(pool)
+    return World().set_pools(pool)
 
 
 def at(*ends):

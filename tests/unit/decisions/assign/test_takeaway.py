@@ -12,8 +12,8 @@ LAN = make_pool("lan", "10.0.0.0/28")
 LOCAL = {"local": True, "selector": {"app": "x"}}
 
 
-def world(*pools, **settings) -> World:
-    return World(delay_s=5.0, **settings).set_pools(*pools or [LAN])
+def world(*pools) -> World:
+    return World().set_pools(*pools or [LAN])
 
 
 def addresses(w: World) -> dict[str, list[str]]:
@@ -41,7 +41,7 @@ def test_deleted_pool_takes_its_addresses_after_the_delay():
     assert w.wait(4.9).ips() == ["10.0.0.0"]
     assert (w.writes, w.events) == ([], [])
     assert w.wait(0.1).ips() == []
-    assert w.reasons() == ["ClearAssignment", "AllocationFailed"]
+    assert w.reasons() == ["ClearAssignment", "AllocationFailed", "NoAddressPool"]
 
 
 def test_each_loss_has_a_delay_of_its_own():
@@ -145,7 +145,7 @@ def test_restart_after_the_pool_is_gone_takes_its_addresses_after_the_delay():
 
 
 def test_double_address_found_at_the_start_is_resolved_at_once():
-    w = World(delay_s=5.0)
+    w = World()
     w.put(make_service("old", status="10.0.0.0", age=9))
     w.put(make_service("young", status="10.0.0.0"))
     w.set_pools(LAN)
@@ -175,7 +175,7 @@ def test_former_address_is_given_only_if_free_and_fitting(taken_by, made_again, 
 
 
 def test_status_of_another_load_balancer_stays_until_there_has_been_a_pool():
-    w = World(delay_s=5.0)
+    w = World()
     w.put(make_service("theirs", status="172.20.0.2"))
     w.put(make_service("named", hostnames=["lb.example.com"]))
     w.set_pools().wait(60)
@@ -184,7 +184,7 @@ def test_status_of_another_load_balancer_stays_until_there_has_been_a_pool():
 
 
 def test_address_of_ours_goes_when_the_start_finds_no_pool():
-    w = World(delay_s=5.0)
+    w = World()
     w.put(make_service(status="10.0.0.0", from_pool="lan"))
     assert w.set_pools().wait(4).ips() == ["10.0.0.0"]
     assert w.wait(1).ips() == []
@@ -200,13 +200,13 @@ def test_replaced_pool_moves_nobody_whose_status_another_program_has_just_writte
 
 
 def test_pool_that_comes_right_after_its_service_is_never_called_missing():
-    w = world(namespace="metallb-system").apply(make_service(pool="late")).wait(0.5)
+    w = world().apply(make_service(pool="late")).wait(0.5)
     w.set_pools(LAN, make_pool("late", "10.1.0.0/28")).wait(60)
     assert w.ips() == ["10.1.0.0"]
     assert "AddressPoolNotFound" not in w.reasons()
 
 
 def test_pool_that_stays_missing_is_told_after_a_second():
-    w = world(namespace="metallb-system").apply(make_service(pool="never"))
+    w = world().apply(make_service(pool="never"))
     assert w.wait(0.9).reasons() == ["IPAllocated"]
     assert w.wait(0.1).reasons() == ["IPAllocated", "AddressPoolNotFound"]

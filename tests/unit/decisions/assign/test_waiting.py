@@ -2,8 +2,8 @@ import ipaddress
 
 import pytest
 from tests.support.builders import make_key, make_pool, make_pools, make_service
+from tests.support.world import make_engine
 
-from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.assign.waiting import NOTHING, WaitingRoom, Waits
 from ferrolb.decisions.ipam import AddressChange
 from ferrolb.model import IPFamilyPolicy, PoolName
@@ -58,7 +58,7 @@ def test_new_waits_replace_the_old():
 
 
 def test_a_service_that_prefers_dual_stack_waits_for_a_full_pool_of_one_family():
-    engine = Engine()
+    engine = make_engine()
     engine.set_pools(make_pools(make_pool("p", f"{IP}/32")))
     engine.adopt([make_service("holder", status=str(IP))])
     waiting = make_service(

@@ -62,6 +62,17 @@ def test_the_first_node_that_can_serve_is_elected_if_all_know_the_rule(reports, 
     assert elected(*reports) == place
 
 
+@pytest.mark.parametrize(
+    ("sharing", "served", "place"),
+    [("key", "2001:db8::/64", 1), ("key", "10.20.30.0/28", 2), (None, "2001:db8::/64", 2)],
+)
+def test_services_that_share_an_address_avoid_only_its_failed_interface(sharing, served, place):
+    """A sharer without the second address would not move, and two nodes would answer."""
+    reports = Report(failed=(replace(CARD, networks=(ip_network(served),)),)), WELL, WELL
+    service = make_service(status=f"{IP},2001:db8::1", sharing=sharing)
+    assert elected(*reports, service=service) == place
+
+
 def test_a_failed_card_counts_only_for_its_addresses_and_where_it_may_be_used():
     elsewhere = replace(CARD, networks=(ip_network("10.20.30.16/28"),))
     assert elected(Report(failed=(elsewhere,)), WELL, WELL) == 1

@@ -108,6 +108,15 @@ def test_a_freed_address_goes_back_to_its_service_and_to_one_that_asks():
     assert (w.ips("a"), w.apply(make_service(ip="10.0.0.2")).ips()) == (["10.0.0.1"], ["10.0.0.2"])
 
 
+def test_a_shared_address_is_freed_only_by_its_last_service():
+    w = world(reuse_after="10m")
+    w.apply(*(make_service(name, sharing="k", ports=[port]) for name, port in (("a", 1), ("b", 2))))
+    assert w.ips("a") == w.ips("b") == ["10.0.0.1"]
+    assert w.delete("a").engine.cooling.entries() == ()
+    [freed] = w.delete("b").engine.cooling.entries()
+    assert (str(freed.ip), freed.service.name) == ("10.0.0.1", "b")
+
+
 def test_a_replaced_pool_remembers_its_freed_addresses():
     w = world(reuse_after="10m").apply(make_service("a")).delete("a")
     w.set_pools().set_pools(pool(reuse_after="10m"))

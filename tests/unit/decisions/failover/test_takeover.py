@@ -87,6 +87,11 @@ class Node:
             acknowledgement = self.other.on_frame(1, sent.frame, now=self.now)
             self.own.on_frame(1, acknowledgement.frame, now=self.now)
 
+    def withhold(self):
+        """The owner reports that it does not announce an address, as another host may use it."""
+        self.report = replace(self.report, is_withholding=True)
+        self.trust()
+
     def kernel(self):
         """The owner's node answers for its own address."""
         [(_, its_mac, ip)] = self.report.attachments
@@ -179,6 +184,8 @@ STORIES = {
     "support suspect": State.PROBING,
     "support suspect kernel": State.STANDING_IN,
     "support suspect kernel expire": State.PROBING,
+    "support withhold leave": State.OWNER,
+    "support withhold suspect kernel": State.PROBING,
 }
 
 

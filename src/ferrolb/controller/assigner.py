@@ -86,7 +86,6 @@ class Assigner:
     ) -> None:
         self._client = client
         self._options = options
-        self._rights = rights
         self._metrics = metrics
         self._term: Term | None = None
         self.overruled = asyncio.Event()
@@ -94,16 +93,36 @@ class Assigner:
         self._checks = Checks(self.watches.for_assignment(), self._adopt_again)
         # `Checks.losses` at the start of each running pass
         self._passes: dict[tuple[str, str], int] = {}
-        self._engine = self._make_engine()
+        self._engine = Engine(
+            lb_class=options.lb_class,
+            namespace=options.namespace,
+            takeaway_delay_s=TAKEAWAY_DELAY_S,
+        )
         self._decision_logger = DecisionLogger(decisions, self._engine, self.watches.services)
         writer = self._writer = StatusWriter(client, metrics=self._metrics)
-        self._counters = self._make_pool_status(writer)
+        self._counters = PoolStatusReconciler(
+            namespace=options.namespace,
+            pools=self.watches.pools,
+            engine=self._engine,
+            writer=writer,
+        )
         observer = FailureCounter(self._metrics)
         self._service_queue = QueueDriver[tuple[str, str]](
             "services", self._reconcile_service, observer=observer, rank=self._urgency
         )
-        self._recorder = self._make_recorder()
-        self._state = self._make_state(pod)
+        self._recorder = EventRecorder(
+            client,
+            RecorderSettings(component=COMPONENT, instance=options.pod_name),
+            metrics=metrics,
+            turn=self._service_queue.idle,  # addresses first, words later
+        )
+        self._state = OwnState(
+            client,
+            StateIdentity.for_controller(options.namespace),
+            pod=pod,
+            manager="poolReconciler",
+            rights=rights,
+        )
         self._pool_status = QueueDriver("pool status", self._reconcile_counters, observer=observer)
         self._trigger = PoolStatusTrigger(self._pool_status)
         signals = Signals(
@@ -112,80 +131,34 @@ class Assigner:
         self._node_addresses = NodeAddresses(self.watches.nodes, self._engine, signals)
         self._older = OlderSpeakers(client, self.watches, engine=self._engine, signals=signals)
         self._rules = RuleReports(self.watches, self._engine)
-        self._services = self._make_services(writer, signals)
-        self._coverage = self._make_coverage(unannounced)
-        self._reviewer = self._make_reviewer()
-        self._pools = self._make_pools(signals)
-        self._pool_queue = QueueDriver[str]("pools", self._reconcile_pools, observer=observer)
-        self._drivers = (self._pool_queue, self._service_queue, self._pool_status)
-
-    def _make_engine(self) -> Engine:
-        return Engine(
-            lb_class=self._options.lb_class,
-            namespace=self._options.namespace,
-            takeaway_delay_s=TAKEAWAY_DELAY_S,
-        )
-
-    def _make_pool_status(self, writer: StatusWriter) -> PoolStatusReconciler:
-        return PoolStatusReconciler(
-            namespace=self._options.namespace,
-            pools=self.watches.pools,
-            engine=self._engine,
-            writer=writer,
-        )
-
-    def _make_recorder(self) -> EventRecorder:
-        return EventRecorder(
-            self._client,
-            RecorderSettings(component=COMPONENT, instance=self._options.pod_name),
-            metrics=self._metrics,
-            turn=self._service_queue.idle,  # addresses first, words later
-        )
-
-    def _make_state(self, pod: OwnPod) -> OwnState:
-        return OwnState(
-            self._client,
-            StateIdentity.for_controller(self._options.namespace),
-            pod=pod,
-            manager="poolReconciler",
-            rights=self._rights,
-        )
-
-    def _make_services(self, writer: StatusWriter, signals: Signals) -> ServiceReconciler:
-        return ServiceReconciler(
+        self._services = ServiceReconciler(
             services=self.watches.services,
             engine=self._engine,
             writer=writer,
             recorder=self._recorder,
-            metrics=self._metrics,
+            metrics=metrics,
             signals=signals,
             guard=self._writing,
             record=self._decision_logger.on_outcome,
         )
-
-    def _make_coverage(self, unannounced: UnannouncedGauge) -> CoverageReporter:
-        return CoverageReporter(
+        self._coverage = CoverageReporter(
             watches=self.watches,
             recorder=self._recorder,
             view=View(
-                lb_class=self._options.lb_class,
-                ignores_exclude_label=self._options.ignores_exclude_label,
+                lb_class=options.lb_class,
+                ignores_exclude_label=options.ignores_exclude_label,
             ),
             turn=self._service_queue.idle,
-            speakers=Speakers(self._client, namespace=self._options.namespace),
+            speakers=Speakers(client, namespace=options.namespace),
             gauge=unannounced,
         )
-
-    def _make_reviewer(self) -> ConfigurationReviewer:
-        return ConfigurationReviewer(
+        self._reviewer = ConfigurationReviewer(
             self.watches,
             self._recorder,
             on_review=self._coverage.set_review,
             on_remarks=self.reload,
         )
-
-    def _make_pools(self, signals: Signals) -> PoolReconciler:
-        return PoolReconciler(
+        self._pools = PoolReconciler(
             watches=self.watches,
             engine=self._engine,
             report=PoolReport(
@@ -194,10 +167,12 @@ class Assigner:
                 self._reviewer.remarks,
                 self._rules,
             ),
-            metrics=self._metrics,
+            metrics=metrics,
             signals=signals,
             in_force=self._on_pools,
         )
+        self._pool_queue = QueueDriver[str]("pools", self._reconcile_pools, observer=observer)
+        self._drivers = (self._pool_queue, self._service_queue, self._pool_status)
 
     def _on_pools(self, pools: PoolSet) -> None:
         self._coverage.set_pools(pools)

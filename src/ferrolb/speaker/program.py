@@ -71,7 +71,6 @@ if TYPE_CHECKING:
         RequeueAfter,
     )
     from ferrolb.protocols.arp_ndp import Claimed, Found
-    from ferrolb.speaker.layer2.services import Decide
     from ferrolb.speaker.members.membership import Members
     from ferrolb.speaker.options import SpeakerOptions
 
@@ -130,101 +129,81 @@ class _Speaker:
             found=self._on_found,
             stalled=self._on_stalled,
         )
-        self._speakers = speakers = self._make_speakers()
+        self._speakers = speakers = OtherSpeakers(
+            shared,
+            interfaces,
+            changed=self._on_members,
+            wake=self._wake,
+            stood_in=self._on_stand_in,
+        )
         self._first_use = FirstUse(
             interfaces.announcer,
             probe=interfaces.frames.probe,
             is_node=speakers.is_node,
             changed=self._reload,
         )
-        self._deference = self._make_deference()
-        decide = self._make_decision()
-        self._maintenance = self._make_maintenance()
-        self._layer2 = Layer2(
-            shared, interfaces, speakers, decide=decide, changed=self._on_announced
-        )
-        self._bgp = Bgp(
-            shared, interfaces.monitor, speakers, wake_all=self._wake, reload=self._reload
-        )
-        self._facts = self._make_facts()
-        self._connections = self._make_connections() if options.keeps_connections else None
-
-        self._identity = StateIdentity.for_speaker(options.namespace, node=shared.node)
-        self._state = OwnState(
-            client, self._identity, pod=shared.pod, manager="configReconciler", rights=rights
-        )
-        self._configuration = self._make_configuration()
-        self._config_queue = QueueDriver("configuration", self._configure, observer=shared.failures)
-
-    def _make_speakers(self) -> OtherSpeakers:
-        return OtherSpeakers(
-            self._shared,
-            self._interfaces,
-            changed=self._on_members,
-            wake=self._wake,
-            stood_in=self._on_stand_in,
-        )
-
-    def _make_configuration(self) -> ConfigurationReconciler:
-        return ConfigurationReconciler(
-            self._shared,
-            state=self._state,
-            put_in_force=self._on_view,
-            bgp=self._bgp.configuration,
-            file_errors=self._interfaces.file_errors,
-            used_addresses=self._first_use.replaceable,
-        )
-
-    def _make_facts(self) -> Facts:
-        return Facts(
-            self._shared,
-            self._interfaces,
-            speakers=self._speakers,
-            layer2=self._layer2,
-            first_use=self._first_use,
-            bgp=self._bgp,
-        )
-
-    def _make_connections(self) -> Connections:
-        return Connections(
-            self._shared,
-            self._interfaces,
-            self._speakers.members,
-            announced=lambda: (
-                ip for one in self._layer2.services.announced.values() for ip in one.addresses
-            ),
-            routed=self._bgp.routed,
-            changed=lambda: self._config_queue.add(FACTS),
-        )
-
-    def _make_deference(self) -> Deference:
-        return Deference(
-            self._interfaces.announcer,
-            self._interfaces.frames,
-            is_member=self._speakers.is_member,
-            has_api=lambda: reaches_api(self._shared.client),
+        self._deference = Deference(
+            interfaces.announcer,
+            interfaces.frames,
+            is_member=speakers.is_member,
+            has_api=lambda: reaches_api(client),
             wake=self._wake,
         )
-
-    def _make_decision(self) -> Decide:
-        return build_decision(
-            self._shared.node,
-            failover=self._speakers.failover,
+        decide = build_decision(
+            shared.node,
+            failover=speakers.failover,
             first_use=self._first_use,
             deference=self._deference,
-            now=self._shared.now,
-            observe=self._speakers.on_decision,
+            now=shared.now,
+            observe=speakers.on_decision,
         )
-
-    def _make_maintenance(self) -> MaintenanceReporter:
-        shared = self._shared
-        return MaintenanceReporter(
+        self._maintenance = MaintenanceReporter(
             node=shared.node,
             nodes=shared.watches.nodes,
             recorder=shared.recorder,
             decided=shared.decided,
             kept=lambda: {*self._layer2.services.kept(), *self._bgp.announced()},
         )
+        self._layer2 = Layer2(
+            shared, interfaces, speakers, decide=decide, changed=self._on_announced
+        )
+        self._bgp = Bgp(
+            shared, interfaces.monitor, speakers, wake_all=self._wake, reload=self._reload
+        )
+        self._facts = Facts(
+            shared,
+            interfaces,
+            speakers=speakers,
+            layer2=self._layer2,
+            first_use=self._first_use,
+            bgp=self._bgp,
+        )
+        self._connections: Connections | None = None
+        if options.keeps_connections:
+            self._connections = Connections(
+                shared,
+                interfaces,
+                speakers.members,
+                announced=lambda: (
+                    ip for one in self._layer2.services.announced.values() for ip in one.addresses
+                ),
+                routed=self._bgp.routed,
+                changed=lambda: self._config_queue.add(FACTS),
+            )
+
+        self._identity = StateIdentity.for_speaker(options.namespace, node=shared.node)
+        self._state = OwnState(
+            client, self._identity, pod=shared.pod, manager="configReconciler", rights=rights
+        )
+        self._configuration = ConfigurationReconciler(
+            shared,
+            state=self._state,
+            put_in_force=self._on_view,
+            bgp=self._bgp.configuration,
+            file_errors=interfaces.file_errors,
+            used_addresses=self._first_use.replaceable,
+        )
+        self._config_queue = QueueDriver("configuration", self._configure, observer=shared.failures)
 
     async def run(self) -> None:
         """Run until cancelled. Interfaces and gossip end last: they hand the addresses over."""

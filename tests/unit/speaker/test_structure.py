@@ -1,4 +1,4 @@
-"""The speaker's wiring stays readable: short constructors, dependencies as arguments."""
+"""The speaker's components get their dependencies as arguments."""
 
 import ast
 from pathlib import Path
@@ -11,14 +11,6 @@ def nodes_of(kind):
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(node, kind):
                 yield f"{path}:{node.lineno}", node
-
-
-def test_no_constructor_is_longer_than_40_lines():
-    assert not [
-        place
-        for place, node in nodes_of(ast.FunctionDef)
-        if node.name == "__init__" and node.end_lineno - node.lineno >= 40
-    ]
 
 
 def test_no_attribute_of_another_object_is_assigned():

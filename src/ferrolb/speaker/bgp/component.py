@@ -63,9 +63,34 @@ class Bgp:
         self._reload = reload
         self._backend_changed = asyncio.Event()
         self._publish = speakers.publish_sessions
-        self._statuses = self._make_statuses(shared)
-        self._reports = self._make_reports(shared)
-        self._native = self._make_native(shared)
+        self._statuses = ServiceStatusReconciler(
+            node=shared.node,
+            statuses=shared.watches.bgp_statuses,
+            writer=ServiceStatusWriter(
+                shared.client,
+                namespace=options.namespace,
+                metrics=shared.client_metrics,
+                resource=SERVICE_BGP_STATUSES,
+            ),
+            announced=self._peers_of,
+            observer=shared.failures,
+        )
+        self._reports = RouteReports(
+            node=shared.node,
+            metrics=shared.metrics,
+            recorder=shared.recorder,
+            status_changed=self._statuses.touch,
+            is_resumed=lambda key: shared.life.is_resuming and self._statuses.is_reported(key),
+        )
+        self._native = NativeBgp(
+            node=shared.node,
+            listen_port=options.bgp_listen_port,
+            changed=self._on_backend,
+            decided=shared.decided,
+            will_return=self._will_return,
+            record=shared.decision_logger.on_session,
+            has_frr_k8s=lambda: not shared.watches.frr_configurations.is_absent,
+        )
         self.bfd: Final = self._native.bfd
         self._frr = FrrBackend(shared, links, changed=self._on_backend, reload=reload)
         self._backend = self._frr if options.is_frr_k8s else self._native
@@ -81,40 +106,6 @@ class Bgp:
         shared.watches.frr_configurations.subscribe(self._on_frr_configuration)
         follow_bgp(shared.registry, self.sessions)
         follow_bfd(shared.registry, self.bfd.samples)
-
-    def _make_native(self, shared: Shared) -> NativeBgp:
-        return NativeBgp(
-            node=shared.node,
-            listen_port=shared.options.bgp_listen_port,
-            changed=self._on_backend,
-            decided=shared.decided,
-            will_return=self._will_return,
-            record=shared.decision_logger.on_session,
-            has_frr_k8s=lambda: not shared.watches.frr_configurations.is_absent,
-        )
-
-    def _make_statuses(self, shared: Shared) -> ServiceStatusReconciler:
-        return ServiceStatusReconciler(
-            node=shared.node,
-            statuses=shared.watches.bgp_statuses,
-            writer=ServiceStatusWriter(
-                shared.client,
-                namespace=shared.options.namespace,
-                metrics=shared.client_metrics,
-                resource=SERVICE_BGP_STATUSES,
-            ),
-            announced=self._peers_of,
-            observer=shared.failures,
-        )
-
-    def _make_reports(self, shared: Shared) -> RouteReports:
-        return RouteReports(
-            node=shared.node,
-            metrics=shared.metrics,
-            recorder=shared.recorder,
-            status_changed=self._statuses.touch,
-            is_resumed=lambda key: shared.life.is_resuming and self._statuses.is_reported(key),
-        )
 
     def announced(self) -> Iterator[ServiceKey]:
         """Return the Services that this node announces to routers."""

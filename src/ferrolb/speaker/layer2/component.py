@@ -47,9 +47,40 @@ class Layer2:
         self._interfaces = interfaces
         self._speakers = speakers
         self._changed = changed
-        self.services: Final = self._make_services(decide)
-        self._statuses = self._make_statuses()
-        self._unannounced = self._make_unannounced()
+        self.services: Final = ServiceAnnouncer(
+            decide=decide,
+            services=shared.watches.services,
+            endpoints=shared.endpoints,
+            announcer=interfaces.handle,
+            reports=Reports(
+                node=shared.node,
+                metrics=shared.metrics,
+                client_metrics=shared.client_metrics,
+                recorder=shared.recorder,
+                status_changed=self._on_announced,
+                is_resumed=lambda key: shared.life.is_resuming and self._statuses.is_reported(key),
+            ),
+            life=shared.life,
+        )
+        self._statuses = ServiceStatusReconciler(
+            node=shared.node,
+            statuses=shared.watches.l2_statuses,
+            writer=ServiceStatusWriter(
+                shared.client, namespace=shared.options.namespace, metrics=shared.client_metrics
+            ),
+            announced=self._status_of,
+            stand_ins=speakers.stand_ins,
+            shares=self._shares_of,
+            observer=shared.failures,
+        )
+        self._unannounced = UnannouncedReporter(
+            node=shared.node,
+            services=shared.watches.services,
+            endpoints=shared.endpoints,
+            recorder=shared.recorder,
+            turn=shared.decided,
+            list_speakers=None if speakers.members is None else speakers.members.list_pods,
+        )
         self._conflicts = Conflicts(
             node=shared.node,
             announcer=interfaces.announcer,
@@ -73,38 +104,6 @@ class Layer2:
             recorder=shared.recorder,
         )
 
-    def _make_services(self, decide: Decide) -> ServiceAnnouncer:
-        shared = self._shared
-        return ServiceAnnouncer(
-            decide=decide,
-            services=shared.watches.services,
-            endpoints=shared.endpoints,
-            announcer=self._interfaces.handle,
-            reports=Reports(
-                node=shared.node,
-                metrics=shared.metrics,
-                client_metrics=shared.client_metrics,
-                recorder=shared.recorder,
-                status_changed=self._on_announced,
-                is_resumed=lambda key: shared.life.is_resuming and self._statuses.is_reported(key),
-            ),
-            life=shared.life,
-        )
-
-    def _make_statuses(self) -> ServiceStatusReconciler:
-        shared = self._shared
-        return ServiceStatusReconciler(
-            node=shared.node,
-            statuses=shared.watches.l2_statuses,
-            writer=ServiceStatusWriter(
-                shared.client, namespace=shared.options.namespace, metrics=shared.client_metrics
-            ),
-            announced=self._status_of,
-            stand_ins=self._speakers.stand_ins,
-            shares=self._shares_of,
-            observer=shared.failures,
-        )
-
     def _status_of(self, key: ServiceKey) -> InterfaceRule | None:
         """A node that only answers until the elected one does never replaces that one's object.
 
@@ -126,17 +125,6 @@ class Layer2:
         if own is not None:
             shares[self._shared.node] = Share(own.interfaces, own.addresses)
         return shares
-
-    def _make_unannounced(self) -> UnannouncedReporter:
-        shared, members = self._shared, self._speakers.members
-        return UnannouncedReporter(
-            node=shared.node,
-            services=shared.watches.services,
-            endpoints=shared.endpoints,
-            recorder=shared.recorder,
-            turn=shared.decided,
-            list_speakers=None if members is None else members.list_pods,
-        )
 
     async def run(self) -> None:
         """Keep events and ServiceL2Status objects true, until cancelled."""

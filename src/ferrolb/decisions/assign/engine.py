@@ -59,7 +59,9 @@ class Engine:
             namespace: where pools are looked for. With it events say more than MetalLB's:
                 causes, remarks, and where to look.
             takeaway_delay_s: how long configuration, or the other Services at an address, must
-                have been against a Service before it loses the address. 0: not at all.
+                have been against a Service before it loses the address. The controller passes
+                `TAKEAWAY_DELAY_S`. 0 is for diagnostics, which want the result of one pass; it
+                also removes another load balancer's address without a replacement.
         """
         self._lb_class = lb_class
         self._namespace = namespace

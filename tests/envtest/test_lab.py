@@ -16,6 +16,7 @@ import pytest
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import FAILOVER_S, LabCluster, assert_kept, real_options
 from tests.support.lab_judge import PatientJudge
+from tests.support.repetitions import variants
 
 from ferrolb.sandbox.lab import ApiKind, Lab, ProxyKind
 
@@ -377,8 +378,7 @@ def test_frozen_api_server_is_silent_until_thawed_and_comes_back_if_killed_meanw
 
 @pytest.mark.parametrize(
     ("api", "kube_proxy"),
-    [(ApiKind.DEV, ProxyKind.REAL), (ApiKind.REAL, ProxyKind.OWN)],
-    ids=["dev-with-kube-proxy", "real-with-own-proxy"],
+    variants((ApiKind.REAL, ProxyKind.OWN), long=[(ApiKind.DEV, ProxyKind.REAL)]),
 )
 def test_either_api_server_goes_with_either_proxy(tmp_path, api, kube_proxy):
     ip = "192.168.100.1"

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 from tests.envtest.program import GONE_S, PROGRAMS, running
 from tests.support.cluster import DEADLINE_S, wait_until
+from tests.support.repetitions import variants
 
 from ferrolb.sandbox.envtest import find_binaries
 
@@ -50,7 +51,7 @@ def test_kubeconfig_is_private_and_works_once_the_line_is_out(tmp_path):
 
 
 @alone
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+@pytest.mark.parametrize("number", variants(signal.SIGTERM, long=[signal.SIGINT]))
 def test_a_signal_ends_it_in_time_with_watches_open(tmp_path, number):
     with running(tmp_path) as program:
         program.wait_ready()
@@ -75,7 +76,7 @@ def test_nothing_outlives_a_killed_program(tmp_path):
         assert program.wait_gone() < GONE_S
 
 
-@pytest.mark.parametrize("name", [*PROGRAMS, "janitor"])
+@pytest.mark.parametrize("name", variants(PROGRAMS[0], "janitor", long=PROGRAMS[1:]))
 def test_the_end_of_one_child_is_the_end_of_all(tmp_path, name):
     with running(tmp_path) as program:
         program.wait_ready()
@@ -91,7 +92,7 @@ def test_the_end_of_one_child_is_the_end_of_all(tmp_path, name):
 
 
 @alone
-@pytest.mark.parametrize("moment_s", [0.1, 0.3, 0.5, 0.7, 1.0, 1.5, 2.5])
+@pytest.mark.parametrize("moment_s", variants(0.3, 1.5, long=[0.1, 0.5, 0.7, 1.0, 2.5]))
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_nothing_outlives_a_start_that_is_broken_off(tmp_path, moment_s, number):
     with running(tmp_path) as program:

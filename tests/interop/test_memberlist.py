@@ -20,12 +20,15 @@ from tests.peers.gossip import (
     new_segment,
     wait_for_members,
 )
+from tests.support.repetitions import variants
 
 ENCRYPTED = "-secret=AAECAwQFBgcICQoLDA0ODw"
 """Any, of the form that the controller makes; gossip is encrypted wherever it is given."""
 
 LONG = "-secret=0123456789abcdef0123456789abcdef and more"
 """Longer than the key that is made of it."""
+
+ANY_IPV4 = "0.0.0.0"  # noqa: S104 - what a test is about
 
 CRASH_MIN_S = 4.0
 CRASH_MAX_S = 10.0
@@ -84,8 +87,10 @@ def test_each_joins_the_other(
     }
 
 
-@pytest.mark.parametrize("is_ipv6", [False, True], ids=["ipv4", "ipv6"])
-@pytest.mark.parametrize("listen", ["0.0.0.0", "::"])  # noqa: S104 - what it is about
+@pytest.mark.parametrize(
+    ("listen", "is_ipv6"),
+    variants((ANY_IPV4, True), ("::", False), long=[(ANY_IPV4, False), ("::", True)]),
+)
 def test_members_that_listen_on_every_interface_are_joined_and_join(
     segment: Segment, is_ipv6: bool, listen: str
 ) -> None:
@@ -127,6 +132,7 @@ def test_another_key_is_refused_both_ways(
     assert ours.status()["drops"]
 
 
+@pytest.mark.alone
 def test_leaving_is_seen_within_a_second(segment: Segment) -> None:
     peers = _cluster(segment, "go", "ours", "go", "ours", "go")
     for leaver in (peers[0], peers[1]):

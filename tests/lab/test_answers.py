@@ -2,8 +2,9 @@
 
 A request that fails has a finding that names its fault, or the manual lists the cause as one that
 the cluster cannot know. A healthy Service has no finding. After a pasted remedy the request
-succeeds, also while any one node is down. The long profile has more pairs, and also waits for the
-finding to end after each repair. `-k` runs only the selected trials; `-s` shows the counts.
+succeeds, also while any one node is down. The long profile has more pairs, lets nodes fail after
+faults of the whole cluster too, and waits for the finding to end after each repair.
+`-k` runs only the selected trials; `-s` shows the counts.
 """
 
 import base64
@@ -52,7 +53,7 @@ def with_faults(*faults: Fault) -> Trial:
 
 ALONE = [with_faults(one) for one in FAULTS]
 PAIRS = [
-    with_faults(*pair) for pair in random.Random(1).sample(possible_pairs(), 80 if IS_LONG else 8)
+    with_faults(*pair) for pair in random.Random(1).sample(possible_pairs(), 80 if IS_LONG else 2)
 ]
 SOUND = [Trial(name=name, given=given) for name, given in HEALTHY.items()]
 AS_INTENDED = [
@@ -77,7 +78,7 @@ def rounds(wanted: list[Trial]) -> Iterator[tuple[list[Trial], bool]]:
             yield [Trial(name="bystander"), *faulty[first : first + _AT_ONCE]], True
     for one in exclusive:
         bystanders = [Trial(name="bystander")] * all(each.has_bystander for each in one.faults)
-        yield [*bystanders, one], one.has_remedy
+        yield [*bystanders, one], one.has_remedy and IS_LONG
     for state in INTENDED:
         if some := [one for one in intended if state in one.given]:
             yield some, False

@@ -10,6 +10,7 @@ import pytest
 from tests.support.cluster import pool, wait_until
 from tests.support.lab_cluster import lab_options
 from tests.support.lab_router import FAR, N1, ROUTER, RoutedCluster, web
+from tests.support.repetitions import variants
 from tests.support.routing import bfd_object, bgp_ad, peer_object
 
 from ferrolb.sandbox.lab import Lab, ProxyKind
@@ -71,7 +72,7 @@ def metrics(cluster):
 
 
 @pytest.mark.rule("BFD-4", "BFD-5")
-@pytest.mark.parametrize("removed", [LEFT, FRR_K8S], ids=lambda one: one["kind"])
+@pytest.mark.parametrize("removed", variants(LEFT, long=[FRR_K8S]), ids=lambda one: one["kind"])
 def test_bfd_leaves_its_port_to_another_daemon_until_metallbs_frr_is_removed(
     removed, tmp_path_factory
 ):

@@ -20,6 +20,7 @@ from tests.peers.bgp_routers import Bird, Frr
 from tests.support.cluster import pool, service, wait_until
 from tests.support.lab_cluster import lab_options
 from tests.support.lab_router import FAR, N1, N2, ROUTER, RoutedCluster, web
+from tests.support.repetitions import variants
 from tests.support.routing import bfd_object, bgp_ad, peer_object
 
 from ferrolb.sandbox.lab import Lab
@@ -161,7 +162,7 @@ class Network(RoutedCluster):
         assert [line for line in ours if "Deleted" in line or line.count("via") != 2] == []
 
 
-@pytest.fixture(scope="module", params=["frr", "bird"])
+@pytest.fixture(scope="module", params=variants("frr", long=["bird"]))
 def lab(request: Any, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Network]:
     folder = tmp_path_factory.mktemp("lab")
     with Lab.up(lab_options(name="restart", root=folder, nodes=2)) as up:

@@ -8,6 +8,7 @@ import pytest
 from tests.support.cluster import pool, wait_until
 from tests.support.lab_cluster import LabCluster, lab_options
 from tests.support.lab_router import FAR, N1, N2, ROUTER, web
+from tests.support.repetitions import variants
 from tests.support.routing import bgp_ad, peer_object
 
 from ferrolb.sandbox.demo.routers import _ROUTERS, ASN, HOST, NODES_ASN, Router
@@ -46,7 +47,8 @@ TABLES = {
 }
 
 
-@pytest.mark.parametrize("router", [*_ROUTERS, GOBGP], ids=lambda one: one.name)
+# `test_manual` has the others
+@pytest.mark.parametrize("router", variants(GOBGP, long=_ROUTERS), ids=lambda one: one.name)
 def test_routes_come_and_go_and_outlive_no_speaker(
     router: Router, tmp_path_factory: pytest.TempPathFactory
 ) -> None:

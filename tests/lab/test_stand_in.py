@@ -127,6 +127,7 @@ def cluster(tmp_path_factory):
         yield up
 
 
+@pytest.mark.alone
 def test_the_address_moves_when_the_grace_is_over(tmp_path_factory):
     """It comes first, so that its lab has ended when the other one starts."""
     with running(tmp_path_factory.mktemp("lab"), f"--restart-grace={SHORT_GRACE_S}s") as cluster:
@@ -167,6 +168,7 @@ def test_new_clients_reach_the_node_of_a_killed_speaker(cluster):
 
 
 @pytest.mark.parametrize("end", ["port-down", "kubelet", "cordon"])
+@pytest.mark.alone
 def test_the_address_leaves_a_node_that_goes_down_after_its_speaker(cluster, end):
     owner = cluster.owner()
     with cluster.absent("stop", owner) as others, ExitStack() as undo:
@@ -222,6 +224,7 @@ def test_with_failback_never_an_address_stays_until_the_annotation_says_otherwis
     annotate("immediate")
 
 
+@pytest.mark.alone
 def test_behind_a_switch_that_drops_such_answers_the_address_moves_at_once(cluster):
     """The filter compares the sender's MAC address in ARP with the frame's."""
     macs = [node.mac for node in cluster.lab.status().nodes]

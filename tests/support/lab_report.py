@@ -61,7 +61,7 @@ def frame_lines(sightings: list[Sighting]) -> list[str]:
     runs: list[list[Sighting]] = []
     latest: dict[object, list[Sighting]] = {}
     for frame in sorted(sightings, key=lambda frame: frame.t):
-        key = (frame.node, frame.kind, frame.ip, frame.mac)
+        key = (frame.node, frame.kind, frame.ip, frame.mac, frame.stand_in)
         if key not in latest or frame.t - latest[key][-1].t > _RUN_GAP_S:
             latest[key] = []
             runs.append(latest[key])
@@ -70,6 +70,7 @@ def frame_lines(sightings: list[Sighting]) -> list[str]:
     return [
         f"{zero + timedelta(seconds=first.t):%T.%f} ({first.t:.3f}) {first.node} {first.kind} "
         f"{first.ip} {first.mac.hex(':')}"
+        + (f", sent by {first.stand_in}" if first.stand_in else "")
         + (f", {len(rest)} more in {rest[-1].t - first.t:.3f} s" if rest else "")
         for first, *rest in runs
     ]

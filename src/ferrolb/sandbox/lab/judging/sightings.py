@@ -28,6 +28,8 @@ class Sighting:
     kind: Kind
     ip: IPAddress
     mac: MacAddress
+    stand_in: NodeName | None = None
+    """Whose port an answer came in through, if it names another node."""
 
     def to_json(self) -> JsonObject:
         """Return it as a JSON object."""
@@ -37,6 +39,7 @@ class Sighting:
             "kind": str(self.kind),
             "ip": str(self.ip),
             "mac": self.mac.hex(":"),
+            "stand_in": self.stand_in,
         }
 
     @classmethod
@@ -48,6 +51,7 @@ class Sighting:
             kind=Kind(str(value["kind"])),
             ip=ip_address(str(value["ip"])),
             mac=MacAddress(bytes.fromhex(str(value["mac"]).replace(":", ""))),
+            stand_in=NodeName(str(value["stand_in"])) if value.get("stand_in") else None,
         )
 
 
@@ -70,7 +74,8 @@ class SightingLog:
             if not any(one.ip.version == p.version and one.ip in p for p in self.prefixes):
                 continue
             named = self.nodes.get(one.mac, node) if one.kind.is_answer else node
-            self._kept.append(Sighting(now, named, one.kind, one.ip, one.mac))
+            stand_in = None if named == node else node
+            self._kept.append(Sighting(now, named, one.kind, one.ip, one.mac, stand_in))
             if len(self._kept) > self.limit:
                 self.blind_until(self._kept.popleft().t)
 

@@ -52,3 +52,11 @@ def test_a_sighting_survives_its_way_over_the_socket():
     for ip, kind in ((V4, Kind.GRATUITOUS_REQUEST), (V6, Kind.NA_SOLICITED)):
         one = Sighting(1.25, N1, kind, ip, MAC)
         assert Sighting.from_json(one.to_json()) == one
+
+
+def test_an_answer_counts_for_the_node_that_it_names_and_shows_who_sent_it():
+    seen = log(nodes={MAC: N1})
+    seen.add(N1, say(V4), now=1.0)
+    seen.add(N2, say(V4), now=2.0)
+    read = [Sighting.from_json(frame.to_json()) for frame in seen.since(0.0)]
+    assert [(frame.node, frame.stand_in) for frame in read] == [(N1, None), (N1, N2)]

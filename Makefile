@@ -26,7 +26,7 @@ TOOLS := tests/tools tests/contract tests/image
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
 
-.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
+.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -146,6 +146,14 @@ check: $(STAMP) ## format, lint, import contracts, types, generated files, links
 soak: $(STAMP) ## random faults in clusters that exist in memory only, for ten minutes; ARGS="--seconds 60"
 	@$(BIN)/python -m tests.support.failover_soak $(ARGS)
 
+mutate: $(STAMP) build/mutmut/.set-up ## which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
+	@PYTHONPATH="$(CURDIR)/build/mutmut" $(BIN)/python scripts/mutate.py $(ARGS)
+
+build/mutmut/.set-up: requirements/mutate.txt | $(STAMP)
+	rm -rf $(@D)
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
+	@touch $@
+
 bench: $(STAMP) ## measure for about two hours, and write docs/benchmarks.md; resumes if restarted
 	@$(IN_VENV) $(BIN)/python -m bench $(ARGS)
 
@@ -202,6 +210,8 @@ lock: ## resolve the dependencies again into requirements/ (needs uv)
 	  --constraint requirements/dev.txt --no-emit-package ferrolb pyproject.toml -o requirements/run.txt
 	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
 	  --constraint requirements/dev.txt requirements/browser.in -o requirements/browser.txt
+	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
+	  --constraint requirements/dev.txt requirements/mutate.in -o requirements/mutate.txt
 	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
 	  requirements/site.in -o requirements/site.txt
 

@@ -150,7 +150,7 @@ mutate: $(STAMP) build/mutmut/.set-up ## which broken rules the quick tests miss
 	@PYTHONPATH="$(CURDIR)/build/mutmut" $(BIN)/python scripts/mutate.py $(ARGS)
 
 build/mutmut/.set-up: requirements/mutate.txt | $(STAMP)
-	rm -rf $(@D)
+	rm -rf $(@D) build/mutate
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
 	@touch $@
 

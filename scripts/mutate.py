@@ -26,7 +26,6 @@ from mutmut.stats import status_by_exit_code
 from mutmut.utils.file_utils import copy_src_dir
 
 ROOT = Path(__file__).resolve().parent.parent
-COPY = ROOT / "build" / "mutate"
 
 
 @dataclass(frozen=True)
@@ -66,17 +65,24 @@ SCOPES = {
 }
 
 
-def copy_project(scope: Scope) -> None:
-    """Make a fresh copy of code and tests, with mutmut's settings for this scope."""
-    shutil.rmtree(COPY, ignore_errors=True)
+def copy_project(scope: Scope, copy: Path) -> None:
+    """Copy code and tests, with mutmut's settings for this scope.
+
+    Of an earlier run only the mutants stay: they take a minute to make, and mutmut renews those of
+    changed files.
+    """
+    for folder in ("src", "tests", "mutants/tests"):
+        shutil.rmtree(copy / folder, ignore_errors=True)
+    (copy / "mutants" / "mutmut-stats.json").unlink(missing_ok=True)
     for folder in ("src", "tests"):
-        shutil.copytree(ROOT / folder, COPY / folder, ignore=shutil.ignore_patterns("__pycache__"))
+        shutil.copytree(ROOT / folder, copy / folder, ignore=shutil.ignore_patterns("__pycache__"))
     tests = [path for pattern in scope.tests for path in sorted(ROOT.glob(f"tests/{pattern}"))]
     settings = {
         "source_paths": ["src"],
         "only_mutate": [f"src/ferrolb/{package}/*" for package in scope.packages],
         "pytest_add_cli_args_test_selection": [str(path.relative_to(ROOT)) for path in tests],
-        "pytest_add_cli_args": ["--tb=no", "-p", "no:cacheprovider"],
+        # The test of a thousand Services would take a third of each survivor's time.
+        "pytest_add_cli_args": ["--tb=no", "-p", "no:cacheprovider", "-k", "not a_thousand"],
         "use_git_change_detection": False,
         # A mutant counts as endless after (the usual time of its tests + constant) * multiplier.
         "timeout_constant": 3,
@@ -84,7 +90,7 @@ def copy_project(scope: Scope) -> None:
     }
     lines = [f"{name} = {json.dumps(value)}" for name, value in settings.items()]
     project = (ROOT / "pyproject.toml").read_text(encoding="utf-8")
-    (COPY / "pyproject.toml").write_text("\n".join([project, "[tool.mutmut]", *lines]), "utf-8")
+    (copy / "pyproject.toml").write_text("\n".join([project, "[tool.mutmut]", *lines]), "utf-8")
 
 
 def read_verdicts() -> dict[str, str]:
@@ -99,10 +105,11 @@ def draw(names: list[str], seed: int, size: int) -> list[str]:
     return sorted(ranked[:size])
 
 
-def mutate(scope: Scope, args: argparse.Namespace) -> str:
+def mutate(scope: Scope, copy: Path, args: argparse.Namespace) -> str:
     """Test a sample of one scope, print each mutant that no test failed for, return the score."""
-    copy_project(scope)
-    os.chdir(COPY)
+    copy_project(scope, copy)
+    os.chdir(copy)
+    reset_config()
     with Path(os.devnull).open("w", encoding="utf-8") as null, contextlib.redirect_stdout(null):
         copy_src_dir()
         create_mutants(args.jobs)
@@ -112,7 +119,7 @@ def mutate(scope: Scope, args: argparse.Namespace) -> str:
     sample = draw(names, args.seed, args.size or scope.size)
 
     # mutmut stops unless the tests pass without a mutant, and fail if all mutated code raises.
-    log = COPY / "mutmut.log"
+    log = copy / "mutmut.log"
     say(f"testing {len(sample)} of {len(names)} mutants; progress is in {log.relative_to(ROOT)}")
     command = [sys.executable, "-c", "from mutmut.__main__ import cli; cli()", "run"]
     command += ["--max-children", str(args.jobs), *sample]
@@ -147,9 +154,8 @@ def main() -> None:
     if args.jobs < 1 or (args.size is not None and args.size < 1):
         parser.error("--size and --jobs must be at least 1")
     for name in [args.package] if args.package else SCOPES:
-        os.chdir(ROOT)
-        reset_config()
-        say(f"\n{name}, seed {args.seed}: {mutate(SCOPES[name], args)}")
+        score = mutate(SCOPES[name], ROOT / "build" / "mutate" / name, args)
+        say(f"\n{name}, seed {args.seed}: {score}")
 
 
 if __name__ == "__main__":

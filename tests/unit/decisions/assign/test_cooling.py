@@ -70,6 +70,7 @@ def test_after_its_time_an_address_is_no_longer_its_services():
     ("reuse_after", "seconds", "address"),
     [
         (None, 0, "10.0.0.1"),
+        ("1s", 0, "10.0.0.2"),
         ("10s", 9, "10.0.0.2"),
         ("10s", 10, "10.0.0.1"),
         ("120s", 119, "10.0.0.2"),
@@ -108,3 +109,7 @@ def test_beyond_the_limit_the_oldest_address_is_forgotten(monkeypatch):
     assert w.engine.cooling.entries() == (freed(2, at=2), freed(3, at=3))
     assert w.engine.cooling.of(make_key("svc")) == (ip_address("10.0.0.2"), ip_address("10.0.0.3"))
     assert next_address(w) == "10.0.0.1"
+
+
+def test_without_the_annotation_nothing_is_left_to_save():
+    assert after_release().set_pools(pool(None)).engine.cooling.entries() == ()

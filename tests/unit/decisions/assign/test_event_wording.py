@@ -8,6 +8,7 @@ from tests.support.builders import make_key, make_pool, make_pools, make_service
 from tests.support.pool_rules import several
 from tests.support.world import World
 
+from ferrolb.decisions.config import explain_address
 from ferrolb.model import (
     MAX_ADDRESS_COUNT,
     IPFamilyPolicy,
@@ -223,6 +224,11 @@ def test_one_of_several_addresses_is_exchanged():
     ]
 
 
+def test_a_service_stops_asking_for_several_addresses():
+    w = world().apply(several(count=2)).forget_history()
+    assert w.apply(make_service()).told() == ['Normal IPReleased Released IP ["10.0.0.1"]']
+
+
 def test_all_of_several_addresses_are_exchanged():
     w = world().apply(several(addresses="10.0.0.1,10.0.0.2")).forget_history()
     assert w.apply(several(addresses="10.0.0.3,10.0.0.4")).told() == [
@@ -329,3 +335,8 @@ def test_a_request_that_cannot_be_read(service, error):
     assert (kept.reason, kept.explanation) == (Reason.BAD_REQUEST, message)
     assert kept.text
     assert error.replace(OLD_IPS, IPS).startswith(kept.text.replace(OLD_IPS, IPS))
+
+
+def test_a_mistyped_address_in_a_list_is_explained():
+    (told,) = world().apply(several(addresses="10.0.0.1,10.0.0.256")).told()
+    assert told == f'{FAILED}invalid {LIST}: "10.0.0.256": {explain_address("10.0.0.256")}'

@@ -209,3 +209,23 @@ def test_a_service_made_again_may_have_its_address_replaced_again(monkeypatch):
     w = report(report(world().apply(make_service()), "10.0.0.0"), "10.0.0.1")
     assert w.ips() == ["10.0.0.1"]
     assert report(w.delete("svc").apply(make_service()), "10.0.0.2").ips() == ["10.0.0.3"]
+
+
+def test_a_service_that_waits_for_adoption_is_woken_by_any_change_of_pools():
+    engine = make_engine()
+    engine.set_pools(make_pools())
+    engine.converge(make_service())
+    assert engine.set_pools(make_pools(LAN)) == {KEY}
+
+
+def test_an_address_that_another_balancer_writes_before_our_write_lands_is_theirs():
+    w = world()
+    w.put(make_service())
+    w.step(KEY, is_lost=True)
+    assert other_balancer(w, "10.0.0.0", 5).ips() == ["10.0.0.1"]
+
+
+def test_a_served_service_is_not_warned_again_at_each_edit():
+    service = replace(make_service(), legacy_pool_mark="old")
+    w = world().apply(replace(service, resource_version="5")).forget_history()
+    assert w.apply(replace(service, resource_version="6")).told() == []

@@ -1,11 +1,14 @@
 """Services with several addresses, in pools that are too small, limited, or split."""
 
+from dataclasses import replace
+from ipaddress import ip_address
+
 import pytest
 from tests.support.builders import make_key, make_pool, make_service
 from tests.support.pool_rules import ruled_pool, several
 from tests.support.world import World
 
-from ferrolb.model import MAX_ADDRESS_COUNT, IPFamilyPolicy, Reason
+from ferrolb.model import MAX_ADDRESS_COUNT, IPFamilyPolicy, MacAddress, Reason
 
 DUAL = {"cluster_ips": "10.96.0.1,fd00::1", "policy": IPFamilyPolicy.REQUIRE_DUAL_STACK}
 PREFER = {**DUAL, "policy": IPFamilyPolicy.PREFER_DUAL_STACK}
@@ -127,3 +130,25 @@ def test_a_breach_names_pool_rule_and_services(rules, what):
     expected = [] if what is None else [("p", (make_key("a"), make_key("b")))]
     assert [(one.pool, one.services) for one in breaches] == expected
     assert all(f"these Services keep {what}, and" in one.text for one in breaches)
+
+
+def test_a_full_pool_for_the_services_class_is_called_full():
+    w = World(lb_class="ours").set_pools(ruled_pool("p", "10.0.0.1/32", classes="ours"))
+    lack = w.apply(several(count=2, lb_class="ours")).last().verdict.shortfall
+    assert lack.reason is Reason.NO_FREE_ADDRESS
+
+
+def test_an_address_that_is_kept_for_now_breaks_no_rule_about_classes():
+    pool = ruled_pool("p", "10.0.0.0/24", classes="ours")
+    w = World(lb_class="ours").set_pools(pool).apply(make_service(lb_class="ours"))
+    w.set_pools(replace(pool, allocation=make_pool(namespaces=["other"]).allocation))
+    assert (w.last().verdict.reason, w.engine.breaches()) == (Reason.KEPT_FOR_NOW, ())
+
+
+@pytest.mark.parametrize("rules", [{}, {"max_per_namespace": "2"}])
+def test_a_service_without_ports_does_not_share_an_address_with_itself(rules):
+    w = World().set_pools(ruled_pool("p", "10.0.0.0/24", **rules))
+    w.apply(make_service(sharing="k", ports=[]))
+    w.queue |= w.engine.set_host(ip_address("10.0.0.0"), MacAddress(b"\x02\0\0\0\0\xbb"))
+    assert w.run().ips() == ["10.0.0.1"]
+    assert w.apply(several(count=2, sharing="k", ports=[])).ips() == ["10.0.0.1", "10.0.0.2"]

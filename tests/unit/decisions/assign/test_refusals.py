@@ -326,3 +326,32 @@ def test_a_success_says_why_it_was_this_pool():
     verdict = w.rerun().last().verdict
     assert (verdict.reason, verdict.text, verdict.explanation) == (Reason.KEPT, "", "")
     assert verdicts_of(verdict) == [("p", Reason.KEPT, "holds the address already")]
+
+
+@pytest.mark.parametrize(
+    ("ranges", "policy", "reason", "text"),
+    [
+        (
+            [RANGE, "fd01::/126"],
+            IPFamilyPolicy.SINGLE_STACK,
+            Reason.FAMILY_MISMATCH,
+            "ipFamilyPolicy asks for one family",
+        ),
+        (
+            [RANGE],
+            IPFamilyPolicy.REQUIRE_DUAL_STACK,
+            Reason.NO_ADDRESS_OF_FAMILY,
+            "has no IPv6 addresses",
+        ),
+        (
+            [ONE, "fd01::1/128"],
+            IPFamilyPolicy.REQUIRE_DUAL_STACK,
+            Reason.NO_FREE_ADDRESS,
+            "no free IPv4 or IPv6 address",
+        ),
+    ],
+)
+def test_what_a_pool_lacks_for_two_cluster_ips(ranges, policy, reason, text):
+    w = World().set_pools(make_pool("p", *ranges)).apply(make_service("a", **DUAL))
+    w.apply(make_service(cluster_ips=DUAL["cluster_ips"], policy=policy))
+    assert verdicts_of(w.last().verdict) == [("p", reason, text)]

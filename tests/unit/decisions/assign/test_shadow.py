@@ -48,6 +48,7 @@ def test_addresses_count_as_taken_for_one_trial_only():
     engine = started(Shadow())
     assert engine.trial(make_service(), without=[A, B]).addresses == (C,)
     assert engine.trial(make_service(ip=str(A)), without=[A]).reason is Reason.ADDRESS_IN_USE
+    assert engine.other_uses(KEY, [A, B]) == []
     assert engine.trial(make_service()).addresses == (A,)
 
 

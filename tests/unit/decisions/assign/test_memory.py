@@ -229,3 +229,11 @@ def test_a_served_service_is_not_warned_again_at_each_edit():
     service = replace(make_service(), legacy_pool_mark="old")
     w = world().apply(replace(service, resource_version="5")).forget_history()
     assert w.apply(replace(service, resource_version="6")).told() == []
+
+
+def test_a_new_adoption_keeps_others_from_an_address_whose_write_may_still_land():
+    w = world()
+    w.put(make_service())
+    w.step(KEY, is_lost=True)
+    w.engine.adopt([make_service(status="10.0.0.5", from_pool="lan")])
+    assert w.engine.converge(make_service("next")).addresses == (ip_address("10.0.0.1"),)

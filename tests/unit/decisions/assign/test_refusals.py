@@ -355,3 +355,11 @@ def test_what_a_pool_lacks_for_two_cluster_ips(ranges, policy, reason, text):
     w = World().set_pools(make_pool("p", *ranges)).apply(make_service("a", **DUAL))
     w.apply(make_service(cluster_ips=DUAL["cluster_ips"], policy=policy))
     assert verdicts_of(w.last().verdict) == [("p", reason, text)]
+
+
+@pytest.mark.parametrize(
+    "fields", [{"ip": "10.0.0.1"}, {"ips": "10.0.0.1"}, {"addresses": "10.0.0.1"}]
+)
+def test_each_way_to_name_an_address_must_agree_with_the_named_pool(fields):
+    w = World().set_pools(make_pool("p", RANGE), make_pool("q", "10.1.0.0/24"))
+    assert w.apply(several(pool="q", **fields)).last().verdict.reason is Reason.NOT_REQUESTED

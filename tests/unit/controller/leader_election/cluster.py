@@ -3,6 +3,7 @@
 import asyncio
 import functools
 import json
+from collections import Counter
 from contextlib import asynccontextmanager, suppress
 from ipaddress import ip_address
 from itertools import pairwise
@@ -43,20 +44,34 @@ MOMENT_S = 0.05
 """Enough for a few requests, and much less than any timer of the election."""
 
 
+def _forbid_spinning(loop):
+    """A loop without a pause stops the virtual clock, so that no time-out would end it."""
+    read_clock, readings = loop.time, Counter[float]()
+
+    def time():
+        at = read_clock()
+        readings[at] += 1
+        assert readings[at] != 10_000, "the controller loops without a pause"
+        return at
+
+    loop.time = time
+
+
 def in_virtual_time(test):
-    """Run an async test. It fails if it waits for an hour, or if one of its tasks raises."""
+    """Run an async test. It fails if it waits for ten minutes, or if one of its tasks raises."""
 
     async def limited(*args, **kwargs):
-        tasks, failures = [], []
+        loop, tasks, failures = asyncio.get_running_loop(), [], []
 
         def make_task(loop, coroutine, **options):
             # kept: the garbage collector would destroy the held requests of a crashed controller
             tasks.append(asyncio.Task(coroutine, loop=loop, **options))
             return tasks[-1]
 
-        asyncio.get_running_loop().set_task_factory(make_task)
-        asyncio.get_running_loop().set_exception_handler(lambda _, what: failures.append(what))
-        async with asyncio.timeout(3600):
+        loop.set_task_factory(make_task)
+        loop.set_exception_handler(lambda _, what: failures.append(what))
+        _forbid_spinning(loop)
+        async with asyncio.timeout(600):
             await test(*args, **kwargs)
         assert not failures, failures
 
@@ -256,6 +271,7 @@ class Link:
         right: Any = right_of(method, path, {"watch": "true"} if verb == "watch" else {})
         request = Request(now(), verb, right.resource.partition("/")[0], right.name, is_fence)
         self.requests.append(request)
+        assert len(self.requests) < 1000, "the controller repeats a request without a pause"
         error = self.fails(request)
         if self.forbidden & {request.plural, (verb, request.plural)}:
             error = ForbiddenError(f"no {request.plural}", code=403)

@@ -237,6 +237,18 @@ async def test_a_leader_answers_a_harmless_edit_by_a_renewal_and_keeps_its_term(
 
 
 @in_virtual_time
+async def test_a_leader_that_could_not_read_a_change_reads_again_before_it_writes():
+    api = Server()
+    leader = await leader_of(api)
+    leader.link.fails, began = outage, now()
+    api.edit_lease(OTHER)
+    await settle()
+    leader.link.fails = never
+    await asyncio.sleep(2)
+    assert (leader.link.verbs(since=began), leader.term) == (["get", "get"], None)
+
+
+@in_virtual_time
 async def test_a_deleted_lease_is_created_again_by_its_leader_within_the_term():
     api = Server()
     leader, standby = await leader_of(api), await standby_of(api)

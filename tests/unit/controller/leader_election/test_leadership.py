@@ -1,12 +1,14 @@
 """Lease, Secret or no election: which the roles lead to, and what a controller reports."""
 
 import asyncio
+from typing import Any
 
 import pytest
 from structlog.testing import capture_logs
 from tests.unit.controller.leader_election.cluster import (
     LEASE,
     OWN,
+    Link,
     Replica,
     Server,
     about,
@@ -22,10 +24,13 @@ from tests.unit.controller.leader_election.cluster import (
     warnings,
 )
 
+from ferrolb.controller.leader_election.candidate import Candidate
 from ferrolb.controller.leader_election.leadership import lease_name
+from ferrolb.controller.leader_election.lease_store import LeaseStore
 from ferrolb.model import EventNote, EventType
 from ferrolb.platform.clock import now
 from ferrolb.platform.kube import (
+    LEASES,
     BadRequestError,
     ForbiddenError,
     InvalidError,
@@ -383,3 +388,14 @@ async def test_a_write_that_waits_for_a_refusal_fails_when_the_controller_stops(
     await alone.stop()
     assert await write is not None
     assert not alone.link.sent(to="services")
+
+
+@in_virtual_time
+async def test_a_candidate_that_has_stopped_confirms_no_refusal():
+    link: Any = Link(Server(), forbidden=["leases"])
+    store = LeaseStore(link, LEASES, namespace=OWN, name=LEASE)
+    candidate = Candidate(store, "a", duration_s=15, on_step=lambda: None)
+    task = start(candidate.run())
+    assert await candidate.is_still_refused(since=now())
+    task.cancel()
+    assert not await candidate.is_still_refused(since=now())

@@ -7,7 +7,6 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from structlog.testing import capture_logs
 from tests.fakes.memory_api import merge
 from tests.unit.controller.leader_election.cluster import (
     LEASE,
@@ -208,8 +207,8 @@ async def test_the_watch_reports_a_lost_connection():
 
 
 @in_virtual_time
-async def test_a_watch_that_the_roles_forbid_is_no_failure():
-    with capture_logs() as logs:
-        start(store_on(Link(Server(), forbidden=["leases"])).watch(lambda _: None))
-        await asyncio.sleep(10)
-    assert {line["log_level"] for line in logs} <= {"debug", "info"}
+async def test_a_watch_that_the_roles_forbid_is_not_tried_again_soon():
+    link = Link(Server(), forbidden=["leases"])
+    start(store_on(link).watch(lambda _: None))
+    await asyncio.sleep(25)
+    assert [request.verb for request in link.requests] == ["list"]

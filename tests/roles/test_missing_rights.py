@@ -189,7 +189,10 @@ def test_a_speaker_that_cannot_see_the_others_announces_nothing(installation):
         wait_until("its Pod says so", lambda: '["pods"], verbs: ["list"]' in told(installation))
         assert '"msg": "started"' not in log.read_text()
     wait_until("it is ready", lambda: installation.speaker_readiness(at) == "ok")
-    cluster.kubectl("get", "configurationstates", f"speaker-{at}", "-n", NAMESPACE)
+    wait_until(
+        "it writes its state",
+        lambda: f"speaker-{at}" in cluster.kubectl("get", "configurationstates", "-n", NAMESPACE),
+    )
 
 
 def test_without_the_right_to_write_statuses_a_speaker_announces(installation):

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ferrolb.decisions.config.errors import ConfigRemark
-    from ferrolb.model import Json
+    from ferrolb.model import Json, ObjectRef
 
 POOL_CONDITION: Final = "poolReconcilerValid"
 """Type of the condition of the controller's pool reconciler."""
@@ -235,6 +235,16 @@ def read_conditions(raw: Json) -> tuple[Condition, ...]:
                 message=reader.text(entry.get("message"), "message"),
             )
     return tuple(found.values())
+
+
+def reports_error(state: Json, ref: ObjectRef) -> bool:
+    """Return whether a ConfigurationState object names an error in the object `ref`."""
+    return any(
+        line.startswith((f"{ref} ", f"{ref}:"))
+        for condition in read_conditions(state)
+        if condition.type == FIELD_CONDITION
+        for line in condition.message.splitlines()
+    )
 
 
 def _located(one: ConfigError | ConfigRemark) -> str:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from ferrolb.decisions.announce import View, guests_of
 from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.config import (
+    POOL_KIND,
     SEVERAL_ADDRESSES,
     AcceptedPools,
     ConfigurationObjects,
@@ -18,12 +19,13 @@ from ferrolb.decisions.config import (
     read_facts,
     read_freed,
     read_used_addresses,
+    reports_error,
     review_configuration,
     speakers_without,
 )
 from ferrolb.decisions.election import MARK, fitness_of
 from ferrolb.diagnostics.snapshot.assigning import Assigner
-from ferrolb.model import NodeName
+from ferrolb.model import NodeName, ObjectRef, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,7 +37,7 @@ if TYPE_CHECKING:
 
 
 class Decisions:
-    """What programs that start now would put in force; each part is computed on first use."""
+    """What the programs have in force, as far as the objects tell; computed on first use."""
 
     def __init__(
         self,
@@ -57,7 +59,26 @@ class Decisions:
     @cached_property
     def pools(self) -> PoolConfig:
         """The pools, and their errors."""
-        return self._objects.load_pools(self._accepted_pools, namespaces=self.snapshot.namespaces)
+        accepted = self._accepted_pools or self._pools_of_controller()
+        return self._objects.load_pools(accepted, namespaces=self.snapshot.namespaces)
+
+    def _pools_of_controller(self) -> AcceptedPools | None:
+        """Return the pools in which the controller reports no error, if it reports any.
+
+        Of two pools that overlap, it keeps the one that it had in force first. The objects do not
+        tell which one that is.
+        """
+        state, namespace = self.snapshot.state("controller"), self.snapshot.installation.namespace
+        valid = [
+            pool
+            for pool in self._objects.pools
+            if not reports_error(
+                state, ObjectRef(POOL_KIND, namespace, text_at(pool, "metadata", "name"))
+            )
+        ]
+        if len(valid) == len(self._objects.pools):
+            return None
+        return replace(self._objects, pools=valid).load_pools().accepted
 
     @cached_property
     def advertisements(self) -> AdvertisementConfig:

@@ -214,6 +214,19 @@ def ask(tmp_path):
             [web(annotations={"metallb.io/adress-pool": "lan"})],
         ),
         ("poolInvalid", "ends before it starts", [pool("lan", "192.0.2.20-192.0.2.1")]),
+        (
+            "poolInvalid",
+            'pool "lan" is invalid',
+            [
+                web(ip="", annotations={"metallb.io/address-pool": "lan"}),
+                pool("spare", f"{IP}/32"),
+                state(
+                    "controller",
+                    type="ferrolb.io/fieldsValid",
+                    message=f"IPAddressPool {NAMESPACE}/lan spec.addresses[0]: overlaps",
+                ),
+            ],
+        ),
         ("ipNotAllowed", "in no pool", [web(ip="10.0.0.1")]),
         ("noEndpoint", "app=web", [endpoints()]),
         ("speakerNotRunning", "CrashLoopBackOff", [pod("speaker", waiting="CrashLoopBackOff")]),

@@ -51,7 +51,7 @@ LIBRARIES = {
 }
 """A new one here costs every node of every cluster its memory: measure it first."""
 
-NOT_IN_THE_IMAGE = ("h2", "rich", "sniffio")
+NOT_IN_THE_IMAGE = ("greenlet", "h2", "rich", "sniffio")
 """Development tools bring these along, and our libraries load them where they are installed."""
 
 

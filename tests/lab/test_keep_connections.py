@@ -58,7 +58,13 @@ class Cluster(RoutedCluster):
         preferred = [{"weight": 100, "preference": preference}]
         pools = ["shared", "local"]
         self.apply(advertisement("main", ipAddressPools=pools, preferredNodeSelectors=preferred))
+        # The former node's repeated announcements can pull the client back until it has withdrawn.
+        for other in set(NODES) - {node}:
+            wait_until(f"{other} has withdrawn", lambda other=other: not self.announces(other))
         self.wait_announcer(node)
+
+    def announces(self, node):
+        return bool(re.search(r'metallb_speaker_announced\{.*"layer2"', self.metrics(node)))
 
     def wait_announcer(self, *nodes):
         """Wait until one of these nodes has each address, and the client knows it."""

@@ -26,7 +26,7 @@ TOOLS := tests/tools tests/contract tests/image
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
 
-.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
+.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak soak-ownership bench bench-failover image push publish release hooks schemas deploy docs site lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -145,6 +145,9 @@ check: $(STAMP) ## format, lint, import contracts, types, generated files, links
 
 soak: $(STAMP) ## random faults in clusters that exist in memory only, for ten minutes; ARGS="--seconds 60"
 	@$(BIN)/python -m tests.support.failover_soak $(ARGS)
+
+soak-ownership: $(STAMP) ## pairs of events against decisions/ownership, for ten minutes; ARGS="--speakers 1000"
+	@$(BIN)/python -m tests.support.ownership_pairs $(ARGS)
 
 mutate: $(STAMP) build/mutmut/.set-up ## which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
 	@PYTHONPATH="$(CURDIR)/build/mutmut" $(BIN)/python scripts/mutate.py $(ARGS)

@@ -120,5 +120,7 @@ class L2Advertisement:
     """How long an address stays with an eligible node after a better one has appeared."""
     is_spread: bool = False
     """An address that needs a node gets the one with the fewest."""
+    evens_out: bool = False
+    """With `is_spread`: after `failback_s`, addresses move until the nodes have equally many."""
     is_in_subnet: bool = False
     """Of `nodes`, only those count that are attached to the address's subnet, if any is."""

@@ -11,11 +11,14 @@ from ferrolb.decisions.announce.claims import LateClaims
 from ferrolb.decisions.announce.coverage import explain_unannounced, find_unannounced
 from ferrolb.decisions.announce.decision import (
     Announce,
+    Judgement,
     Occupied,
     Withhold,
     WithholdReason,
     decide,
     is_moved,
+    judge,
+    unfit_reason,
 )
 from ferrolb.decisions.announce.delivery import Delivery, Obstacle, deliver, explain_undelivered
 from ferrolb.decisions.announce.events import (
@@ -85,6 +88,7 @@ __all__ = [
     "Awaited",
     "Delivery",
     "Former",
+    "Judgement",
     "LateClaims",
     "NodeRule",
     "NodeVerdict",
@@ -125,6 +129,7 @@ __all__ = [
     "is_giving_way",
     "is_moved",
     "is_recovery",
+    "judge",
     "keyed_parts",
     "merge_routes",
     "node_assigned",
@@ -137,6 +142,7 @@ __all__ = [
     "same_subnet",
     "service_key",
     "session_id",
+    "unfit_reason",
     "unusable",
 ]
 

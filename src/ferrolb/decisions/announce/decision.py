@@ -101,7 +101,7 @@ class Withhold:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Judgement:
+class Judgement:
     """The result of the election for a Service with addresses; the same on every node."""
 
     pool: PoolName | None
@@ -111,6 +111,21 @@ class _Judgement:
     standing: Standing | None = None
     verdict: NodeVerdicts = _UNJUDGED
     recheck_at: float | None = None
+
+    def announce(self, addresses: tuple[IPAddress, ...], node: NodeName) -> Announce:
+        """Return the decision of a node that announces these addresses."""
+        return Announce(
+            addresses=addresses,
+            pool=self.pool,
+            interfaces=interfaces_of(self.advertisements, node),
+            verdict=self.verdict,
+            recheck_at=self.recheck_at,
+        )
+
+    def withhold(self, node: NodeName) -> Withhold:
+        """Return the decision of a node that announces nothing."""
+        reason = self.reason or _lost(node, self.standing)
+        return Withhold(reason=reason, verdict=self.verdict, recheck_at=self.recheck_at)
 
 
 def decide(  # noqa: PLR0913 - three have a default
@@ -136,27 +151,28 @@ def decide(  # noqa: PLR0913 - three have a default
     unfit = unfit_reason(service, view)
     if unfit is not None:
         return Withhold(reason=unfit)
-    addresses = addresses_of(service)
-    subject = Subject(
-        service, addresses, endpoints, (holder, *successors) if holder else successors
-    )
+    first = (holder, *successors) if holder else successors
+    judged = judge(service, endpoints, view, now=now, first=first)
+    if judged.verdict.leader != node:
+        return judged.withhold(node)
+    return judged.announce(addresses_of(service), node)
+
+
+def judge(
+    service: Service,
+    endpoints: Endpoints,
+    view: View,
+    *,
+    now: float,
+    first: tuple[NodeName, ...] = (),
+) -> Judgement:
+    """Hold the election for a Service that has no `unfit_reason`."""
+    subject = Subject(service, addresses_of(service), endpoints, first)
     judged = _judge(subject, view)
     if view.former and endpoints.has_usable:
         judge_again = _judge_former if judged.verdict.leader is None else _judge_with_gone
         judged = judge_again(subject, view, now=now) or judged
-    if judged.verdict.leader != node:
-        return Withhold(
-            reason=judged.reason or _lost(node, judged.standing),
-            verdict=judged.verdict,
-            recheck_at=judged.recheck_at,
-        )
-    return Announce(
-        addresses=addresses,
-        pool=judged.pool,
-        interfaces=interfaces_of(judged.advertisements, node),
-        verdict=judged.verdict,
-        recheck_at=judged.recheck_at,
-    )
+    return judged
 
 
 def is_moved(held: Collection[IPAddress], wanted: Collection[IPAddress]) -> bool:
@@ -180,19 +196,19 @@ def unfit_reason(service: Service, view: View) -> WithholdReason | None:
     return None
 
 
-def _judge(subject: Subject, view: View) -> _Judgement:
+def _judge(subject: Subject, view: View) -> Judgement:
     service, addresses, endpoints, _ = subject
     pool = view.pool_of(service, addresses)
     if pool is None:
-        return _Judgement(pool=None, reason=WithholdReason.IP_NOT_ALLOWED)
+        return Judgement(pool=None, reason=WithholdReason.IP_NOT_ALLOWED)
     if not endpoints.has_usable:
         verdict = view.without_endpoints
-        return _Judgement(pool=pool, reason=WithholdReason.NOT_OWNER, verdict=verdict)
+        return Judgement(pool=pool, reason=WithholdReason.NOT_OWNER, verdict=verdict)
     advertisements = view.advertisements_of(pool, service.labels)
     standing = view.standing(advertisements)
     if view.refuses_shared(standing) and is_shared(service):
-        return _Judgement(pool=pool, reason=WithholdReason.SHARED_IP_WITH_SERVICE_SELECTOR)
-    return _Judgement(
+        return Judgement(pool=pool, reason=WithholdReason.SHARED_IP_WITH_SERVICE_SELECTOR)
+    return Judgement(
         pool=pool,
         advertisements=advertisements,
         standing=standing,
@@ -205,7 +221,7 @@ def _judge_former(
     view: View,
     *,
     now: float,
-) -> _Judgement | None:
+) -> Judgement | None:
     """Elect a node for an address whose configuration was removed a moment ago.
 
     All former advertisements count together: which of the states in between a node has seen does
@@ -213,7 +229,7 @@ def _judge_former(
     """
     service, addresses, _, _ = subject
     has_pool = view.pool_of(service, addresses) is not None
-    found: list[tuple[float, _Judgement]] = []
+    found: list[tuple[float, Judgement]] = []
     for former, one in zip(view.former, view.former_views(), strict=True):
         if now >= former.ends_at:
             continue
@@ -231,7 +247,7 @@ def _judge_former(
         advertisements += [one for one in judged.advertisements if one not in advertisements]
     together = tuple(advertisements)
     standing = view.standing(together)
-    return _Judgement(
+    return Judgement(
         pool=found[-1][1].pool,
         advertisements=together,
         standing=standing,
@@ -245,7 +261,7 @@ def _judge_with_gone(
     view: View,
     *,
     now: float,
-) -> _Judgement | None:
+) -> Judgement | None:
     """Elect a node, counting advertisements that were deleted a moment ago.
 
     While one of several is replaced, the address stays where it is, and connections with it.

@@ -64,8 +64,9 @@ def rank(
     # Services that share an address must elect the same node, whatever else they have
     siblings = service.siblings if isinstance(service, Part) and not is_shared(service) else ()
     failback_s, placing = standing.failback_s if view.fitness.knows_failback else 0.0, None
+    unfit = _unfit(order, subject, standing, view)
     if order and (siblings or standing.spread):
-        able = _able(order, subject, standing, view)
+        able = frozenset(order) - unfit
         if siblings:
             scores = frozenset(standing.scores.items())
             nodes = keep_apart(siblings, listed=standing.listed, able=able, scores=scores)
@@ -73,12 +74,19 @@ def rank(
         if view.fitness.knows_failback:
             return_s, failback_s = inf if standing.spread else failback_s, inf
             eldest = next(iter(siblings), None)
-            placing = Placing(able=able, eldest=eldest, spread=standing.spread, return_s=return_s)
+            placing = Placing(
+                able=able,
+                eldest=eldest,
+                spread=standing.spread,
+                return_s=return_s,
+                failback_s=standing.failback_s,
+                evens_out=standing.evens_out,
+            )
     if failback_s and first:
         order = _in_front(order, first)
     order = _fittest_first(order, subject, standing, view)
     return NodeVerdicts(
-        order, excluded, failback_s, placing, bool(siblings or standing.subnet_bound)
+        order, excluded, failback_s, placing, bool(siblings or standing.subnet_bound), unfit
     )
 
 
@@ -108,13 +116,16 @@ def _in_front(order: tuple[NodeName, ...], first: Iterable[NodeName]) -> tuple[N
     return tuple(dict.fromkeys((*(node for node in first if node in order), *order)))
 
 
-def _able(
+def _unfit(
     order: tuple[NodeName, ...], subject: Subject, standing: Standing, view: View
 ) -> frozenset[NodeName]:
-    """Return the candidates that would stay in front of the fittest one."""
+    """Return the candidates that would not stay in front of the fittest one."""
+    ailing = {*standing.hindered, *standing.failed, *subject.endpoints.terminating}
+    if not ailing or ailing.isdisjoint(order):
+        return frozenset()
     best = _fittest_first(order, subject, standing, view)[0]
-    pairs = ((node, best) for node in order)
-    return frozenset(p[0] for p in pairs if _fittest_first(p, subject, standing, view)[0] == p[0])
+    pairs = ((node, best) for node in ailing.intersection(order))
+    return frozenset(p[0] for p in pairs if _fittest_first(p, subject, standing, view)[0] != p[0])
 
 
 def _fittest_first(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
@@ -47,6 +47,10 @@ class Placing:
     """The L2Advertisement whose addresses are spread evenly."""
     return_s: float = 0.0
     """How long after the able nodes have changed an address may leave the node of a sibling."""
+    failback_s: float = 0.0
+    """What the advertisements say, also with `spread`."""
+    evens_out: bool = False
+    """Whether addresses also leave working nodes to make the spread even."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +66,8 @@ class NodeVerdicts:
     placing: Placing | None = None
     is_placed: bool = False
     """Whether the Service's other addresses or the nodes' subnets have counted."""
+    unfit: frozenset[NodeName] = field(default=frozenset(), compare=False)
+    """The candidates that could not keep the address, because another one is in better health."""
 
     @property
     def leader(self) -> NodeName | None:

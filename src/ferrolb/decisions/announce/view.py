@@ -83,6 +83,8 @@ class Standing:
     """The longest that the advertisements name."""
     spread: str = ""
     """The first of the advertisements that says `spread`."""
+    evens_out: bool = False
+    """Whether one of those evens the spread out."""
     subnet_bound: frozenset[NodeName] = frozenset()
     """The nodes that only advertisements with `in-subnet` list."""
 
@@ -334,6 +336,7 @@ class View:
             foreign=self.foreign,
             failback_s=max((one.failback_s for one in advertisements), default=0.0),
             spread=min((one.name for one in placed if one.is_spread), default=""),
+            evens_out=any(one.is_spread and one.evens_out for one in placed),
             subnet_bound=bound.difference(*(one.nodes for one in placed if not one.is_in_subnet)),
             failed={
                 node: [one for one in some if interfaces_of(advertisements, node).admits(one.name)]

@@ -10,6 +10,7 @@ from ferrolb.model import find_old_name
 from ferrolb.protocols.arp_ndp.address_probe import AddressProbe
 from ferrolb.protocols.arp_ndp.announcer import CLAIM_INTERVAL_S, Announcer
 from ferrolb.protocols.arp_ndp.arp import ArpPacket, decode_arp, encode_arp, gratuitous_arp
+from ferrolb.protocols.arp_ndp.budget import ArpBudget
 from ferrolb.protocols.arp_ndp.conflicts import (
     ANSWER_S,
     ASK_S,
@@ -54,6 +55,7 @@ __all__ = [
     "Acknowledgement",
     "AddressProbe",
     "Announcer",
+    "ArpBudget",
     "ArpPacket",
     "Claimed",
     "ConflictBegun",

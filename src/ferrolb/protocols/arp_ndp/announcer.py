@@ -27,6 +27,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Set
 
     from ferrolb.model import InterfaceRule, IPAddress, ServiceKey
+    from ferrolb.protocols.arp_ndp.budget import ArpBudget
+    from ferrolb.protocols.arp_ndp.gratuitous import Target
     from ferrolb.protocols.arp_ndp.interface import Interface
     from ferrolb.protocols.arp_ndp.stand_in import Path
     from ferrolb.protocols.arp_ndp.twins import Twins
@@ -51,14 +53,18 @@ class Announcer:
     through an interface that no rule of its holders admits.
     """
 
-    def __init__(self, *, refresh_s: float) -> None:
-        """Announce each address again every `refresh_s` seconds; 0: never."""
+    def __init__(self, *, refresh_s: float, budget: ArpBudget | None = None) -> None:
+        """Announce each address again every `refresh_s` seconds; 0: never.
+
+        With a `budget`, gratuitous ARP waits until that has room.
+        """
+        self._budget = budget
         self.reach: Final = Reach()
         """It learns here which addresses are asked for through which interface."""
         self.stand_ins: Final = StandIns(self.reach)
         """Answers in the name of other nodes; `stand_in` changes them."""
         self._holdings = Holdings()
-        self._schedule = GratuitousSchedule(refresh_s=refresh_s)
+        self._schedule = GratuitousSchedule(refresh_s=refresh_s, delay=self._delay)
         self._responders: dict[int, InterfaceResponder] = {}
         # the addresses of _holdings by their bytes; those of a responder are a subset
         self._held: dict[bytes, IPAddress] = {}
@@ -300,6 +306,14 @@ class Announcer:
     def claimed_through(self, ip: IPAddress) -> str:
         """Return the interface that the last claim to an address came through, "" without one."""
         return self._claims[ip][1] if ip in self._claims else ""
+
+    def _delay(self, target: Target, now: float) -> float | None:
+        """Charge a round of gratuitous ARP, a request and a reply, to the budget."""
+        index, packed = target
+        if self._budget is None or self._held[packed].version != 4:
+            return None
+        name = self._responders[index].interface.name
+        return self._budget.take(name, frames=2, is_probe=False, now=now)
 
     def _on_dropped(self, index: int, frame: bytes, drop: Drop, *, now: float) -> Outcome:
         """Handle a frame that is not about the held addresses."""

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Final, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ferrolb.model.deadlines import DueQueue, earliest
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 ROUNDS: Final = 5
 """Rounds of a burst. Four repeats let three frames in a row be lost; more is noise."""
@@ -36,8 +39,17 @@ class GratuitousSchedule:
     allows.
     """
 
-    def __init__(self, *, refresh_s: float) -> None:
-        """Refresh each address every `refresh_s` seconds; 0: never."""
+    def __init__(
+        self,
+        *,
+        refresh_s: float,
+        delay: Callable[[Target, float], float | None] = lambda _target, _now: None,
+    ) -> None:
+        """Refresh each address every `refresh_s` seconds; 0: never.
+
+        `delay` is asked before each round, and returns a later time for it or None.
+        """
+        self._delay = delay
         self._refresh_s = refresh_s
         # each target is in one of the two queues exactly when it is in _rounds_left
         self._first: DueQueue[Target] = DueQueue()
@@ -119,13 +131,19 @@ class GratuitousSchedule:
         return earliest(next_round, self._refreshes.next_due())
 
     def _take(self, now: float) -> Target | None:
-        popped = self._first.pop(now) or self._later.pop(now)
-        if popped is None:
+        target = self._pop(self._first, now) or self._pop(self._later, now)
+        if target is None:
             return None
-        target = popped[0]
         self._rounds_left[target] -= 1
         if self._rounds_left[target]:
             self._later.set(target, now + ROUND_INTERVAL_S)
         else:
             del self._rounds_left[target]
         return target
+
+    def _pop(self, queue: DueQueue[Target], now: float) -> Target | None:
+        while (popped := queue.pop(now)) is not None:
+            if (later := self._delay(popped[0], now)) is None:
+                return popped[0]
+            queue.set(popped[0], later)
+        return None

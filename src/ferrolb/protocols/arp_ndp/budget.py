@@ -1,0 +1,62 @@
+"""How many ARP frames may leave an interface in a second, besides answers to clients.
+
+Switches with ARP inspection disable a port that sends more than 15 in a second, by default.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import Final
+
+FRAMES: Final = 11
+FEW: Final = 3
+"""A speaker with up to `FEW` addresses sends at most `FRAMES` of its own accord. That leaves one of
+twelve for the answer to another speaker's probe, which cannot wait."""
+
+FRAMES_PER_ADDRESS: Final = 6
+"""With more addresses: three probes and an announcement for each, and a little to spare."""
+
+WINDOW_S: Final = 1.05
+"""A little more than a second: frames do not take equally long to the switch."""
+
+KEPT_FOR_PROBES: Final = 3
+"""Announcements leave room for the probes of a takeover. Probes use about half of the budget."""
+
+
+class ArpBudget:
+    """Counts the frames of each interface. `now` is monotonic seconds."""
+
+    def __init__(self) -> None:
+        self.addresses = 0
+        """The IPv4 addresses that this node announces, or is about to."""
+        # by interface, and by whether they were probes, when the latest frames left
+        self._sent: dict[str, dict[bool, deque[float]]] = {}
+
+    def take(self, interface: str, *, frames: int, is_probe: bool, now: float) -> float | None:
+        """Count frames that are about to leave; without room, return when to try again instead."""
+        sent = self._recent(interface, now)
+        total = FRAMES if self.addresses <= FEW else FRAMES_PER_ADDRESS * self.addresses
+        share = (total + 1) // 2 if is_probe else total - KEPT_FOR_PROBES
+        if len(sent[is_probe]) + frames > share or sum(map(len, sent.values())) + frames > total:
+            return min(times[0] for times in sent.values() if times) + WINDOW_S
+        sent[is_probe].extend([now] * frames)
+        return None
+
+    def on_answered(self, interface: str, *, now: float) -> None:
+        """Count the answer to a probe. Any host can send probes, so only a few count."""
+        sent = self._recent(interface, now)[True]
+        if len(sent) < KEPT_FOR_PROBES:
+            sent.append(now)
+
+    def _recent(self, interface: str, now: float) -> dict[bool, deque[float]]:
+        if interface not in self._sent:
+            self._sent = {name: one for name, one in self._sent.items() if _is_recent(one, now)}
+            self._sent[interface] = {True: deque(), False: deque()}
+        for times in self._sent[interface].values():
+            while times and times[0] + WINDOW_S <= now:
+                times.popleft()
+        return self._sent[interface]
+
+
+def _is_recent(sent: dict[bool, deque[float]], now: float) -> bool:
+    return any(times and times[-1] + WINDOW_S > now for times in sent.values())

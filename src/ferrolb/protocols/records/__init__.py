@@ -1,0 +1,44 @@
+"""What speakers tell each other about layer-2 addresses, and how each gets a copy of it.
+
+`entries` has the messages and their codec, `channel` delivers them, and `replica` keeps the copy.
+Datagrams travel as user messages of the gossip, whose key authenticates them; memberlist ignores
+such messages. Nothing here needs the API server. The rules are in `decisions.ownership`.
+"""
+
+from __future__ import annotations
+
+from ferrolb.protocols.records.channel import Channel
+from ferrolb.protocols.records.entries import (
+    MAX_DATAGRAM_BYTES,
+    Ask,
+    Consent,
+    Entry,
+    Message,
+    Record,
+    Silent,
+    Withdrawn,
+    decode_message,
+    encode_message,
+)
+from ferrolb.protocols.records.facts import Facts, Port, decode_facts, encode_facts
+from ferrolb.protocols.records.replica import FactsChanged, Replica
+
+__all__ = [
+    "MAX_DATAGRAM_BYTES",
+    "Ask",
+    "Channel",
+    "Consent",
+    "Entry",
+    "Facts",
+    "FactsChanged",
+    "Message",
+    "Port",
+    "Record",
+    "Replica",
+    "Silent",
+    "Withdrawn",
+    "decode_facts",
+    "decode_message",
+    "encode_facts",
+    "encode_message",
+]

@@ -1,0 +1,128 @@
+"""Delivers entries to other speakers, in order, over datagrams that may be lost.
+
+Each peer has one datagram in flight, which is repeated until it is acknowledged. So a slow peer
+sets its own pace, and what waits for it is at most one entry of each kind and subject.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.model.deadlines import DueQueue
+from ferrolb.protocols.records.entries import (
+    Ask,
+    Complete,
+    Consent,
+    Digest,
+    FactsPart,
+    Record,
+    Silent,
+    Withdrawn,
+    encode_message,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Hashable, Iterable
+
+    from ferrolb.model import NodeName
+    from ferrolb.protocols.records.entries import Entry, Message
+
+RETRY_S: Final = 0.02
+RETRY_MAX_S: Final = 0.2
+"""The pause before a datagram is repeated doubles from the first value to the second. A former
+owner that returns answers for at most that long before it learns of its successor."""
+
+GIVE_UP_S: Final = 60.0
+"""A peer that acknowledges nothing for so long is forgotten. Digests bring it what it missed."""
+
+DATAGRAMS_PER_TICK: Final = 100
+TICK_S: Final = 0.01
+"""News for a thousand speakers takes 0.1 s, and never holds the loop up for long."""
+
+
+@dataclass(slots=True)
+class _Peer:
+    waiting: dict[Hashable, Entry] = field(default_factory=dict)
+    in_flight: bytes = b""
+    sequence: int = 0
+    sent_at: float = 0.0
+    pause_s: float = RETRY_S
+
+
+class Channel:
+    """The deliveries of one speaker. `now` is monotonic seconds."""
+
+    def __init__(self, node: NodeName, *, first_sequence: int) -> None:
+        """`first_sequence` is random, so acknowledgements for an earlier process do not count."""
+        self._node = node
+        self._sequence = first_sequence
+        self._peers: dict[NodeName, _Peer] = {}  # each is in _due
+        self._due: DueQueue[NodeName] = DueQueue()
+        self._acknowledgements: list[tuple[NodeName, bytes]] = []
+        self._rests_until = float("-inf")
+
+    def send(self, to: NodeName, entries: Iterable[Entry], *, now: float) -> None:
+        """Queue entries. Each replaces a waiting one of the same kind and subject."""
+        if to not in self._peers:
+            self._peers[to] = _Peer()
+            self._due.set(to, now)
+        waiting = self._peers[to].waiting
+        for entry in entries:
+            subject = _subject(entry)
+            waiting.pop(subject, None)
+            waiting[subject] = entry
+
+    def on_message(self, message: Message, *, now: float) -> None:
+        """Acknowledge a datagram, or take its acknowledgement."""
+        sender, peer = message.sender, self._peers.get(message.sender)
+        if message.entries is not None:
+            data, _ = encode_message(self._node, message.sequence, ())
+            self._acknowledgements.append((sender, data))
+        elif peer is not None and peer.in_flight and peer.sequence == message.sequence:
+            peer.in_flight = b""
+            self._due.set(sender, now)
+
+    def datagrams_to_send(self, *, now: float) -> list[tuple[NodeName, bytes]]:
+        """Return what is due, each datagram with its receiver."""
+        found, self._acknowledgements = self._acknowledgements, []
+        while now >= self._rests_until and (popped := self._due.pop(now)) is not None:
+            name, peer = popped[0], self._peers[popped[0]]
+            if not peer.in_flight and peer.waiting:
+                self._pack(peer, now)
+            if not peer.in_flight or now - peer.sent_at > GIVE_UP_S:
+                del self._peers[name]
+                continue
+            found.append((name, peer.in_flight))
+            self._due.set(name, now + peer.pause_s)
+            peer.pause_s = min(2 * peer.pause_s, RETRY_MAX_S)
+            if len(found) >= DATAGRAMS_PER_TICK:
+                self._rests_until = now + TICK_S
+        return found
+
+    def next_deadline(self) -> float | None:
+        """Return when `datagrams_to_send` has something to say."""
+        if self._acknowledgements:
+            return 0.0
+        due = self._due.next_due()
+        return None if due is None else max(due, self._rests_until)
+
+    def _pack(self, peer: _Peer, now: float) -> None:
+        peer.sequence = self._sequence = (self._sequence + 1) % 2**32
+        peer.in_flight, count = encode_message(self._node, peer.sequence, peer.waiting.values())
+        peer.sent_at, peer.pause_s = now, RETRY_S
+        for subject in [*islice(peer.waiting, count)]:
+            del peer.waiting[subject]
+
+
+def _subject(entry: Entry) -> Hashable:
+    match entry:
+        case Record(ip) | Ask(ip) | Consent(ip) | Withdrawn(ip):
+            return type(entry), ip
+        case FactsPart(node, _, index):
+            return FactsPart, node, index
+        case Silent() | Complete():
+            return entry
+        case Digest():
+            return Digest

@@ -1,0 +1,88 @@
+"""What a speaker publishes about its node, without the size limit of the gossip's metadata."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from ipaddress import IPv4Interface, IPv6Interface, ip_interface
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.model import MacAddress
+from ferrolb.protocols.codec import Reader, WireError, Writer
+from ferrolb.protocols.records.fields import read_address, read_name, write_address, write_name
+
+if TYPE_CHECKING:
+    from ferrolb.model import IPAddress, IPNetwork
+
+_RETURNING: Final = 1
+_SAW_OLD_SPEAKER: Final = 2
+
+
+@dataclass(frozen=True, kw_only=True)
+class Port:
+    """A working interface of a node."""
+
+    name: str
+    mac: MacAddress
+    addresses: tuple[IPv4Interface | IPv6Interface, ...] = ()
+    """The node's own addresses with their prefix lengths, without link-local ones."""
+
+    @cached_property
+    def segments(self) -> frozenset[IPNetwork | str]:
+        """Its subnets, or else its name. Ports that share one count as on the same segment."""
+        return frozenset(own.network for own in self.addresses) or frozenset({self.name})
+
+    def address_beside(self, ip: IPAddress) -> IPAddress | None:
+        """Return the node's own address in the subnet of `ip`; None if the port has none."""
+        return next((own.ip for own in self.addresses if ip in own.network), None)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Facts:
+    """All that one speaker publishes."""
+
+    ports: tuple[Port, ...] = ()
+    is_returning: bool = False
+    """The carrier of a port has returned, and no host has answered through it since."""
+    saw_old_speaker: bool = False
+    """A speaker that knows no records is a member, or was one within the restart grace."""
+
+
+def encode_facts(facts: Facts) -> bytes:
+    """Return the facts as bytes."""
+    writer = Writer()
+    writer.u8(facts.is_returning * _RETURNING | facts.saw_old_speaker * _SAW_OLD_SPEAKER)
+    writer.u16(len(facts.ports))
+    for port in facts.ports:
+        write_name(port.name, writer)
+        writer.put(port.mac)
+        writer.u16(len(port.addresses))
+        for own in port.addresses:
+            write_address(own.ip, writer)
+            writer.u8(own.network.prefixlen)
+    return writer.data()
+
+
+def decode_facts(data: bytes) -> Facts:
+    """Return the facts in these bytes; what later releases append is ignored.
+
+    Raises:
+        WireError: they are malformed.
+    """
+    reader = Reader(data)
+    flags = reader.u8()
+    return Facts(
+        ports=tuple(_read_port(reader) for _ in range(reader.u16())),
+        is_returning=bool(flags & _RETURNING),
+        saw_old_speaker=bool(flags & _SAW_OLD_SPEAKER),
+    )
+
+
+def _read_port(reader: Reader) -> Port:
+    name, mac = read_name(reader), MacAddress(reader.take(6))
+    if mac[0] & 1:
+        raise WireError("a port has the MAC address of a group")
+    pairs = [(read_address(reader), reader.u8()) for _ in range(reader.u16())]
+    if any(length > ip.max_prefixlen for ip, length in pairs):
+        raise WireError("a prefix is longer than its address")
+    return Port(name=name, mac=mac, addresses=tuple(ip_interface(f"{a}/{n}") for a, n in pairs))

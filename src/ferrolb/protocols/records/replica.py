@@ -1,0 +1,287 @@
+"""One speaker's copy of all records and facts.
+
+The author of a change sends it to every member. Digests mend the rest: a starting speaker asks a
+few members, and later one at random every few seconds. Of two records the higher term wins, and of
+equal terms the lower `rank`, so the order in which they arrive does not matter.
+"""
+
+from __future__ import annotations
+
+import zlib
+from dataclasses import dataclass
+from math import inf
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+
+from ferrolb.protocols.codec import WireError
+from ferrolb.protocols.records.channel import Channel
+from ferrolb.protocols.records.entries import (
+    BUCKETS,
+    MAX_TERM,
+    PART_BYTES,
+    Complete,
+    Digest,
+    FactsPart,
+    Record,
+    decode_message,
+    encode_entry,
+)
+from ferrolb.protocols.records.facts import Facts, decode_facts, encode_facts
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable, Sequence
+
+    from ferrolb.model import IPAddress, NodeName
+    from ferrolb.protocols.records.entries import Entry
+
+    Key: TypeAlias = IPAddress | NodeName
+    """Of a record, its address; of facts, their node."""
+
+DIGEST_S: Final = 5.0
+"""Between two digests to a random member."""
+
+FIRST_PEERS: Final = 3
+"""So many members are asked at the start: one may be about to stop."""
+
+UNUSED_S: Final = 60.0
+"""How long a record is kept whose address no Service has here, and facts of an unknown node.
+This speaker's view may lag behind the author's."""
+
+MAX_UNUSED: Final = 65_536
+"""Of such records and facts; a few megabytes. Those in use have no limit but the cluster's size."""
+
+MAX_FACTS_BYTES: Final = 64 * PART_BYTES
+"""Room for about 700 dual-stack ports."""
+
+
+@dataclass(frozen=True, slots=True)
+class FactsChanged:
+    """A node has published other facts."""
+
+    node: NodeName
+
+
+class _Stored(NamedTuple):
+    entries: Sequence[Record] | Sequence[FactsPart]
+    bucket: int
+    checksum: int
+
+
+class Replica:
+    """Records, facts, and their exchange. `now` is monotonic seconds."""
+
+    def __init__(
+        self, node: NodeName, *, rank: Callable[[Record], bytes], chance: Callable[[], float]
+    ) -> None:
+        """`chance` returns a number from 0 to below 1."""
+        self._node = node
+        self._rank = rank
+        self._chance = chance
+        self.channel: Final = Channel(node, first_sequence=int(chance() * 2**32))
+        self.records: Final[dict[IPAddress, Record]] = {}
+        self.facts: Final[dict[NodeName, Facts]] = {}
+        self.is_complete = False
+        """Whether other members have sent all that they know."""
+        self.refused = 0
+        """Datagrams that were malformed, and entries that found no room."""
+        self._stored: dict[Key, _Stored] = {}
+        self._used: set[Key] = {node}
+        self._unused: dict[Key, float] = {}  # stored keys that are not used, the oldest first
+        self._versions: dict[NodeName, int] = {}
+        self._arriving: dict[NodeName, list[FactsPart]] = {}  # by sender
+        self._members: Sequence[NodeName] = ()
+        self._started: Collection[NodeName] = ()
+        self._asked: dict[NodeName, bool] = {}  # at the start; whether each has answered
+        self._digest_at = inf
+
+    def on_members(
+        self, members: Sequence[NodeName], *, started: Collection[NodeName], now: float
+    ) -> None:
+        """Take the other speakers that know records, and those of them that serve Services."""
+        joined = sorted(set(members).difference(self._members))
+        self._members, self._started = members, started
+        self._digest_at = min(self._digest_at, now + DIGEST_S * self._chance())
+        self._arriving = {name: some for name, some in self._arriving.items() if name in members}
+        if not self.is_complete:
+            for name in sorted(members, key=lambda name: name not in started)[:FIRST_PEERS]:
+                if name not in self._asked:
+                    self._asked[name] = False
+                    self._send_digest(name, now=now)
+            self._check_complete()
+        elif joined and self._chance() * len(members) < FIRST_PEERS:  # a partition may have ended
+            self._send_digest(self._pick(joined), now=now)
+        if self._node in self._stored:
+            for name in joined:
+                self.channel.send(name, self._stored[self._node].entries, now=now)
+
+    def use(self, key: Key) -> None:
+        """Keep the record of an address or the facts of a node, and pass them on."""
+        self._used.add(key)
+        self._unused.pop(key, None)
+
+    def release(self, key: Key, *, now: float) -> None:
+        """Let them expire."""
+        self._used.discard(key)
+        if key in self._stored:
+            self._unused[key] = now
+
+    def write(
+        self, ip: IPAddress, node: NodeName, withheld: tuple[IPAddress, ...], *, now: float
+    ) -> Record:
+        """Give an address to a node in the next term, and tell all, its former node first."""
+        before = self.records.get(ip)
+        record = Record(ip, min(before.term + 1, MAX_TERM) if before else 1, node, withheld)
+        self.merge(record, now=now)
+        if before is not None and before.node != self._node:
+            self.channel.send(before.node, (record,), now=now)
+        self.tell_all((record,), now=now)
+        return record
+
+    def publish(self, facts: Facts, *, now: float) -> None:
+        """Make these the facts of this node.
+
+        Raises:
+            WireError: they exceed `MAX_FACTS_BYTES`; the former ones stay in force.
+        """
+        data = encode_facts(facts)
+        if len(data) > MAX_FACTS_BYTES:
+            raise WireError(f"facts of {len(data)} bytes exceed the limit of {MAX_FACTS_BYTES}")
+        version = min(self._versions.get(self._node, 0) + 1, MAX_TERM)
+        pieces = [data[at : at + PART_BYTES] for at in range(0, len(data), PART_BYTES)]
+        parts = [FactsPart(self._node, version, n, len(pieces), p) for n, p in enumerate(pieces)]
+        self.facts[self._node], self._versions[self._node] = facts, version
+        self._store(self._node, parts, now)
+        self.tell_all(parts, now=now)
+
+    def tell_all(self, entries: Sequence[Entry], *, now: float) -> None:
+        """Send entries to every member."""
+        for name in self._members:
+            self.channel.send(name, entries, now=now)
+
+    def merge(self, record: Record, *, now: float) -> bool:
+        """Take a record without passing it on; return whether it wins."""
+        known = self.records.get(record.ip)
+        if known is not None and self._order(known) <= self._order(record):
+            return False
+        if not self._store(record.ip, (record,), now):
+            return False
+        self.records[record.ip] = record
+        return True
+
+    def on_datagram(
+        self, data: bytes, *, now: float
+    ) -> tuple[NodeName | None, list[Entry | FactsChanged]]:
+        """Take any bytes. Return their sender, and the news: records only if they win."""
+        try:
+            message = decode_message(data)
+        except WireError:
+            self.refused += 1
+            return None, []
+        self.channel.on_message(message, now=now)
+        sender, news = message.sender, list["Entry | FactsChanged"]()
+        for entry in message.entries or ():
+            match entry:
+                case FactsPart():
+                    news += self._on_part(sender, entry, now)
+                case Digest():
+                    self._on_digest(sender, entry, now)
+                case Complete() if sender in self._asked:
+                    self._asked[sender] = True
+                    self._check_complete()
+                case Record():
+                    news += [entry] if self.merge(entry, now=now) else []
+                case _:
+                    news.append(entry)
+        return sender, news
+
+    def next_deadline(self) -> float:
+        """Return when `on_deadline` or the channel has something to do."""
+        due = self.channel.next_deadline()
+        return self._digest_at if due is None else min(due, self._digest_at)
+
+    def on_deadline(self, *, now: float) -> None:
+        """Send a digest and forget what has expired, if that is due."""
+        if now < self._digest_at:
+            return
+        self._digest_at = now + DIGEST_S
+        for key in [key for key, since in self._unused.items() if now - since >= UNUSED_S]:
+            del self._unused[key], self._stored[key]
+            if isinstance(key, str):
+                del self.facts[key], self._versions[key]
+            else:
+                del self.records[key]
+        if self._members:
+            self._send_digest(self._pick(self._members), now=now)
+
+    def _order(self, record: Record) -> tuple[int, bytes, list[bytes]]:
+        return -record.term, self._rank(record), [ip.packed for ip in record.withheld]
+
+    def _pick(self, names: Sequence[NodeName]) -> NodeName:
+        return names[int(self._chance() * len(names))]
+
+    def _check_complete(self) -> None:
+        """A speaker that is starting may know nothing, so one that has started has to answer."""
+        trusted = [name for name in self._members if name in self._started]
+        answers = [self._asked.get(name, False) for name in trusted or self._members[:FIRST_PEERS]]
+        self.is_complete |= any(answers) if trusted else bool(answers) and all(answers)
+
+    def _store(self, key: Key, entries: Sequence[Record] | Sequence[FactsPart], now: float) -> bool:
+        if key not in self._used:
+            if key not in self._unused and len(self._unused) >= MAX_UNUSED:
+                self.refused += 1
+                return False
+            self._unused[key] = now
+        checksum = zlib.crc32(b"".join(map(encode_entry, entries)))
+        self._stored[key] = _Stored(entries, zlib.crc32(str(key).encode()) % BUCKETS, checksum)
+        return True
+
+    def _on_part(self, sender: NodeName, part: FactsPart, now: float) -> Iterable[FactsChanged]:
+        """The channel keeps the order, so the parts of one version arrive in a row."""
+        parts = self._arriving.pop(sender, []) if part.index else []
+        if parts and parts[-1] == part:
+            parts.pop()  # a repeated datagram
+        parts.append(part)
+        is_in_order = len(parts) == part.index + 1 and part.count * PART_BYTES <= MAX_FACTS_BYTES
+        if not is_in_order or (parts[0].node, parts[0].version) != (part.node, part.version):
+            return ()
+        if len(parts) < part.count:
+            if sender in self._members:
+                self._arriving[sender] = parts
+            return ()
+        try:
+            facts = decode_facts(b"".join(each.data for each in parts))
+        except WireError:
+            self.refused += 1
+            return ()
+        node, before = part.node, self.facts.get(part.node)
+        if part.version < self._versions.get(node, 0):
+            return ()
+        if node == self._node:  # those of an earlier process, which this one must outnumber
+            if before is not None and (part.version, facts) != (self._versions[node], before):
+                self._versions[node] = part.version
+                self.publish(before, now=now)
+            return ()
+        if part.version == self._versions.get(node) or not self._store(node, parts, now):
+            return ()
+        self.facts[node], self._versions[node] = facts, part.version
+        return () if facts == before else (FactsChanged(node),)
+
+    def _sums(self) -> tuple[int, ...]:
+        sums = [0] * BUCKETS
+        for key, stored in self._stored.items():
+            if key not in self._unused:
+                sums[stored.bucket] = (sums[stored.bucket] + stored.checksum) % 2**32
+        return tuple(sums)
+
+    def _send_digest(self, to: NodeName, *, now: float) -> None:
+        self.channel.send(to, (Digest(self._sums(), wants_digest=True),), now=now)
+
+    def _on_digest(self, sender: NodeName, digest: Digest, now: float) -> None:
+        sums = self._sums()
+        entries: list[Entry] = []
+        if sums != digest.sums:
+            for key, stored in self._stored.items():
+                if sums[stored.bucket] != digest.sums[stored.bucket] and key not in self._unused:
+                    entries += stored.entries
+            if digest.wants_digest:
+                entries.append(Digest(sums, wants_digest=False))
+        self.channel.send(sender, (*entries, Complete()), now=now)

@@ -1,0 +1,341 @@
+"""What `Ownership` promises beyond pairs of events: times, losses, limits and other speakers."""
+
+from collections import Counter
+from math import inf
+from statistics import median, quantiles
+
+import pytest
+from tests.support.builders import make_service
+from tests.support.ownership_pairs import Clients, failover_times
+from tests.support.ownership_world import ANNOTATIONS, GATEWAY, GATEWAY_MAC, Network, Setup, World
+
+from ferrolb.decisions.announce import addresses_of
+from ferrolb.decisions.election import elect
+
+
+def started(**setup):
+    """Return a cluster at rest, its first address, and that one's nodes, the owner first."""
+    world = World(Setup(**setup)).start()
+    world.run(3.0 + world.random.random())
+    world.moves.clear()
+    ip = world.addresses[0]
+    names = dict.fromkeys((world.cache[ip], *elect(ip, world.nodes, scores={})))
+    return world, ip, [world.nodes[name] for name in names]
+
+
+def time_to_move(world, ip, *, within_s):
+    began = world.now
+    world.run(within_s)
+    return next((at - began for at, moved, _, _ in world.moves if moved == ip), inf)
+
+
+def add_service(world, *ips):
+    service = make_service("new", status=ips, local=True)
+    world.services.append(service)
+    world.on_api_changed()
+    return addresses_of(service)
+
+
+@pytest.mark.parametrize("network", Network)
+def test_a_dead_node_is_replaced_in_a_third_of_a_second(network):
+    times = []
+    for seed in range(30):
+        annotation = [*ANNOTATIONS][seed % len(ANNOTATIONS)]
+        setup = {"nodes": 2 + seed % 5, "annotation": annotation, "has_gateway": seed % 4 > 0}
+        world, ip, (owner, *_) = started(network=network, seed=seed, **setup)
+        world.strike(owner, "down")
+        times.append(time_to_move(world, ip, within_s=1.0))
+    assert min(times) >= 0.3
+    assert median(times) <= 0.4
+    assert quantiles(times, n=100, method="inclusive")[-1] <= 0.5
+
+
+@pytest.mark.parametrize("network", [Network.PLAIN, Network.ISOLATED])
+@pytest.mark.parametrize("failover_s", [0.3, 3.0, 30.0])
+def test_a_shorter_silence_than_the_failover_time_moves_nothing(failover_s, network):
+    world, ip, (owner, *_) = started(failover_s=failover_s, network=network)
+    for _ in range(3):
+        world.strike(owner, "cut", failover_s - 0.01)
+        world.strike(owner, "paused", failover_s - 0.01)
+        world.run(failover_s + 7.37)
+    assert world.moves == []
+    world.strike(owner, "down")
+    assert failover_s <= time_to_move(world, ip, within_s=failover_s + 1) <= failover_s + 0.2
+
+
+def test_a_large_cluster_keeps_the_failover_time():
+    times = failover_times(100, deaths=3)
+    assert len(times) == 3
+    assert max(times) <= 0.5
+
+
+def test_the_owner_and_its_successor_die_together():
+    world, ip, (owner, successor, third, _) = started(nodes=4)
+    world.strike(owner, "down")
+    world.strike(successor, "down")
+    assert time_to_move(world, ip, within_s=1.0) < 0.8
+    assert world.announcers(ip) == [third.name]
+
+
+@pytest.mark.parametrize("annotation", ANNOTATIONS)
+def test_pauses_again_and_again_move_nothing(annotation):
+    world, _, nodes = started(annotation=annotation)
+    clients = Clients(world)
+    for _ in range(12):
+        seconds = world.random.uniform(0.3, 3.0)
+        world.strike(world.random.choice(nodes), "paused", seconds)
+        world.run(seconds + world.random.uniform(0.15, 1.0))
+    assert world.moves == []
+    assert clients.longest_wait_s <= 2.0
+
+
+def test_a_fifth_of_all_packets_is_lost_for_five_minutes():
+    world, ip, (owner, *_) = started()
+    world.loss = 0.2
+    world.run(300)
+    assert world.moves == []
+    world.strike(owner, "down")
+    assert time_to_move(world, ip, within_s=5.0) < 5.0
+
+
+def test_no_arp_frame_leaves_a_cluster_at_rest():
+    world, _, nodes = started()
+    began = world.now
+    world.run(30)
+    assert [at for node in nodes for at in node.arp_times if at > began] == []
+
+
+def test_without_layer_2_addresses_no_node_is_watched():
+    world, echoes = World(Setup(addresses=0)), []
+    world.echo = lambda *sent: echoes.append(sent)
+    world.start().run(5)
+    assert echoes == []
+
+
+@pytest.mark.parametrize(("effect", "grace_s"), [("stopped", 60.0), ("paused", 10.0)])
+def test_an_address_moves_when_the_grace_ends(effect, grace_s):
+    world, ip, (owner, *_) = started()
+    clients = Clients(world)
+    world.strike(owner, effect)
+    assert grace_s <= time_to_move(world, ip, within_s=grace_s + 4) <= grace_s + 3
+    assert clients.longest_wait_s <= 1.0
+
+
+def test_without_a_grace_an_address_moves_when_its_speaker_ends():
+    world, ip, (owner, *_) = started(grace_s=0.0)
+    world.strike(owner, "stopped")
+    assert time_to_move(world, ip, within_s=1.0) < 0.02
+
+
+def test_a_node_that_shuts_down_gets_no_grace():
+    world, ip, (owner, *_) = started()
+    world.strike(owner, "stopped")
+    world.run(5)
+    for process in world.processes:
+        assert process.machine.absent_owners() == {owner.name}
+        process.machine.on_going_down(owner.name)
+        process.act()
+    assert time_to_move(world, ip, within_s=1.0) < 0.2
+
+
+def test_a_client_that_hears_no_stand_in_ends_the_grace():
+    world, ip, (owner, *_) = started()
+    world.drops_stand_ins = True
+    world.strike(owner, "stopped")
+    for second in range(6):
+        assert world.moves == []
+        world.run(1.0 if second else 0.1)
+        assert not world.request(ip, GATEWAY + 0x4000).answers
+    assert time_to_move(world, ip, within_s=1.0) < 0.2
+
+
+@pytest.mark.parametrize("network", [Network.PLAIN, Network.SUPPRESSING])
+def test_a_long_partition_of_the_gossip_moves_nothing(network):
+    world, _, (owner, *_) = started(network=network)
+    world.strike(owner, "no_gossip", 90)
+    world.run(100)
+    assert world.moves == []
+
+
+def test_isolated_ports_hide_the_veto_until_the_gossip_heals():
+    world, ip, (owner, *_) = started(network=Network.ISOLATED)
+    world.strike(owner, "no_gossip", 30)
+    world.run(29)
+    assert len(world.announcers(ip)) == 2
+    world.run(10)
+    assert world.announcers(ip) == [world.cache[ip]] == [owner.name]
+
+
+def test_speakers_that_never_met_leave_each_address_to_one_of_them():
+    world = World(Setup(nodes=2))
+    world.strike(world.nodes["n1"], "no_gossip")
+    world.statuses = NoStatuses()
+    world.start().run(15)
+    for ip in world.addresses:
+        assert world.announcers(ip) == [world.cache[ip]] == [elect(ip, world.nodes, scores={})[0]]
+    world.moves.clear()
+    world.run(90)
+    assert world.moves == []
+
+
+class NoStatuses(dict):
+    def __setitem__(self, ip, name):
+        pass
+
+
+def test_a_lone_survivor_answers_but_writes_no_record():
+    world, ip, (owner, other) = started(nodes=2, has_gateway=False, annotation="failback=never")
+    world.strike(owner, "cut", 2.0)
+    world.run(1.5)
+    assert other.name in world.announcers(ip)
+    assert other.process.machine.records[ip].node == owner.name
+    world.run(3)
+    assert world.announcers(ip) == [world.cache[ip]] == [owner.name]
+
+
+def test_an_address_does_not_return_to_a_port_that_does_not_forward():
+    """The gossip has another card, so only frames are lost."""
+    world, ip, (owner, *_) = started()
+    world.strike(owner, "no_carrier", 2.0)
+    world.run(1.0)
+    probe, world.probe = world.probe, lambda node, *words: node is owner or probe(node, *words)
+    world.run(30)
+    assert owner.name not in world.announcers(ip)
+    world.probe = probe
+    world.run(2)
+    assert world.announcers(ip) == [owner.name]
+
+
+def test_a_node_that_drops_echoes_is_watched_by_pings():
+    world = World(Setup())
+    for node in world.nodes.values():
+        node.answers_echoes = False
+    world.start().run(10)
+    assert world.moves == []
+    ip = world.addresses[0]
+    world.strike(world.nodes[world.cache[ip]], "down")
+    assert time_to_move(world, ip, within_s=1.0) <= 0.5
+
+
+def test_an_owner_without_the_api_gives_way_to_a_speaker_that_has_it():
+    world, ip, (owner, successor, _) = started()
+    world.strike(owner, "no_api")
+    world.strike(owner, "no_endpoint")
+    world.run(30)
+    assert [move[2:] for move in world.moves if move[1] == ip] == [(owner.name, successor.name)]
+
+
+def test_two_old_views_do_not_outbid_each_other():
+    world, _, (owner, *others) = started()
+    world.strike(owner, "no_api")
+    world.strike(owner, "no_endpoint")
+    world.run(0.5)
+    for other in others:
+        world.strike(other, "no_api")
+    world.run(30)
+    assert len(world.moves) == len({move[1] for move in world.moves})
+
+
+def test_after_all_speakers_have_restarted_the_statuses_say_who_has_an_address():
+    world, ip, (owner, *_) = started(annotation="failback=never")
+    world.strike(owner, "maintenance", 1.0)
+    world.run(8)
+    world.moves.clear()
+    for number, node in enumerate(world.nodes.values()):
+        world.strike(node, "stopped", 1.0 + number)
+    world.run(10)
+    assert world.moves == []
+    assert world.announcers(ip) == [world.cache[ip]] != [owner.name]
+
+
+def test_an_address_returns_after_the_time_of_its_failback():
+    world, ip, (owner, *_) = started(annotation="failback=2s")
+    world.strike(owner, "maintenance", 1.0)
+    world.run(1.0)
+    world.moves.clear()
+    assert 2.0 <= time_to_move(world, ip, within_s=3) <= 2.1
+
+
+def test_spread_gives_each_node_its_share_also_after_a_death():
+    world = World(Setup(nodes=5, annotation="spread", addresses=0)).start()
+    world.services = [make_service(f"s{n}", status=f"10.20.200.{n}") for n in range(100)]
+    world.on_api_changed()
+    world.run(3)
+    assert sorted(Counter(world.cache.values()).values()) == [20] * 5
+    world.moves.clear()
+    world.strike(world.nodes["n1"], "down")
+    world.run(0.6)
+    assert sorted(Counter(world.cache.values()).values()) == [25] * 4
+    assert len(world.moves) == 20
+
+
+@pytest.mark.parametrize(
+    ("annotation", "loads"), [("spread", [1, 1, 7]), ("spread, failback=immediate", [3, 3, 3])]
+)
+def test_after_a_cold_start_siblings_part_and_a_written_failback_evens_out(annotation, loads):
+    world = World(Setup(annotation=annotation, addresses=6))
+    siblings = add_service(world, "10.20.200.1", "10.20.200.2", "10.20.200.3")
+    world.start(apart_s=5.0)
+    assert len({world.cache[ip] for ip in siblings}) == 3
+    assert sorted(Counter(world.cache.values()).values()) == loads
+
+
+def test_a_foreign_host_keeps_its_address_also_from_stand_ins_and_successors():
+    world, *_ = started(addresses=1)
+    taken, free = add_service(world, "10.20.200.1", "fd00::1")
+    world.hosts[taken] = GATEWAY_MAC
+    world.run(3)
+    owner = world.nodes[world.cache[free]]
+    assert [one.ip for d in owner.process.decisions.values() for one in d.occupied] == [taken]
+    world.strike(owner, "stopped")
+    requests = [world.request(ip, GATEWAY + 0x4000) for ip in (taken, free)]
+    world.run(1)
+    assert [request.answers for request in requests] == [set(), {owner.name}]
+    world.strike(owner, "down")
+    world.run(3)
+    assert (taken in world.cache, world.cache[free] == owner.name) == (False, False)
+    del world.hosts[taken]
+    world.run(35)
+    assert world.cache[taken] == world.cache[free]
+
+
+def test_an_arp_proxy_is_no_foreign_host():
+    world, *_ = started()
+    world.is_proxy_arp = True
+    (ip,) = add_service(world, "10.20.200.1")
+    assert time_to_move(world, ip, within_s=1.0) < 0.2
+
+
+def test_a_deleted_service_is_withdrawn_and_its_record_expires():
+    world, ip, _ = started()
+    del world.services[0]
+    world.on_api_changed()
+    world.run(0.1)
+    assert world.announcers(ip) == []
+    world.run(70)
+    assert [ip in process.machine.records for process in world.processes] == [False] * 3
+
+
+@pytest.mark.parametrize("network", Network)
+def test_beside_an_old_speaker_the_election_alone_decides_until_it_is_gone_for_the_grace(network):
+    world, ip, (owner, successor, old) = started(annotation="failback=never", network=network)
+
+    def node_after_maintenance():
+        world.strike(owner, "maintenance", 2.0)
+        world.run(1.9)
+        assert world.announcers(ip) == [successor.name]
+        world.run(2.1)
+        return world.announcers(ip)
+
+    old.protocol = 0
+    world.strike(old, "no_endpoint")
+    world.run(1.0)
+    assert node_after_maintenance() == [owner.name]
+    old.protocol = 1
+    world.strike(successor, "stopped", 1.0)  # its next process has never seen the old one
+    world.run(50)
+    assert node_after_maintenance() == [owner.name]
+    world.moves.clear()
+    world.run(10)
+    assert world.moves == []
+    assert node_after_maintenance() == [successor.name]

@@ -1,0 +1,76 @@
+"""Every pair of events keeps the invariants of `Ownership`, and old faults do not."""
+
+from itertools import product
+
+import pytest
+from tests.support.ownership_pairs import EVENTS, ROLES, Case, case_of, faults_of
+from tests.support.ownership_world import ANNOTATIONS, Network, Setup
+
+from ferrolb.decisions.ownership import rules, speakers, takeovers, watch
+from ferrolb.protocols.arp_ndp import ArpBudget
+from ferrolb.protocols.records import Replica
+
+
+@pytest.mark.parametrize(("first", "second"), [*product(EVENTS, EVENTS)])
+def test_a_pair_of_events(first, second):
+    """Sizes, annotations, networks and offsets take turns; `make soak-ownership` tries more."""
+    for roles in ROLES[:3]:
+        case = case_of(first, second, roles, seed=0)
+        assert faults_of(case) == [], case
+
+
+@pytest.mark.parametrize(("event", "network"), [*product(EVENTS, Network)])
+def test_one_event_on_the_owner(event, network):
+    for annotation in list(ANNOTATIONS)[[*Network].index(network) :: len(Network)]:
+        case = Case(Setup(annotation=annotation, network=network), ((0.0, event, 0),))
+        assert faults_of(case) == [], case
+
+
+def a_suspected_speaker_is_a_dead_node(patch):
+    patch.setattr(speakers, "HANG_S", 0.0)
+
+
+def a_few_misses_are_a_death(patch):
+    patch.setattr(watch.Watch, "_judge", lambda _, w: watch.Health(3 * (w.misses >= 10)))
+
+
+def only_frames_tell_of_a_new_owner(patch):
+    def merge(self, record, *, now, real=Replica.merge):
+        return (record.term < 2 or record.node == self._node) and real(self, record, now=now)
+
+    patch.setattr(Replica, "merge", merge)
+
+
+def a_node_that_is_cut_off_takes_over(patch):
+    def has_witness(self, owner, run, *_):
+        self._on_witness(owner, run.now)
+        return True
+
+    patch.setattr(takeovers.Takeovers, "_seek_witness", has_witness)
+
+
+def nobody_stands_in(patch):
+    patch.setattr(rules.Rules, "_ways", lambda *_: [])
+
+
+def frames_are_not_counted(patch):
+    patch.setattr(ArpBudget, "take", lambda *_, **__: None)
+
+
+@pytest.mark.parametrize(
+    ("fault", "event", "invariant"),
+    [
+        (a_suspected_speaker_is_a_dead_node, "pause", "no move without a reason"),
+        (a_few_misses_are_a_death, "short silence", "no move without a reason"),
+        (only_frames_tell_of_a_new_owner, "long silence", "one MAC address"),
+        (a_node_that_is_cut_off_takes_over, "long silence", "no move without a reason"),
+        (nobody_stands_in, "restart", "an answer"),
+        (frames_are_not_counted, "cable, then a port that blocks", "the budget"),
+    ],
+)
+def test_an_old_fault_is_detected(monkeypatch, fault, event, invariant):
+    fault(monkeypatch)
+    setups = (Setup(nodes=2, annotation="failback=never", seed=seed) for seed in range(8))
+    setups = (*setups, *(Setup(nodes=2, network=n, seed=s) for n in Network for s in range(8)))
+    cases = (Case(setup, ((0.0, event, role),)) for setup in setups for role in (0, 1))
+    assert any(found.startswith(invariant) for case in cases for found in faults_of(case))

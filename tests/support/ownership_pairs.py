@@ -1,0 +1,269 @@
+"""Every pair of events in a simulated cluster, judged as its clients and its switch would.
+
+`python -m tests.support.ownership_pairs --seconds 600` tries one seed after the other, and
+`--seed 7` shows what happened in one.
+"""
+
+import argparse
+import sys
+import time
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+from itertools import count, product
+from random import Random
+from typing import NamedTuple
+
+from tests.support.ownership_world import ANNOTATIONS, GATEWAY, Network, Setup, World
+
+from ferrolb.decisions.election import elect
+
+OFFSETS_S = (0.0, 0.1, 0.29, 0.36, 0.9, 1.6, 2.9, 4.1)
+"""From the first event to the second. Some are near the failover time and the events' ends."""
+
+ASK_S = 0.23
+"""Between two new clients of an address. Each repeats its request every second."""
+
+ANSWER_S = 2.0
+"""A new client gets the MAC address of a working node within this time."""
+
+LATE_ANSWER_S = 5.0
+"""The same after two events, which may also strike the only stand-in or the successor."""
+
+RETURN_S = 0.25
+"""For so long after a node is back, it may answer beside its successor."""
+
+MOST_ARP = 12
+
+
+def _restart(world, node):
+    if node.process:
+        world.end_speaker(node, says_goodbye=True)
+    world.strike(node, "stopped", 3.0)
+
+
+def _api_is_away(world, _node):
+    for node in world.nodes.values():
+        world.strike(node, "no_api", 4.0)
+
+
+def _unplug(world, node):
+    world.strike(node, "no_carrier", 2.0)
+    world.strike(node, "cut", 4.0)
+
+
+def _striking(effect, seconds):
+    return lambda world, node: world.strike(node, effect, seconds)
+
+
+class Event(NamedTuple):
+    begin: Callable
+    seconds: float
+    moves: bool = False
+    """Whether it is a reason for the node's addresses to leave."""
+
+
+EVENTS = {
+    "restart": Event(_restart, 3.0),
+    "crash": Event(_striking("stopped", 2.0), 2.0),
+    "pause": Event(_striking("paused", 3.0), 3.0),
+    "gossip fails": Event(_striking("no_gossip", 5.0), 5.0),
+    "API is away": Event(_api_is_away, 4.0),
+    "short silence": Event(_striking("cut", 0.25), 0.25),
+    "endpoint goes": Event(_striking("no_endpoint", 3.0), 3.0, moves=True),
+    "maintenance": Event(_striking("maintenance", 3.0), 3.0, moves=True),
+    "long silence": Event(_striking("cut", 3.0), 3.0, moves=True),
+    "reboot": Event(_striking("down", 4.0), 6.0, moves=True),
+    "cable, then a port that blocks": Event(_unplug, 4.0, moves=True),
+}
+
+ROLES = ((0, 0), (0, 1), (1, 0), (1, 2))
+"""The nodes of the two events: 0 has the first address, the others follow in its election."""
+
+
+@dataclass(frozen=True)
+class Case:
+    setup: Setup
+    events: tuple[tuple[float, str, int], ...]
+    """Each with its offset and its role."""
+
+
+def case_of(first, second, roles, *, seed):
+    """Return a pair of events in a cluster, and at an offset, that the seed chooses."""
+    random = Random(f"{first} {second} {roles} {seed}")
+    setup = Setup(
+        nodes=random.choice((2, 3, 4)),
+        annotation=random.choice([*ANNOTATIONS]),
+        network=random.choice([*Network]),
+        seed=random.randrange(10**6),
+    )
+    return Case(setup, ((0.0, first, roles[0]), (random.choice(OFFSETS_S), second, roles[1])))
+
+
+def case_at(seed):
+    """Return the case of a number; consecutive numbers go through all pairs."""
+    pairs = [*product(EVENTS, EVENTS, ROLES)]
+    return case_of(*pairs[seed % len(pairs)], seed=seed // len(pairs))
+
+
+class Clients:
+    """New clients that ask for each address, until a working node's MAC address is the answer."""
+
+    def __init__(self, world):
+        self.world = world
+        self.longest_wait_s = 0.0
+        self.double_answers = []
+        self._numbers = count()
+        for ip in world.addresses:
+            world.after(world.random.random() * ASK_S, self._come, ip)
+
+    def _come(self, ip):
+        self._ask(ip, GATEWAY + 0x4000 + next(self._numbers), 0.0)
+        self.world.after(ASK_S, self._come, ip)
+
+    def _ask(self, ip, client, waited_s):
+        self.world.after(0.002, self._look, self.world.request(ip, client), waited_s)
+
+    def _look(self, request, waited_s):
+        world = self.world
+        self.longest_wait_s = max(self.longest_wait_s, waited_s)
+        if len(request.answers) > 1:
+            self.double_answers.append((world.now, request.ip, request.answers))
+        if not any(world.nodes[name].is_reachable for name in request.answers):
+            can_serve = any(map(_works, world.nodes.values()))
+            world.after(0.998, self._ask, request.ip, request.client, waited_s + can_serve)
+
+
+def _works(node):
+    process = node.process
+    is_running = process and process.has_decided and not node.paused
+    return bool(is_running and node.is_reachable and not node.no_endpoint)
+
+
+def faults_of(case, *, report=None):
+    """Run a case, and return the invariants that it breaks."""
+    world = World(case.setup).start()
+    world.run(3.0 if "2s" in case.setup.annotation else world.random.random())
+    world.moves.clear()
+    before, first = dict(world.cache), world.addresses[0]
+    order = [*dict.fromkeys((before[first], *elect(first, world.nodes, scores={})))]
+    clients, began = Clients(world), world.now
+    struck, ends = set(), []
+    events = [(at, name, order[role % len(order)]) for at, name, role in case.events]
+    for offset_s, name, node in events:
+        world.after(offset_s, EVENTS[name].begin, world, world.nodes[node])
+        ends.append(began + offset_s + EVENTS[name].seconds)
+        if EVENTS[name].moves:
+            struck.add(node)
+    (_, name, node), (offset_s, other_name, other) = events[0], events[-1]
+    if len(events) > 1 and (name, node) == (other_name, other) == ("short silence", node):
+        struck |= {node} if offset_s < 0.36 else set()  # the two are one long silence
+    world.run(max(ends) - began + 1.0)
+    for _ in range(14):  # the gossip may need 5 s to rejoin, and failback 2 s
+        if _is_whole(world) and not [*_faults_at_rest(world)]:
+            break
+        world.run(1.0)
+    world.run(1.0)
+    if report:
+        report(f"{case.setup}\nat {began:.3f}: {events}\n{before}", *world.moves, sep="\n")
+    faults = [*_faults_at_rest(world), *_moves_without_reason(world, before, struck)]
+    if clients.longest_wait_s > (ANSWER_S if len(events) == 1 else LATE_ANSWER_S):
+        faults.append(f"an answer: a new client waited {clients.longest_wait_s} s")
+    faults += (
+        f"one MAC address: {sorted(names)} answered for {ip} at {at:.3f}"
+        for at, ip, names in clients.double_answers
+        if not _may_answer_twice(world, at, ip, names, events=events, struck=struck, began=began)
+    )
+    faults += (
+        f"the budget: {node.name} sent {node.most_arp} ARP frames in a second"
+        for node in world.nodes.values()
+        if node.most_arp > MOST_ARP
+    )
+    return faults
+
+
+def _is_whole(world):
+    return all(len(process.members) == len(world.nodes) for process in world.processes)
+
+
+def _may_answer_twice(world, at, ip, names, *, events, struck, began):
+    """A former owner answers until the record reaches it: the gossip must work for that."""
+    if any(moved == ip and abs(at - when) < 0.005 for when, moved, _, _ in world.moves):
+        return True
+    parting = ("gossip fails", "pause", "short silence", "long silence")
+    parting += ("cable, then a port that blocks",)
+    spans = [(began + s, began + s + EVENTS[n].seconds) for s, n, _ in events if n in parting]
+    return bool(struck) and any(start < at < end + RETURN_S for start, end in spans)
+
+
+def _faults_at_rest(world):
+    annotation = world.setup.annotation
+    for ip in world.addresses:
+        if world.announcers(ip) != [world.cache.get(ip)]:
+            yield f"at rest: {world.announcers(ip)} announce {ip}, which goes to {world.cache[ip]}"
+        if len({process.machine.records.get(ip) for process in world.processes}) > 1:
+            yield f"at rest: the records of {ip} differ"
+        is_hashed = annotation in {"none", "failback=2s"}
+        if is_hashed and world.cache[ip] != elect(ip, world.nodes, scores={})[0]:
+            yield f"at rest: {ip} has not returned"
+    loads = Counter(dict.fromkeys(world.nodes, 0))
+    loads.update(world.cache.values())
+    is_even = max(loads.values()) - min(loads.values()) <= 1
+    if annotation in {"address-count", "spread, failback=immediate"} and not is_even:
+        yield f"at rest: the nodes have {dict(loads)}"
+
+
+def _moves_without_reason(world, before, struck):
+    annotation, displaced = world.setup.annotation, set()
+    for at, ip, old, new in world.moves:
+        if old in struck:
+            displaced.add(ip)
+        elif annotation in {"address-count", "spread, failback=immediate"} and struck:
+            pass  # any sibling may be the one that parts
+        elif ip not in displaced or (
+            annotation in {"failback=never", "spread"} and new not in struck
+        ):
+            yield f"no move without a reason: {ip} went from {old} to {new} at {at:.3f}"
+
+
+def failover_times(speakers, *, deaths):
+    """Return how long each of several deaths takes in one large cluster."""
+    world, times = World(Setup(nodes=speakers, addresses=deaths)).start_acquainted(), []
+    for ip in world.addresses:
+        began, owner = world.now, world.cache[ip]
+        world.strike(world.nodes[owner], "down")
+        world.run(1.0 + world.random.random() / 10)
+        times += [at - began for at, moved, old, _ in world.moves if (moved, old) == (ip, owner)]
+    return times
+
+
+def _say(*words, sep=" "):
+    sys.stdout.write(sep.join(map(str, words)) + "\n")
+    sys.stdout.flush()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=600.0)
+    parser.add_argument("--first", type=int, default=0, help="the first seed")
+    parser.add_argument("--seed", type=int, help="run only this one, and show its moves")
+    parser.add_argument("--speakers", type=int, help="instead, let nodes die among so many")
+    options = parser.parse_args()
+    if options.speakers:
+        times = failover_times(options.speakers, deaths=5)
+        _say("seconds from each death to the next frame:", *(f"{one:.3f}" for one in times))
+        return 0 if len(times) == 5 and max(times) <= 0.5 else 1
+    until, failed, done = time.monotonic() + options.seconds, 0, 0
+    for seed in count(options.first) if options.seed is None else [options.seed]:
+        case, done = case_at(seed), done + 1
+        if faults := faults_of(case, report=None if options.seed is None else _say):
+            failed += 1
+            _say(f"seed {seed}: {case}", *faults[:4], sep="\n  ")
+        if time.monotonic() > until:
+            break
+    _say(f"{done} pairs of events, {failed} with faults")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,48 @@
+"""The budget of ARP frames, alone and in the announcer."""
+
+from ipaddress import ip_address
+
+from ferrolb.model import InterfaceRule, ServiceKey
+from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Interface
+
+
+def taken(budget, *, is_probe, now=0.0, interface="eth0"):
+    return sum(
+        budget.take(interface, frames=1, is_probe=is_probe, now=now) is None for _ in range(99)
+    )
+
+
+def test_neither_probes_nor_announcements_starve_the_other_kind():
+    budget = ArpBudget()
+    assert [taken(budget, is_probe=kind) for kind in (False, True)] == [8, 3]
+    assert taken(budget, is_probe=True, now=1.0) == 0
+    assert [taken(budget, is_probe=kind, now=1.1) for kind in (True, False)] == [6, 5]
+    assert taken(budget, is_probe=True, now=1.1, interface="eth1") == 6
+
+
+def test_a_flood_of_probes_from_others_leaves_room_for_a_takeover():
+    budget = ArpBudget()
+    for _ in range(99):
+        budget.on_answered("eth0", now=0.0)
+    assert [taken(budget, is_probe=kind) for kind in (True, False)] == [3, 5]
+
+
+def test_the_budget_grows_with_more_than_three_addresses():
+    budget = ArpBudget()
+    budget.addresses = 10
+    assert [taken(budget, is_probe=kind) for kind in (True, False)] == [30, 30]
+
+
+def test_announcements_wait_for_room_and_none_is_lost():
+    announcer = Announcer(refresh_s=0, budget=ArpBudget())
+    link = Interface(
+        index=2, name="eth0", mac=b"\x02" * 6, link_local=None, has_arp=True, has_ndp=False
+    )
+    announcer.set_interfaces({2: link}, now=0.0)
+    ips = [ip_address("192.0.2.10") + number for number in range(3)]
+    announcer.announce(ServiceKey("shop", "web"), dict.fromkeys(ips, InterfaceRule()), now=0.0)
+    assert len(announcer.frames_to_send(now=0.0)) == 6
+    announcer.reassert(now=0.1)
+    assert [frame.ip for frame in announcer.frames_to_send(now=0.1)] == [ips[0]] * 2
+    assert announcer.next_deadline() == 1.05
+    assert {frame.ip for frame in announcer.frames_to_send(now=1.05)} == set(ips[1:])

@@ -26,7 +26,7 @@ TOOLS := tests/tools tests/contract tests/image
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
 
-.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak soak-ownership bench bench-failover image push publish release hooks schemas deploy docs site lock clean
+.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -45,7 +45,7 @@ test: check ## the checks, the quick tests, and one lab with a failover; needs n
 	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
 
 test-all: can-run-nodes ## all that CI runs, one part after the other, with the time of each (as root, needs Go)
-	@times=; for part in test-programs test test-simulation test-lab test-tools test-ui envtest test-nodes test-kubernetes; do \
+	@times=; for part in test-programs test test-simulation test-lab test-tools test-ui test-kernel-short envtest test-nodes test-kubernetes; do \
 	  began=$$SECONDS; echo "== make $$part"; $(MAKE) --no-print-directory $$part; \
 	  times+="$$part: $$((SECONDS - began)) s\n"; \
 	done; printf "== all have passed\n$$times"
@@ -75,6 +75,13 @@ test-ui: $(STAMP) ## the web page in Chromium, which it installs; writes build/s
 
 test-rootless: $(STAMP) ## the tests that make networks, without any right (root gives all of them up)
 	@$(IN_VENV) scripts/test_rootless.sh $(ARGS)
+
+test-kernel: $(STAMP) ## speakers on bonds, VLANs, Open vSwitch, IPVS and VRFs, in a guest with Debian's kernel (as root on amd64, needs Go)
+	scripts/build_envtest.sh
+	@scripts/test_kernel.sh $(ARGS)
+
+test-kernel-short: $(STAMP) ## of those only a VLAN on a card and on an LACP bond; needs no Go
+	@scripts/test_kernel.sh -k 'vlan-on-card or vlan-on-lacp'
 
 envtest-build: ## build the real API server and what real nodes need, once (needs Go)
 	scripts/build_envtest.sh
@@ -106,7 +113,7 @@ test-upgrades: can-run-nodes envtest-build $(IMAGE) ## from each earlier release
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_upgrades.py $(ARGS)
 
 test-connections: can-run-nodes envtest-build $(IMAGE) ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root, long)
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_connections.py tests/nodes/test_placement.py $(ARGS)
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_connections.py tests/nodes/test_placement.py tests/nodes/test_busy_rollouts.py $(ARGS)
 
 test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second registry, and install from there (as root, long)
 	scripts/setup.sh $(VENV) emulator
@@ -137,16 +144,12 @@ check: $(STAMP) ## format, lint, import contracts, types, generated files, links
 	$(BIN)/python scripts/generate_monitoring.py --check
 	$(BIN)/python scripts/generate_deploy.py --check
 	$(BIN)/python scripts/generate_conformance.py --check
-	$(BIN)/python scripts/generate_failover.py --check
 	$(BIN)/python scripts/generate_codes.py --check
 	$(BIN)/python scripts/generate_reference.py --check
 	$(BIN)/python scripts/check_docs.py
 	$(BIN)/pytest -qq --collect-only tests/contract > /dev/null # each difference of the API server is documented
 
-soak: $(STAMP) ## random faults in clusters that exist in memory only, for ten minutes; ARGS="--seconds 60"
-	@$(BIN)/python -m tests.support.failover_soak $(ARGS)
-
-soak-ownership: $(STAMP) ## pairs of events against decisions/ownership, for ten minutes; ARGS="--speakers 1000"
+soak: $(STAMP) ## pairs of faults in simulated clusters, for ten minutes; ARGS="--seconds 60" or "--speakers 1000"
 	@$(BIN)/python -m tests.support.ownership_pairs $(ARGS)
 
 mutate: $(STAMP) build/mutmut/.set-up ## which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
@@ -185,7 +188,6 @@ hooks: $(STAMP) ## check format, lint and links before each commit in this clone
 
 docs: $(STAMP) ## write the generated parts of docs/
 	$(BIN)/python scripts/generate_conformance.py
-	$(BIN)/python scripts/generate_failover.py
 	$(BIN)/python scripts/generate_codes.py
 	$(BIN)/python scripts/generate_reference.py
 

@@ -19,7 +19,6 @@ from bench.figures import percentile
 from bench.machine import machine
 from bench.plot import Row, plot
 from bench.programs import ROOT
-from bench.simulated import resting
 from ferrolb.sandbox.lab import LabError, Measured, run_measurement
 
 RESULTS: Final = Path(__file__).with_suffix(".json")
@@ -54,7 +53,6 @@ class Run:
     samples: int
     times: int = 1
     is_busy: bool = False
-    is_simulated: bool = False
 
 
 _FAILURES: Final = {"kill": "speaker killed", "crash": "node dead"}
@@ -128,14 +126,6 @@ RUNS: Final = (
             ("rollout", "rollout of all speakers"),
         )
     ),
-    Run(
-        name="rest-500",
-        title="500 speakers at rest, simulated",
-        what=Measured.REST,
-        nodes=500,
-        samples=10,
-        is_simulated=True,
-    ),
 )
 
 
@@ -172,8 +162,6 @@ def main(*, only: tuple[str, ...], quick: bool, anew: bool, results: Path, page:
 
 
 def _measure(run: Run, samples: int) -> Mapping[str, Any]:
-    if run.is_simulated:
-        return resting(run.nodes, samples)
     return run_measurement(
         run.what,
         nodes=run.nodes,
@@ -228,17 +216,6 @@ def section(found: Results) -> Iterator[str]:
         ]
         breaches = sum(len(part["violations"]) for part in parts)
         yield f"| {run.title} | {' | '.join(map(str, counts))} | {breaches} |"
-    yield from _resting(measured)
-
-
-def _resting(measured: Sequence[tuple[Run, Parts]]) -> Iterator[str]:
-    rows = [
-        f"| {run.title} | {part['cpu_percent']} | {part['packets_per_s']} |"
-        for run, (part, *_) in measured
-        if run.what is Measured.REST
-    ]
-    if rows:
-        yield from ("", "| | CPU, % | packets a second |", "|---|---|---|", *rows)
 
 
 def series(parts: Parts) -> dict[str, list[float]]:

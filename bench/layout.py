@@ -84,7 +84,6 @@ FIGURES: Final = {
     "moved": ("addresses that moved", ""),
     "owner_cpu_share": ("CPU of the address's owner", "%"),
     "other_cpu_share": ("CPU of the others, median", "%"),
-    "bare_cpu_share": ("CPU of the bare loop", "%"),
     "packets_per_s": ("packets a second", ""),
     "rss_mb": ("RSS", "MB"),
     "pss_mb": ("PSS", "MB"),

@@ -7,7 +7,6 @@ from pathlib import Path
 from statistics import median
 from typing import TYPE_CHECKING, Final
 
-from bench.bare_pings import MEMBERS, bare_pings
 from bench.figures import Case, Measurement
 from bench.labs import lab_of
 from bench.usage import Usage, usage_of
@@ -38,10 +37,8 @@ class RestStep:
         return f"{Case.SPEAKER_REST}, {self.nodes} nodes"
 
     async def measure(self, folder: Path, _progress: "Progress") -> list[Measurement]:
-        """Measure the speakers, and the bare loop where it has as many members."""
+        """Measure the speakers."""
         figures = await asyncio.to_thread(self._of_speakers, folder)
-        if self.nodes == MEMBERS and not self.is_metallb:
-            figures["bare_cpu_share"], _ = bare_pings(self.seconds)
         return [Measurement(case=Case.SPEAKER_REST, services=self.nodes, figures=figures)]
 
     def _of_speakers(self, folder: Path) -> dict[str, float]:

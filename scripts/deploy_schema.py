@@ -10,6 +10,7 @@ from typing import Any, Final, TypeAlias
 
 from deploy_components import documents
 
+from ferrolb.cli.tls_options import CURVES, SUITE_PATTERN
 from ferrolb.model.crds import crd_text
 from ferrolb.platform.telemetry import LOG_LEVELS
 
@@ -28,8 +29,15 @@ def _closed(properties: Schema, *required: str) -> Schema:
     return schema | {"required": list(required)} if required else schema
 
 
+def _list_of(patterns: Iterable[str]) -> str:
+    return f"^[, ]*(({'|'.join(patterns)}) *(,[, ]*|$))*$"
+
+
 _LABEL: Final = "[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"
 _NAME: Final = rf"{_LABEL}(\.{_LABEL})*"
+_TIME_UNITS: Final = "ms|s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?|w|weeks?"
+_OCTET: Final = "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])"
+_ADDRESS: Final = rf"{_OCTET}(\.{_OCTET}){{3}}|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*(%.+)?"
 _STRINGS: Final = {
     "type": ["object", "null"],
     "additionalProperties": {"type": ["string", "number", "boolean", "null"]},
@@ -51,14 +59,31 @@ _SPECIAL: Final[dict[str, Schema]] = {
         "gratuitousARPInterval": {"type": ["integer", "null"], "minimum": 0, "maximum": 2**31 - 1},
         "restartGrace keepConnectionsFor": {
             "type": ["string", "integer", "null"],
-            "pattern": "^([0-9]+[smh]?)+$",
+            "minimum": 0,
+            "pattern": rf"^([0-9]+(\.[0-9]+)? ?({_TIME_UNITS})? ?)+$",
         },
-        "curvePreferences": {"type": ["string", "integer"], "pattern": "^[0-9, ]*$"},
+        "curvePreferences": {
+            "anyOf": [
+                {"type": "string", "pattern": _list_of(CURVES)},
+                {"enum": [*map(int, CURVES)]},
+            ]
+        },
+        "cipherSuites": {"type": ["string", "null"], "pattern": _list_of([SUITE_PATTERN])},
+        # the kubelet replaces $(NAME) by that variable
+        "mlBindAddrOverride": {"type": ["string", "null"], "pattern": rf"^({_ADDRESS}|\$\(.+\))?$"},
         "logLevel": {"enum": list(LOG_LEVELS)},
         "pullPolicy": {"enum": ["", "Always", "IfNotPresent", "Never", None]},
         "webhookMode": {"enum": ["enabled", "disabled", "onlywebhook"]},
         "validationFailurePolicy": {"enum": ["Ignore", "Fail"]},
         "failoverProfile": {"enum": ["", "fast", "metallb"]},
+        "failoverTime": {
+            "type": ["string", "number", "null"],
+            "minimum": 0.3,
+            "maximum": 30,
+            # The same range as text, in seconds or in milliseconds.
+            "pattern": r"^((0?\.[3-9][0-9]{0,8}|([1-9]|[12][0-9])(\.[0-9]{1,9})?|30(\.0{1,9})?)s?"
+            "|(([3-9]|[1-9][0-9]|[12][0-9]{2})[0-9]{2}|30000)ms)$",
+        },
         "minVersion": {"enum": ["", "VersionTLS12", "VersionTLS13"]},
         "strategy.type": {"enum": ["RollingUpdate", "Recreate"]},
         "updateStrategy.type": {"enum": ["RollingUpdate", "OnDelete"]},

@@ -4,6 +4,7 @@ import hashlib
 import re
 import shutil
 import subprocess
+import sys
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -18,6 +19,13 @@ _AS_TAGS: Final = "--new-bundle-format=false"
 """Signatures are tags beside the image, which `skopeo sync` copies. It skips referrers."""
 
 _ABSENT: Final = re.compile(r"(manifest|name) unknown|not found|StatusCode: 404", re.IGNORECASE)
+
+_HIDDEN: Final = re.compile(
+    r"reading manifest.*(denied|unauthorized|authentication required|forbidden|StatusCode: 40[13])",
+    re.IGNORECASE | re.DOTALL,
+)
+"""Some registries answer so for a repository that does not exist yet. If the login is at fault
+instead, the push fails too."""
 
 
 @cache
@@ -59,6 +67,9 @@ class Registry:
             return f"sha256:{hashlib.sha256(done.stdout).hexdigest()}"
         complaint = done.stderr.decode(errors="replace").strip()
         if _ABSENT.search(complaint):
+            return None
+        if _HIDDEN.search(complaint):
+            sys.stderr.write(f"{image} cannot be read: it is new, or the login lacks the right\n")
             return None
         raise ImageError(f"cannot look for {image}: {complaint}")
 

@@ -15,7 +15,7 @@ need_packages() {
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
     # the lab and the tests run their own: this machine needs none of the services
     for service in containerd:containerd frr:frr bird2:bird gobgpd:gobgpd docker-registry:docker-registry \
-      prometheus:prometheus; do
+      prometheus:prometheus keepalived:keepalived openbgpd:openbgpd; do
       if [[ " $* " == *" ${service%:*} "* ]] && command -v systemctl >/dev/null; then
         systemctl disable --quiet --now "${service#*:}" 2>/dev/null || true
       fi
@@ -55,8 +55,8 @@ node_tools() { # real nodes, which only root can run
   printf '%s\n' containerd:containerd runc:runc busybox:busybox-static nc.openbsd:netcat-openbsd wget:wget \
     /usr/lib/cni/bridge:containernetworking-plugins
 }
-routers() { # that the tests of BGP talk to; elsewhere these tests say what they miss
-  printf '%s\n' /usr/lib/frr/bgpd:frr bird:bird2 gobgpd:gobgpd
+routers() { # that the tests run beside the speakers; elsewhere these tests say what they miss
+  printf '%s\n' /usr/lib/frr/bgpd:frr bird:bird2 gobgpd:gobgpd bgpctl:openbgpd keepalived:keepalived
 }
 registry_tools() { # for the test of `make push`
   printf '%s\n' skopeo:skopeo docker-registry:docker-registry

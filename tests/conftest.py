@@ -20,8 +20,8 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 
 pytest_plugins = ["tests.support.lab_fixtures", "tests.support.lab_report"]
 
-collect_ignore = ["ui"]
-"""It needs a browser, and runs only if it is named: `make test-ui`."""
+collect_ignore = ["ui", "kernel"]
+"""They need a browser or a guest, and run only if named: `make test-ui`, `make test-kernel`."""
 
 
 @pytest.hookimpl(wrapper=True)

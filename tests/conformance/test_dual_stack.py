@@ -80,13 +80,20 @@ def test_require_dual_stack_with_one_cluster_ip_is_refused(status, left):
 
 @pytest.mark.rule("S-25")
 @pytest.mark.parametrize("form", ["ip", "ips"])
-@pytest.mark.parametrize("policy", [PREFER, REQUIRE])
-def test_dual_stack_service_that_asks_for_one_ip_is_refused(form, policy):
-    w = World().set_pools(DUAL).apply(dual_service(policy, **{form: "10.9.0.5"}))
+def test_service_that_prefers_dual_stack_gets_the_one_ip_that_it_asks_for(form):
+    """MetalLB refuses it. Istio writes the Service of every Gateway with an address so."""
+    w = World().set_pools(DUAL).apply(dual_service(**{form: "10.9.0.5"}))
+    assert (w.ips(), w.reasons()) == (["10.9.0.5"], ["IPAllocated"])
+
+
+@pytest.mark.rule("S-25")
+@pytest.mark.parametrize("form", ["ip", "ips"])
+def test_service_that_requires_dual_stack_and_asks_for_one_ip_is_refused(form):
+    w = World().set_pools(DUAL).apply(dual_service(REQUIRE, **{form: "10.9.0.5"}))
     text = 'requested loadBalancer IP(s) ["10.9.0.5"] does not match the ipFamily of the service'
     advice = (
         ": the Service is dual-stack; request one IPv4 and one IPv6 address in "
-        "metallb.io/loadBalancerIPs, or set spec.ipFamilyPolicy to SingleStack"
+        "metallb.io/loadBalancerIPs, or set spec.ipFamilyPolicy to PreferDualStack"
     )
     assert (w.writes, w.told()) == ([], [FAILED + text + advice])
 
@@ -135,11 +142,12 @@ def test_pool_extended_to_dual_stack_gives_a_second_address():
 
 
 @pytest.mark.rule("S-29")
-def test_dual_pool_that_becomes_single_stack_costs_both_addresses():
+def test_dual_pool_that_becomes_single_stack_costs_only_one_address():
+    """MetalLB removes both."""
     w = World().set_pools(DUAL).apply(make_service("first"), dual_service())
     assert w.ips() == ["10.9.0.1", "1000::"]
     w.delete("first").forget_history().set_pools(make_pool("dual", "10.9.0.0/24")).wait_out_delay()
-    assert w.ips() == ["10.9.0.0"]
+    assert w.ips() == ["10.9.0.1"]
     assert w.reasons() == ["ClearAssignment", "IPAllocated"]
 
 

@@ -14,7 +14,10 @@ V6_CLUSTER = "fd00::1"
 BY_NAME = "a pool with autoAssign: false must be requested by its name"
 NO_NAMES = "is a name, and host names are not resolved"
 LIKE = "write an address like 192.168.1.10 or 2001:db8::10"
-ONE_OF_EACH = "write one, or one IPv4 and one IPv6 address"
+ONE_OF_EACH = (
+    "write one, or one IPv4 and one IPv6 address; "
+    "ferrolb.io/addresses requests several of one family"
+)
 NOT_IN_POOL = (
     'Warning AddressNotInPool no address pool in the namespace "metallb-system" contains '
     '"4.3.2.1": add it to spec.addresses of an IPAddressPool, or request an address from a pool. '
@@ -229,7 +232,7 @@ def test_hostname_and_foreign_address_give_way_to_one_proper_entry():
             status="1000::5",
         )
     )
-    assert w.ips("dual") == ["10.0.0.1", "1000::"]
+    assert w.ips("dual") == ["10.0.0.1", "1000::5"]
 
 
 @pytest.mark.rule("S-13")
@@ -278,12 +281,12 @@ def test_status_of_the_wrong_family_is_replaced_without_warning(cluster_ips, sta
 
 
 @pytest.mark.rule("S-17")
-def test_three_addresses_in_the_status_are_replaced_by_one():
+def test_of_three_addresses_in_the_status_the_first_stays():
     w = world().apply(make_service(status="10.0.0.7,10.0.0.8,1000::1"))
-    assert w.ips() == ["10.0.0.0"]
+    assert w.ips() == ["10.0.0.7"]
     listed = '["10.0.0.7" "10.0.0.8" "1000::1"]'
     assert w.told() == [
-        'Normal IPAllocated Assigned IP ["10.0.0.0"]',
+        'Normal IPAllocated Assigned IP ["10.0.0.7"]',
         f"Warning nolbIPsIPFamily Failed to retrieve LBIPs IPFamily for {listed}: "
         f"IPFamilyForAddresses: invalid ips length 3 {listed}",
     ]

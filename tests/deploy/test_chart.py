@@ -79,6 +79,14 @@ def test_examples_of_metallbs_manual_render_alike_with_helm_3_and_4(settings, ba
         ("controller.replicas=two", "replicas"),
         ("configInline.peers=x", "configInline"),
         ("speaker.memberlist.mlBindPort=70000", "mlBindPort"),
+        ("speaker.restartGrace=2h", "restartGrace"),
+        ("speaker.restartGrace=59 min 61s", "restartGrace"),
+        ("speaker.restartGrace=3601", "restartGrace"),
+        ("speaker.restartGrace=-1", "restartGrace"),
+        ("speaker.keepConnectionsFor=8d", "keepConnectionsFor"),
+        ("speaker.memberlist.mlBindAddrOverride=eth0", "mlBindAddrOverride"),
+        ("tls.cipherSuites=AES128-SHA", "cipherSuites"),
+        ("tls.curvePreferences=30", "curvePreferences"),
         ("speaker.memberlist=null", "memberlist"),
         ("speaker.readinessProbe.port=1", "speaker.readinessProbe.port"),
         ("speaker.image.repository=quay.io/metallb/speaker", "speaker.image.repository"),
@@ -103,6 +111,12 @@ def test_examples_of_metallbs_manual_render_alike_with_helm_3_and_4(settings, ba
 def test_a_wrong_value_is_rejected_by_name(setting, named):
     for major in (3, 4):
         assert named in Helm(major)("template", CHART, f"--set={setting}", ok=False)
+
+
+@pytest.mark.parametrize("time", ["0", "3600", "1h", "10 min", "0.5h", "500ms"])
+def test_a_time_that_the_speaker_accepts_is_passed_on(time):
+    setting = f"--set=speaker.restartGrace={time},speaker.keepConnectionsFor=7d"
+    assert f"--restart-grace={time}\n" in Helm(4)("template", CHART, setting)
 
 
 @both_programs

@@ -4,6 +4,7 @@ import asyncio
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_address, ip_network
+from random import Random
 from types import SimpleNamespace
 
 from ferrolb.platform.net import FrameDriver, Link
@@ -93,6 +94,7 @@ class Membership:
 
     def __init__(self, _settings, *, name, address, meta, **_):
         self.address, self.drivers = address, HOST.get()[0].gossip
+        self.drops = {}
         self.own = Member(
             name=name, address=address, state=MemberState.ALIVE, incarnation=1, meta=meta
         )
@@ -139,7 +141,7 @@ class Session:
 
     def __init__(self, peer, endpoint, *, on_news, **_):
         self.peer, self._address, self._on_news = peer, endpoint.address, on_news
-        self.remote = endpoint.address
+        self.remote, self.source = endpoint.address, None
         self._stopped = asyncio.Event()
 
     async def run(self):
@@ -163,6 +165,31 @@ class Session:
         self._stopped.set()
 
 
+class Echoes:
+    """Every kernel answers."""
+
+    def __init__(self, _opened):
+        self.sockets, self._replies = {}, []
+
+    def send(self, ip):
+        self._replies.append(ip)
+
+    def take_replies(self):
+        replies, self._replies = self._replies, []
+        return replies
+
+    def close(self):
+        pass
+
+
+async def is_closed(_ip, _port):
+    return False
+
+
+async def no_proxy(_hosts):
+    return None
+
+
 async def no_sockets(_ports):
     return frozenset()
 
@@ -174,7 +201,13 @@ def replace_sockets(monkeypatch):
         "interfaces.component.FrameDriver": Frames,
         "members.membership.Membership": Membership,
         "members.membership.GossipDriver": Gossip,
-        "members.membership.addresses_of": lambda _: (),
+        "members.failover.random": SimpleNamespace(SystemRandom=lambda: Random(HOST.get()[1])),
+        "members.node_checks.Echoes": Echoes,
+        "members.node_checks.is_listening": is_closed,
+        "layer2.fitness.is_listening": is_closed,
+        "layer2.pod_network.without_own_route": lambda _: set(),
+        "layer2.fitness.find_proxy": no_proxy,
+        "interfaces.component.default_gateways": dict,
         "members.component.addresses_of": lambda _: (),
         "bgp.router.BgpSession": Session,
         "bgp.component.serve_status": forever,

@@ -8,6 +8,7 @@ from tests.fakes.memory_network import HOST, Frames, Membership, replace_sockets
 
 from ferrolb.platform.net.frames import _Reader
 from ferrolb.platform.net.packet import SendResult
+from ferrolb.protocols.gossip import UserMessage
 
 DELAY_S = 0.0002
 
@@ -61,29 +62,24 @@ class SegmentFrames(Frames):
         _Reader(sock, self._announcer, self._observer, self.wake, clock=clock).on_readable()
 
 
-class WatchingMembership(Membership):
+class FastMembership(Membership):
     """Nobody is ever suspected: a speaker says goodbye."""
 
     lifelines = ()
 
-    def watch(self, *_, **__):
+    def ping(self, *_, **__):
         pass
 
-    keep_lifelines = attend = ping = watch
+    keep_lifelines = ping
 
-
-async def is_closed(_ip, _port):
-    return False
-
-
-async def no_proxy(_hosts):
-    return None
+    def send_user(self, address, data):
+        message = UserMessage(self.address, data)
+        for driver in self.drivers:
+            if driver.membership.address == address:
+                asyncio.get_running_loop().call_later(DELAY_S, driver.on_event, message)
 
 
 def replace_sockets_with_segment(monkeypatch):
     replace_sockets(monkeypatch)
-    monkeypatch.setattr("ferrolb.speaker.layer2.fitness.find_proxy", no_proxy)
-    for module in ("layer2.fitness", "members.node_checks"):
-        monkeypatch.setattr(f"ferrolb.speaker.{module}.is_listening", is_closed)
     monkeypatch.setattr("ferrolb.speaker.interfaces.component.FrameDriver", SegmentFrames)
-    monkeypatch.setattr("ferrolb.speaker.members.membership.Membership", WatchingMembership)
+    monkeypatch.setattr("ferrolb.speaker.members.membership.Membership", FastMembership)

@@ -56,6 +56,12 @@ metadata: {name: hush-unrelated, namespace: default}
 spec: {containers: [{name: other, image: other}]}
 """
 
+CRASHED = {
+    "containerStatuses": [
+        {"name": "speaker", "restartCount": 1, "state": {"waiting": {"reason": "Error"}}}
+    ]
+}
+
 
 def run(*words):
     return CliRunner().invoke(root, [str(one) for one in words], catch_exceptions=False)
@@ -65,7 +71,7 @@ def run(*words):
 def cluster(tmp_path_factory):
     folder = tmp_path_factory.mktemp("gather")
     dump = '{"caller":"main.go:1","config":"{\\"Password\\":\\"hush-log\\"}"}\n'
-    (folder / "speaker-a.log").write_text(line("03:14:07", **FAILOVER) + dump)
+    (folder / "speaker-a.log").write_text(line("03:14:07", **FAILOVER) + dump + "no socket\n")
     with running_cluster(folder, "--rbac", f"--pod-logs={folder}", kind=Kind.DEV) as up:
         up.apply(pool("lan", "192.0.2.1/32"), advertisement(), node("n1"))
         up.apply(service("web", selector={"app": "web"}))
@@ -76,6 +82,12 @@ def cluster(tmp_path_factory):
         up.apply(state)
         where = ("-n=metallb-system", "configurationstate/speaker-n1", "--subresource=status")
         up.kubectl("patch", *where, "--type=merge", "-p", json.dumps(state))
+        up.apply(service("theirs"))
+        foreign = json.dumps({"status": {"loadBalancer": {"ingress": [{"ip": "198.51.100.1"}]}}})
+        where = ("service/theirs", "--subresource=status", "--field-manager=kube-vip")
+        up.kubectl("patch", *where, "--type=merge", "-p", foreign)
+        where = ("-n=metallb-system", "pod/speaker-a", "--subresource=status")
+        up.kubectl("patch", *where, "--type=merge", "-p", json.dumps({"status": CRASHED}))
         yield up
 
 
@@ -128,6 +140,7 @@ def test_objects_beyond_the_limit_are_not_loaded(archive, tmp_path, monkeypatch)
         "status",
         "preflight",
         "explain default/web",
+        "explain default/theirs",
         "explain peer/router",
         "explain pool/lan",
         "explain node/n1",
@@ -146,6 +159,11 @@ def test_archive_gives_the_answer_of_the_cluster(cluster, archive, question):
         answer["unknown"] = [one for one in answer["unknown"] if "no Pod of" not in one]
     for field in ("code", "verdict", "causes", "unknown"):
         assert saved[field] == live[field]
+
+
+def test_archive_has_the_last_error_and_the_other_writer(archive):
+    assert "no socket" in run("explain", "node/n1", "--from", archive).output
+    assert "kube-vip" in run("explain", "default/theirs", "--from", archive).output
 
 
 def test_archive_is_found_in_a_folder_and_after_unpacking(archive, tmp_path):
@@ -172,7 +190,7 @@ def test_missing_rights_are_named_then_and_later(cluster, tmp_path):
     [
         (["kept.zip"], "", "kept.zip exists"),
         (["no/folder.zip"], "", "cannot be written: No such file or directory"),
-        ([".", "--since=2 days"], "", "such as 90s"),
+        ([".", "--since=yesterday"], "", "such as 90s"),
         ([".", "--since=1h", "--since-time=2026-01-01"], "", "either"),
         (["."], "stranger", "Nothing can be gathered: you may not"),
     ],

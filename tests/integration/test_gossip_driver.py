@@ -165,6 +165,29 @@ def test_two_members_join_and_one_leaves(host: str, secret: bytes) -> None:
     play(scene)
 
 
+def test_an_answered_probe_causes_no_wake_up_for_its_time_out() -> None:
+    early_s: list[float] = []
+
+    class Recording(Membership):
+        @override
+        def datagrams_to_send(self):
+            self.expected_at = self.next_deadline()
+            return super().datagrams_to_send()
+
+        @override
+        def on_deadline(self, *, now: float) -> list[Event]:
+            early_s.append(self.expected_at - now)
+            return super().on_deadline(now=now)
+
+    async def scene() -> None:
+        async with running("a", machine=Recording) as a, running("b") as b:
+            b.driver.join([a.address])
+            await until("several probes", lambda: len(early_s) > 12)
+        assert max(early_s) < 0.001
+
+    play(scene)
+
+
 def test_a_member_that_dies_is_missed() -> None:
     async def scene() -> None:
         async with running("a") as a:

@@ -265,3 +265,18 @@ def test_a_second_installation_leaves_the_webhooks_to_the_first(cluster):
     assert cluster.get(*WHERE) == before
     assert first.is_accepted()
     assert SECRET[1] not in cluster.kubectl("get", "secrets", "-n=outer")
+
+
+def test_a_pool_that_divides_the_addresses_of_a_service_is_warned_of(cluster: Cluster) -> None:
+    served = serve(cluster)
+    cluster.apply(pool("lan", "192.0.2.0/29"))
+    cluster.apply(service("three", annotations={"ferrolb.io/address-count": "3"}))
+
+    def warnings(addresses: str) -> str:
+        change = review(pool("lan", addresses), old=pool("lan", "192.0.2.0/29"))
+        response = ask(served.port, POOLS, change, bundle=served.bundle())[1]["response"]
+        assert response["allowed"]
+        return "".join(response.get("warnings", ()))
+
+    wait_until("the split is warned of", lambda: "default/three" in warnings("192.0.2.0/31"))
+    assert not warnings("192.0.2.0/30")

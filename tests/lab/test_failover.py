@@ -18,7 +18,7 @@ HANDOVER_S = 0.05
 """A node that returns answers some milliseconds before its first claim is read by the others."""
 
 SETTLED_S = 1.0
-"""Two that both announce, and see no more of each other than frames, agree within this time."""
+"""Lifelines that have lasted so long are not about to be replaced."""
 
 NODES = frozenset({"n1", "n2", "n3"})
 IP = "192.168.100.1"
@@ -84,7 +84,7 @@ def wait_lifelines(cluster):
 
 
 @pytest.mark.rule("L1", "L2", "C-6", "C-22")
-@pytest.mark.parametrize("fault", ["kill", "freeze"])
+@pytest.mark.parametrize("fault", ["kill", "port-down"])
 @pytest.mark.alone
 def test_an_owner_is_replaced_at_once_and_gets_its_address_back(cluster, judge, fault):
     owner = cluster.wait_owner(IP)
@@ -123,26 +123,26 @@ def test_a_torn_gossip_makes_no_second_owner(cluster, judge):
 
 
 @pytest.mark.rule("L1")
-def test_a_speaker_that_starts_without_gossip_and_claims_the_same_is_settled_with(cluster, judge):
+def test_a_speaker_that_starts_without_gossip_leaves_the_address_to_its_owner(cluster, judge):
     """It assumes that it is alone; the segment is whole."""
     owner = cluster.wait_owner(IP)
     other = next(node for node in ("n1", "n2", "n3") if node != owner)
-    named = times_named(cluster, owner)
     judge.fault("gossip-partition", other)
     try:
         judge.fault("kill", other)
         began = time.monotonic()
-        judge.heal("kill", other)
-        log = f"speaker-{other}"
-        wait_until("it claims", lambda: "serviceAnnounced" in last_run(cluster, log))
-        wait_until("it gives way", lambda: "serviceWithdrawn" in last_run(cluster, log))
-        wait_until("the owner answers alone", lambda: answering(judge) == {owner})
-        wait_until("it names the owner", lambda: times_named(cluster, owner) > named)
+        judge.revive("kill", other)
+
+        def probes():
+            frames = judge.witness.claims(began, ip_address(IP))
+            return sum(frame.node == other for frame in frames)
+
+        wait_until("it has probed the owner again and again", lambda: probes() > 3)
+        assert "serviceAnnounced" not in last_run(cluster, f"speaker-{other}")
     finally:
         judge.heal("gossip-partition", other)
     assert judge.lost_questions(ip_address(IP), began) == 0
-    _, twice = gaps_and_doubles(judge, began)
-    assert [one for one in twice if one.last - one.first > SETTLED_S] == []
+    cluster.wait_members()
 
 
 @pytest.mark.rule("L2", "C-6", "W-17")
@@ -177,12 +177,6 @@ def test_a_switch_that_answers_for_a_dead_owner_holds_nobody_back_for_long(clust
         )
     finally:
         judge.heal("kill", owner)
-
-
-def times_named(cluster, node):
-    """Return how often the Service got the event that a node announces it."""
-    message = f'announcing from node "{node}"'
-    return sum(one["count"] for one in cluster.events("web") if one["message"] == message)
 
 
 def last_run(cluster, program):

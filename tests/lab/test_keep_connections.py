@@ -39,7 +39,28 @@ table inet test { chain arriving { type filter hook prerouting priority -150
 
 SPEAKER = """
 test -e "$0/powerless-$METALLB_NODE_NAME" && set -- setpriv --bounding-set=-net_admin "$@"
+script="$0/kernel-$METALLB_NODE_NAME"
+test -e "$script" && { python=$1; shift 3; set -- "$python" "$script" "$@"; }
 exec "$@"
+"""
+
+SMALL_KERNEL = """
+import runpy
+from ferrolb.platform.net import nftables
+nftables.duplicate = nftables.reset = lambda: nftables._expression("missing")
+runpy.run_module("ferrolb", run_name="__main__")
+"""
+"""A speaker whose kernel refuses `dup`, as on Talos, and `reject`, as before Linux 5.9."""
+
+SECOND_SEGMENT = """
+ip link add br1 up type bridge
+for pair in client:1 n1:11 n2:12 n3:13; do host=${pair%:*}
+  ip link add q-$host up master br1 type veth peer name eth1 netns $host
+  ip -n $host address add 192.0.2.${pair#*:}/24 dev eth1
+  ip -n $host link set eth1 up
+  ip netns exec $host sysctl net.ipv4.conf.eth0.rp_filter=1
+done
+ip -n client route add 203.0.113.7 dev eth1
 """
 
 
@@ -56,7 +77,7 @@ class Cluster(RoutedCluster):
     def move_to(self, node):
         preference = {"matchLabels": {"kubernetes.io/hostname": node}}
         preferred = [{"weight": 100, "preference": preference}]
-        pools = ["shared", "local"]
+        pools = ["shared", "local", "near", "far"]
         self.apply(advertisement("main", ipAddressPools=pools, preferredNodeSelectors=preferred))
         # The former node's repeated announcements can pull the client back until it has withdrawn.
         for other in set(NODES) - {node}:
@@ -83,9 +104,9 @@ class Cluster(RoutedCluster):
         return done.stdout
 
     @contextmanager
-    def unbroken(self, ips=IPS, count=HELD):
+    def unbroken(self, ips=IPS, count=HELD, **patience):
         with ExitStack() as stack:
-            held = {ip: stack.enter_context(holding(self.lab, ip, count)) for ip in ips}
+            held = {ip: stack.enter_context(holding(self.lab, ip, count, **patience)) for ip in ips}
             yield
         assert {ip: one.broken for ip, one in held.items()} == dict.fromkeys(ips, 0)
 
@@ -227,6 +248,8 @@ def test_an_ended_connection_does_not_hide_a_later_one_with_its_port(cluster):
 def test_the_commands_of_a_planned_drain_end_when_the_node_is_drained(cluster):
     cluster.move_to("n2")
     wait_until("n2 announces", lambda: cluster.drained("n2") == ("False", "Announcing"))
+    cluster.curl(LOCAL[0])
+    wait_until("n2 has seen its rules work", lambda: cluster.facts("n2").has_seen_traffic)
     plan = json.loads(cluster.ask("plan", "--drain=n2", "-ojson"))
     assert {one["connections"] for one in plan["changes"]} == {"kept"}
     *commands, _undo = plan["do"]
@@ -258,14 +281,15 @@ def test_strays_visit_each_carrier_once_and_errors_find_their_connection(cluster
 
 def test_a_dead_node_leaves_the_rules_and_hides_no_other_carrier(cluster):
     cluster.move_to("n3")
-    with ExitStack() as healing, cluster.unbroken(LOCAL):
+    # n3's connections pause until the silent node is dropped
+    with ExitStack() as healing, cluster.unbroken(LOCAL, answer_s=55):
         cluster.move_to("n2")
         with holding(cluster.lab, LOCAL[0], HELD) as lost:
             cluster.move_to("n1")
             assert cluster.passes_to("n1") == {"n2"}
             cluster.lab.fault("black-hole", "n2")
             healing.callback(cluster.lab.heal, "black-hole", "n2")
-            wait_until("n1 skips n2", lambda: cluster.passes_to("n1") == {"n3"}, deadline_s=5)
+            wait_until("n1 skips n2", lambda: cluster.passes_to("n1") == {"n3"})
     cluster.wait_members()
     assert lost.broken == HELD
 
@@ -311,7 +335,7 @@ def test_the_rules_hold_nothing_that_does_not_expire(cluster):
 
 @pytest.mark.parametrize(
     ("interface", "words"),
-    [("kube-ipvs0", "IPVS"), ("bpfin.cali", "eBPF"), ("cilium_host", "eBPF")],
+    [("kube-ipvs0", "IPVS"), ("ovn-k8s-mp0", "OVN"), ("cilium_host", "eBPF")],
 )
 def test_a_proxy_without_conntrack_is_an_obstacle_while_it_is_there(cluster, interface, words):
     """Only the interface that each of them creates is real."""
@@ -330,6 +354,37 @@ def test_a_proxy_without_conntrack_is_an_obstacle_while_it_is_there(cluster, int
     finally:
         cluster.on("n2", "ip", "link", "delete", interface)
     wait_until("n1 has rules again", lambda: "n2" in cluster.passes_to("n1"))
+
+
+def test_rules_that_another_program_removes_come_back(cluster):
+    cluster.move_to("n1")
+    with cluster.unbroken():
+        for _ in range(4):  # a change of the carriers restores them too, but not so often
+            cluster.on("n2", "nft", "delete table ip ferrolb; flush table ip6 ferrolb")
+            wait_until(
+                "both tables are back",
+                lambda: cluster.on("n2", "nft", "list", "ruleset").count("goto passed") == 2,
+                deadline_s=20,  # the routine renewal comes after a minute
+            )
+        cluster.move_to("n2")
+
+
+def test_packets_stay_on_the_clients_segment_also_with_a_small_kernel(cluster):
+    ips = ("192.0.2.100", "203.0.113.7")
+    cluster.move_to("n1")
+    cluster.on("sw", "sh", "-ec", SECOND_SEGMENT)
+    cluster.add_service("near", (ips[0], "fd00:100::3"), externalTrafficPolicy="Local")
+    cluster.add_service("far", (ips[1], "fd00:100::4"), externalTrafficPolicy="Local")
+    (cluster.folder / "kernel-n2").write_text(SMALL_KERNEL)
+    cluster.restart("n2")
+    assert "@first-hop0" in cluster.on("n2", "nft", "list", "ruleset")
+    for ip in ips:
+        cluster.curl(ip)
+    for node in ("n2", "n3"):
+        wait_until("it has rules", lambda n=node: "first0" in cluster.on(n, "nft", "list ruleset"))
+    for node in ("n2", "n3"):
+        with cluster.unbroken((*ips, *LOCAL)):
+            cluster.move_to(node)
 
 
 def test_a_speaker_without_the_capability_says_so_and_announces(cluster):

@@ -40,7 +40,25 @@ peer-group = "nodes"
     daemons=(("sh", "-c", f"gobgpd -f /run/gobgp.toml --api-hosts {API} > /run/gobgp.log 2>&1 &"),),
     sessions=("gobgp", "--target", API, "neighbor"),
 )
+OPENBGPD = Router(
+    name="OpenBGPD",
+    programs=("/usr/sbin/bgpd", "bgpctl"),
+    files={
+        "/run/openbgpd/bgpd.conf": f"""\
+AS {ASN}
+router-id {ROUTER}
+fib-update no
+neighbor 10.99.0.0/24 {{
+  remote-as {NODES_ASN}
+}}
+allow from any
+"""
+    },
+    daemons=(("/usr/sbin/bgpd", "-f", "/run/openbgpd/bgpd.conf"),),
+    sessions=("bgpctl", "show", "summary"),
+)
 TABLES = {
+    "OpenBGPD": ("bgpctl", "show", "rib"),
     "FRR": ("vtysh", "-c", "show bgp ipv4 unicast"),
     "BIRD": ("birdc", "show", "route"),
     "GoBGP": ("gobgp", "--target", API, "global", "rib"),
@@ -48,7 +66,9 @@ TABLES = {
 
 
 # `test_manual` has the others
-@pytest.mark.parametrize("router", variants(GOBGP, long=_ROUTERS), ids=lambda one: one.name)
+@pytest.mark.parametrize(
+    "router", variants(GOBGP, OPENBGPD, long=_ROUTERS), ids=lambda one: one.name
+)
 def test_routes_come_and_go_and_outlive_no_speaker(
     router: Router, tmp_path_factory: pytest.TempPathFactory
 ) -> None:

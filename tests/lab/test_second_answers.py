@@ -80,7 +80,10 @@ def test_of_two_cards_on_one_segment_one_answers_and_an_event_names_both(cluster
         names = ('"n1"', '"eth0"', '"eth1"', mac)
         wait_until("separate segments", lambda: reports(cluster, *names, "both answer"))
         run(cluster, "ip", "link", "set", "second", "master", "br0", host="sw")
-        wait_until("one segment", lambda: reports(cluster, *names, 'only "eth0"'))
+        wait_until(
+            "requests show that it is one segment",
+            lambda: cluster.nodes_answering(IPV4) and reports(cluster, *names, 'only "eth0"'),
+        )
         for ip in (IPV4, IPV6):
             cluster.assert_answering(ip, "n1")
     finally:

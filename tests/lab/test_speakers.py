@@ -297,6 +297,7 @@ def test_answers_follow_the_selected_interface(cluster, judge):
     cluster.apply(web("moved", annotations={"metallb.io/address-pool": "moved"}))
     ip = cluster.wait_address("moved")
     cluster.wait_event("moved", "announceFailed")
+    judge.permit([ip_address(ip)])  # it cannot tell that stand-ins name this card of n1
     mac = "02:fe:00:00:07:01"
     for host, words in (
         ("sw", "link add p-extra type veth peer name eth7"),

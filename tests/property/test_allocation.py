@@ -529,7 +529,9 @@ class Cluster(RuleBasedStateMachine):
         handled = [s for s in self.services.values() if s.load_balancer_class is None]
         for one in handled:
             for two in handled:
-                if one.key < two.key and status(one) & status(two):
+                # what another load balancer wrote into both stays until there is a replacement
+                is_ours = one.allocated_from or two.allocated_from
+                if is_ours and one.key < two.key and status(one) & status(two):
                     assert may_share(claim_of(one).terms, claim_of(two).terms), (one, two)
 
     def check_no_op_pass(self) -> None:
@@ -553,10 +555,12 @@ class Cluster(RuleBasedStateMachine):
         engine = self.make_engine()
         engine.set_pools(self.pools)
         engine.adopt(self.services.values())
+        # another load balancer's address is held in doubt, and counted, until the delay is over
+        for now in (self.now, self.now + TAKEAWAY_DELAY_S):
+            for service in self.services.values():
+                outcome = engine.converge(service, now=now)
+                assert not outcome.is_changed, (service, outcome)
         assert engine.usage() == self.engine.usage()
-        for service in self.services.values():
-            outcome = engine.converge(service, now=self.now)
-            assert not outcome.is_changed, (service, outcome)
 
 
 AllocatorAgainstReference.TestCase.settings = settings(

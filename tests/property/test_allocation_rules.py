@@ -24,7 +24,7 @@ RANGES = {
 }
 RULES = {
     "exclude": ("10.0.0.1", "10.0.0.0/30,10.0.2.0-10.0.2.1,2001:db8::", "unreadable"),
-    "reuse_after": ("4s", "1h"),
+    "reuse_after": ("4s", "1h", "unreadable"),
     "max_per_namespace": ("1", "2", "3"),
     "retired": ("true", "false", "false"),
     "classes": ("gold", "none", "gold,none"),
@@ -205,7 +205,11 @@ def free_for_team(pool: Pool, others: list[Service], used: set[object]) -> tuple
     """Return how many IPv4 addresses a Service without class in `team` may get, and which."""
     rules = pool.rules
     ips = {ip for ip in base.pool_addresses(pool, 4) if not rules.excludes(ip)} - used
-    if rules.is_retired or rules.unreadable or "" not in (rules.classes or [""]):
+    if (
+        rules.is_retired
+        or "ferrolb.io/exclude" in rules.unreadable
+        or "" not in (rules.classes or [""])
+    ):
         return 0, ips
     held = {
         ip

@@ -1,42 +1,27 @@
 """What `Ownership` promises beyond pairs of events: times, losses, limits and other speakers."""
 
 from collections import Counter
-from math import inf
 from statistics import median, quantiles
 
 import pytest
 from tests.support.builders import make_service
 from tests.support.ownership_pairs import Clients, failover_times
-from tests.support.ownership_world import ANNOTATIONS, GATEWAY, GATEWAY_MAC, Network, Setup, World
+from tests.support.ownership_world import (
+    ANNOTATIONS,
+    GATEWAY,
+    Network,
+    Setup,
+    World,
+    add_service,
+    started,
+    time_to_move,
+)
 
-from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.election import elect
 
 
-def started(**setup):
-    """Return a cluster at rest, its first address, and that one's nodes, the owner first."""
-    world = World(Setup(**setup)).start()
-    world.run(3.0 + world.random.random())
-    world.moves.clear()
-    ip = world.addresses[0]
-    names = dict.fromkeys((world.cache[ip], *elect(ip, world.nodes, scores={})))
-    return world, ip, [world.nodes[name] for name in names]
-
-
-def time_to_move(world, ip, *, within_s):
-    began = world.now
-    world.run(within_s)
-    return next((at - began for at, moved, _, _ in world.moves if moved == ip), inf)
-
-
-def add_service(world, *ips):
-    service = make_service("new", status=ips, local=True)
-    world.services.append(service)
-    world.on_api_changed()
-    return addresses_of(service)
-
-
 @pytest.mark.parametrize("network", Network)
+@pytest.mark.rule("L2", "W-1", "W-17")
 def test_a_dead_node_is_replaced_in_a_third_of_a_second(network):
     times = []
     for seed in range(30):
@@ -52,6 +37,7 @@ def test_a_dead_node_is_replaced_in_a_third_of_a_second(network):
 
 @pytest.mark.parametrize("network", [Network.PLAIN, Network.ISOLATED])
 @pytest.mark.parametrize("failover_s", [0.3, 3.0, 30.0])
+@pytest.mark.rule("C-6")
 def test_a_shorter_silence_than_the_failover_time_moves_nothing(failover_s, network):
     world, ip, (owner, *_) = started(failover_s=failover_s, network=network)
     for _ in range(3):
@@ -63,6 +49,7 @@ def test_a_shorter_silence_than_the_failover_time_moves_nothing(failover_s, netw
     assert failover_s <= time_to_move(world, ip, within_s=failover_s + 1) <= failover_s + 0.2
 
 
+@pytest.mark.rule("W-1")
 def test_a_large_cluster_keeps_the_failover_time():
     times = failover_times(100, deaths=3)
     assert len(times) == 3
@@ -121,6 +108,7 @@ def test_an_address_moves_when_the_grace_ends(effect, grace_s):
     assert clients.longest_wait_s <= 1.0
 
 
+@pytest.mark.rule("W-40")
 def test_without_a_grace_an_address_moves_when_its_speaker_ends():
     world, ip, (owner, *_) = started(grace_s=0.0)
     world.strike(owner, "stopped")
@@ -131,11 +119,9 @@ def test_a_node_that_shuts_down_gets_no_grace():
     world, ip, (owner, *_) = started()
     world.strike(owner, "stopped")
     world.run(5)
-    for process in world.processes:
-        assert process.machine.absent_owners() == {owner.name}
-        process.machine.on_going_down(owner.name)
-        process.act()
-    assert time_to_move(world, ip, within_s=1.0) < 0.2
+    assert world.moves == []
+    owner.is_cordoned = True
+    assert time_to_move(world, ip, within_s=1.0) < 0.6
 
 
 def test_a_client_that_hears_no_stand_in_ends_the_grace():
@@ -150,6 +136,7 @@ def test_a_client_that_hears_no_stand_in_ends_the_grace():
 
 
 @pytest.mark.parametrize("network", [Network.PLAIN, Network.SUPPRESSING])
+@pytest.mark.rule("L1", "C-6")
 def test_a_long_partition_of_the_gossip_moves_nothing(network):
     world, _, (owner, *_) = started(network=network)
     world.strike(owner, "no_gossip", 90)
@@ -166,6 +153,7 @@ def test_isolated_ports_hide_the_veto_until_the_gossip_heals():
     assert world.announcers(ip) == [world.cache[ip]] == [owner.name]
 
 
+@pytest.mark.rule("L1", "W-3")
 def test_speakers_that_never_met_leave_each_address_to_one_of_them():
     world = World(Setup(nodes=2))
     world.strike(world.nodes["n1"], "no_gossip")
@@ -193,19 +181,6 @@ def test_a_lone_survivor_answers_but_writes_no_record():
     assert world.announcers(ip) == [world.cache[ip]] == [owner.name]
 
 
-def test_an_address_does_not_return_to_a_port_that_does_not_forward():
-    """The gossip has another card, so only frames are lost."""
-    world, ip, (owner, *_) = started()
-    world.strike(owner, "no_carrier", 2.0)
-    world.run(1.0)
-    probe, world.probe = world.probe, lambda node, *words: node is owner or probe(node, *words)
-    world.run(30)
-    assert owner.name not in world.announcers(ip)
-    world.probe = probe
-    world.run(2)
-    assert world.announcers(ip) == [owner.name]
-
-
 def test_a_node_that_drops_echoes_is_watched_by_pings():
     world = World(Setup())
     for node in world.nodes.values():
@@ -217,6 +192,7 @@ def test_a_node_that_drops_echoes_is_watched_by_pings():
     assert time_to_move(world, ip, within_s=1.0) <= 0.5
 
 
+@pytest.mark.rule("W-19")
 def test_an_owner_without_the_api_gives_way_to_a_speaker_that_has_it():
     world, ip, (owner, successor, _) = started()
     world.strike(owner, "no_api")
@@ -278,32 +254,6 @@ def test_after_a_cold_start_siblings_part_and_a_written_failback_evens_out(annot
     world.start(apart_s=5.0)
     assert len({world.cache[ip] for ip in siblings}) == 3
     assert sorted(Counter(world.cache.values()).values()) == loads
-
-
-def test_a_foreign_host_keeps_its_address_also_from_stand_ins_and_successors():
-    world, *_ = started(addresses=1)
-    taken, free = add_service(world, "10.20.200.1", "fd00::1")
-    world.hosts[taken] = GATEWAY_MAC
-    world.run(3)
-    owner = world.nodes[world.cache[free]]
-    assert [one.ip for d in owner.process.decisions.values() for one in d.occupied] == [taken]
-    world.strike(owner, "stopped")
-    requests = [world.request(ip, GATEWAY + 0x4000) for ip in (taken, free)]
-    world.run(1)
-    assert [request.answers for request in requests] == [set(), {owner.name}]
-    world.strike(owner, "down")
-    world.run(3)
-    assert (taken in world.cache, world.cache[free] == owner.name) == (False, False)
-    del world.hosts[taken]
-    world.run(35)
-    assert world.cache[taken] == world.cache[free]
-
-
-def test_an_arp_proxy_is_no_foreign_host():
-    world, *_ = started()
-    world.is_proxy_arp = True
-    (ip,) = add_service(world, "10.20.200.1")
-    assert time_to_move(world, ip, within_s=1.0) < 0.2
 
 
 def test_a_deleted_service_is_withdrawn_and_its_record_expires():

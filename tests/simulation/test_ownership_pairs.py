@@ -6,15 +6,16 @@ import pytest
 from tests.support.ownership_pairs import EVENTS, ROLES, Case, case_of, faults_of
 from tests.support.ownership_world import ANNOTATIONS, Network, Setup
 
-from ferrolb.decisions.ownership import rules, speakers, takeovers, watch
+from ferrolb.decisions.failover import rules, speakers, takeovers, watch
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import Replica
 
 
+@pytest.mark.rule("L1", "L2")
 @pytest.mark.parametrize(("first", "second"), [*product(EVENTS, EVENTS)])
 def test_a_pair_of_events(first, second):
-    """Sizes, annotations, networks and offsets take turns; `make soak-ownership` tries more."""
-    for roles in ROLES[:3]:
+    """At four offsets. Sizes, annotations and networks take turns; `make soak` tries more."""
+    for roles in ROLES:
         case = case_of(first, second, roles, seed=0)
         assert faults_of(case) == [], case
 

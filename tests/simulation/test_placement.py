@@ -1,199 +1,169 @@
-"""Where simulated speakers put addresses, as a client on the segment sees it."""
+"""Where simulated speakers put siblings and spread addresses, as the router sees it."""
 
-from random import Random
+from collections import Counter
+from dataclasses import replace
 
 import pytest
-from tests.support.placement_world import PlacementWorld, run_with_placement
+from tests.support.ownership_pairs import Clients
+from tests.support.ownership_world import Network, Setup, World, add_service
 from tests.support.repetitions import IS_LONG
 
-from ferrolb.decisions.election import elect
-
-SEEDS = range(10 if IS_LONG else 1)
+SEEDS = range(10 if IS_LONG else 2)
 
 
-def started(seed, nodes, **annotations):
-    world = PlacementWorld(seed, nodes=nodes)
-    world.annotate(**annotations)
-    world.start(nodes)
-    world.run(3)
-    return world
+def cluster(nodes, annotation="none", seed=0):
+    return World(Setup(nodes=nodes, annotation=annotation, addresses=0, seed=seed)).start()
 
 
-def moved(before, after):
-    return {ip for ip in before if before[ip] != after[ip]}
+def create(world, count=1, *, then_s=0.0):
+    first, subnet = len(world.addresses) + 1, f"10.20.{200 + world.setup.seed}"
+    ips = add_service(world, *(f"{subnet}.{first + number}" for number in range(count)))
+    world.run(then_s)
+    return ips
 
 
-def crash(world, node):
-    """Let a node die: its addresses and no others move, and none has two nodes."""
-    before, since = world.places(), world.now
-    world.crash(node)
+def loads(world):
+    assert all(world.announcers(ip) == [world.cache[ip]] for ip in world.addresses)
+    return sorted(Counter(world.cache.values()).values())
+
+
+def crash(world, name, *seconds):
+    """Let a node die: its addresses and no others move, each once."""
+    lost = sorted(ip for ip, node in world.cache.items() if node == name)
+    world.moves.clear()
+    world.strike(world.nodes[name], "down", *seconds)
     world.run(1.5)
-    assert moved(before, world.places()) == {ip for ip in before if before[ip] == node}
-    assert not world.doubles(since)
-    assert world.silence(since) < 0.6
-
-
-def reboot(world, node):
-    since = world.now
-    world.boot(node, join=[n for n in world.kernels if n != node])
-    world.run(3)
-    assert world.silence(since) < 0.11
-
-
-def is_even(loads, nodes):
-    return max(loads[n] for n in nodes) - min(loads[n] for n in nodes) <= 1
+    assert sorted(ip for _, ip, _, _ in world.moves) == lost
+    world.moves.clear()
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_siblings_stay_apart_and_in_place_while_one_node_after_another_dies(seed):
-    world, random = started(seed, 5), Random(seed)
-    world.create("web", 3)
-    world.run(2)
+    world = cluster(5, seed=seed)
+    ips = create(world, 3, then_s=2)
     for _ in range(3):
-        assert len(world.loads()) == 3
-        crash(world, random.choice(sorted(world.loads())))
-    assert sorted(world.loads().values()) == [1, 2]
+        assert loads(world) == [1, 1, 1]
+        crash(world, world.cache[world.random.choice(ips)])
+    assert loads(world) == [1, 2]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_local_siblings_stay_when_the_endpoint_of_a_dead_node_goes(seed):
-    world = started(seed, 5)
-    dead, *others = Random(seed).sample(range(1, 6), 4)
-    world.run_pods_on(dead, *others[:2])
-    world.create("web", 3, is_local=True)
-    world.run(2)
-    assert set(world.loads()) == {dead, *others[:2]}
-    crash(world, dead)
-    before = world.places()
-    world.run_pods_on(*others[:2])
+def test_siblings_stay_when_a_dead_nodes_endpoint_goes_and_part_when_another_comes(seed):
+    world = cluster(4, seed=seed)
+    dead, late = world.random.sample([*world.nodes.values()], 2)
+    world.strike(late, "no_endpoint", 5.0)
+    create(world, 3, then_s=2)
+    crash(world, dead.name)
+    world.strike(dead, "no_endpoint")
     world.run(1)
-    assert world.places() == before
-    world.run_pods_on(*others)
+    assert world.moves == []
     world.run(1)
-    assert set(world.loads()) == set(others)
-    assert len(moved(before, world.places())) == 1
+    assert (loads(world), len(world.moves)) == ([1, 1, 1], 1)
 
 
 @pytest.mark.parametrize(
-    ("failback", "at_first", "later"), [("immediate", 3, 3), ("5s", 2, 3), ("never", 2, 2)]
+    ("annotation", "at_first", "later"),
+    [("none", 3, 3), ("failback=2s", 2, 3), ("failback=never", 2, 2)],
 )
-def test_failback_says_when_a_returned_node_gets_one_of_two_siblings(failback, at_first, later):
-    world = started(1, 3, failback=failback)
-    world.create("web", 3)
+def test_failback_says_when_a_returned_node_gets_one_of_two_siblings(annotation, at_first, later):
+    world = cluster(3, annotation)
+    create(world, 3, then_s=2)
+    crash(world, "n2", 1.5)
+    world.run(3)
+    assert len(loads(world)) == at_first
     world.run(2)
-    crash(world, 2)
-    world.run(8)
-    reboot(world, 2)
-    assert len(world.loads()) == at_first
-    world.run(4)
-    assert len(world.loads()) == later
+    assert len(loads(world)) == later
 
 
-@pytest.mark.parametrize("annotations", [{}, {"placement": "spread"}])
-@pytest.mark.parametrize("end", ["kill", "stop"])
-def test_no_address_moves_while_the_speakers_restart_in_turn(annotations, end):
-    world = started(2, 3, **annotations)
-    world.create("web", 3)
-    for number in range(4):
-        world.create(f"s{number}")
-    world.run(2)
-    before, since = world.places(), world.now
-    for node in (1, 2, 3):
-        getattr(world, end)(node)
-        world.run(2.5)
-        reboot(world, node)
-    assert world.places() == before
-    answers = (one for one in world.questions if one.at > since)
-    assert all(node == before[one.ip] for one in answers for _, node in one.answers)
+@pytest.mark.parametrize("annotation", ["none", "spread", "spread, failback=immediate"])
+def test_no_address_moves_while_the_speakers_restart_in_turn(annotation):
+    world = cluster(3, annotation)
+    for count in (3, 1, 1, 1, 1):
+        create(world, count, then_s=1)
+    world.moves.clear()
+    clients = Clients(world)
+    for node in world.nodes.values():
+        world.restart_speaker(node, 2.5)
+        world.run(2.8)
+    assert (world.moves, clients.double_answers, clients.longest_wait_s) == ([], [], 0)
 
 
-@pytest.mark.parametrize("pause_s", [0.002, 0, 0.02] if IS_LONG else [0.002])
-def test_spread_gives_five_nodes_twenty_each_and_four_nodes_twenty_five(pause_s):
-    world = started(3, 5, placement="spread")
-    world.ask_s = 0.09
-    for number in range(100):
-        world.create(f"s{number}")
-        world.run(pause_s)
-    world.run(2)
-    assert set(world.loads().values()) == {20}
-    crash(world, 4)
-    assert set(world.loads().values()) == {25}
+@pytest.mark.parametrize("pause_s", [0.002, 0.02])
+def test_spread_is_even_for_services_that_come_in_quick_succession(pause_s):
+    world = cluster(5, "spread")
+    for _ in range(30):
+        create(world, then_s=pause_s)
+    world.run(3)
+    assert loads(world) == [6] * 5
 
 
 def test_spread_moves_nothing_and_fills_the_emptiest_nodes_first():
-    world = started(4, 3)
-    for number in range(7):
-        world.create(f"old{number}")
-    world.run(1)
-    crash(world, 1)
-    before = world.places()
-    world.annotate(placement="spread")
-    world.run(8)
-    reboot(world, 1)
-    assert world.places() == before
-    for number in range(11):
-        world.create(f"new{number}")
-    world.run(2)
-    assert not moved(before, world.places())
-    assert world.loads() == {1: 6, 2: 6, 3: 6}
+    world = cluster(3)
+    for _ in range(7):
+        create(world, then_s=1)
+    crash(world, "n1", 3.0)
+    world.setup = replace(world.setup, annotation="spread")
+    world.on_api_changed()
+    world.run(5)
+    for _ in range(11):
+        create(world)
+    world.run(3)
+    assert (loads(world), len(world.moves)) == ([6, 6, 6], 11)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_spread_keeps_siblings_apart(seed):
-    world = started(seed, 5, placement="spread")
-    services = [world.create(f"s{number}", 3) for number in range(6)]
-    world.run(3)
-    assert is_even(world.loads(), range(1, 6))
-    crash(world, 1 + seed % 5)
-    places = world.places()
-    assert all(len({places[ip] for ip in ips}) == 3 for ips in services)
-
-
-@pytest.mark.parametrize("seed", SEEDS)
-def test_every_address_gets_one_node_although_speakers_missed_claims(seed):
-    world = started(seed, 4, placement="spread")
-    world.frame_loss = 0.6
-    for number in range(12):
-        world.create(f"s{number}", 1 + number % 3)
-        world.run(0.2)
-    world.frame_loss = 0
+    world = cluster(5, "spread", seed)
+    services = [create(world, 3) for _ in range(6)]
     world.run(6)
-    world.crash(1 + seed % 4)
-    world.run(4)
-    assert 1 + seed % 4 not in world.loads()
-
-
-def test_speakers_find_out_where_addresses_are_that_were_served_before_spread():
-    world = started(5, 5)
-    for number in range(15):
-        world.create(f"s{number}")
-    world.run(6)
-    world.annotate(placement="spread")
-    world.run(2)
-    before = world.loads()
-    fullest = before.most_common(1)[0][0]
-    crash(world, fullest)
-    after = world.loads()
-    assert len(after) == 4
-    assert all(after[node] <= min(after.values()) + 1 for node in after - before)
-
-
-def test_the_hash_decides_if_the_emptiest_node_does_not_take_an_address():
-    world = started(6, 2, placement="spread")
-    world.create("s0")
-    world.run(1)
-    [first] = world.loads()
-    world.without_api = {3 - first}
-    ips = [ip for number in range(1, 7) for ip in world.create(f"s{number}")]
-    world.run(4)
-    own = [ip for ip in ips if elect(ip, ("n1", "n2"), scores={})[0] == f"n{first}"]
-    assert own
-    assert all(world.owners()[ip] == {first} for ip in own)
+    assert loads(world) == [3, 3, 4, 4, 4]
+    crash(world, f"n{1 + seed % 5}")
+    assert all(len({world.cache[ip] for ip in ips}) == 3 for ips in services)
 
 
 @pytest.mark.rule("L1", "L2")
-@pytest.mark.parametrize("seed", range(20) if IS_LONG else [3])
-@pytest.mark.parametrize("annotations", [{"placement": "spread"}, {"failback": "never"}], ids=str)
-def test_random_faults_leave_each_address_with_one_node(seed, annotations):
-    breaches, trace = run_with_placement(seed, **annotations)
-    assert breaches == [], "\n".join(trace)
+@pytest.mark.parametrize("seed", SEEDS)
+def test_every_address_gets_one_node_although_many_packets_were_lost(seed):
+    world = cluster(4, "spread", seed)
+    world.loss = 0.4
+    for number in range(8):
+        create(world, 1 + number % 3, then_s=0.2)
+    world.loss = 0.0
+    world.run(6)
+    assert sum(loads(world)) == 15
+
+
+def test_a_node_without_the_api_holds_back_only_its_share_of_new_addresses():
+    world = cluster(2, "spread")
+    world.strike(world.nodes["n1"], "no_api")
+    for _ in range(6):
+        create(world, then_s=1)
+    assert len(world.cache) >= 3
+
+
+@pytest.mark.rule("L1")
+@pytest.mark.parametrize("pause_s", [1.0, 1.98, 2.0, 2.02, 3.0])
+def test_addresses_that_are_used_again_while_their_records_expire_get_one_node(pause_s):
+    world = World(Setup(annotation="failback=never", network=Network.ISOLATED)).start()
+    for node in world.nodes.values():
+        world.strike(node, "maintenance", 1.0)
+        world.run(2)
+    services, world.services = world.services, []
+    world.on_api_changed()
+    world.run(pause_s)
+    world.services = services
+    world.on_api_changed()
+    world.run(0.3)
+    assert sum(loads(world)) == 3
+
+
+def test_a_freed_address_does_not_tie_its_next_service_to_its_former_node():
+    world = cluster(2, "failback=never")
+    world.strike(world.nodes["n1"], "maintenance", 2.0)
+    create(world, 2, then_s=3)
+    assert loads(world) == [2]
+    world.services.clear()
+    world.on_api_changed()
+    world.run(3)
+    create(world, 2, then_s=1)
+    assert loads(world) == [1, 1]

@@ -1,4 +1,4 @@
-"""One node's passes over Services, with the real announcer and no I/O."""
+"""One node's passes over Services, by the plain rule, with the real announcer and no I/O."""
 
 import json
 from dataclasses import replace
@@ -6,8 +6,10 @@ from ipaddress import ip_address, ip_network
 from types import MappingProxyType
 
 from tests.fakes.event_recorder import FakeRecorder
+from tests.support.frames import mac_of
 
-from ferrolb.decisions.announce import View, decide
+from ferrolb.decisions.announce import View
+from ferrolb.decisions.failover import Decide, Ownership, Speaker, Withdraw
 from ferrolb.model import (
     AddressEntry,
     L2Advertisement,
@@ -28,7 +30,8 @@ from ferrolb.platform.kube import (
     decode_endpoint_slice,
 )
 from ferrolb.platform.telemetry import ClientMetrics, SpeakerMetrics, new_registry, render
-from ferrolb.protocols.arp_ndp import Announcer
+from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
+from ferrolb.protocols.records import Port
 from ferrolb.speaker.interfaces.announcer import AnnouncerHandle
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
 from ferrolb.speaker.life import Life, Phase
@@ -57,8 +60,22 @@ class AnnouncingSpeaker:
         self.life = Life(Phase.RESUMING)
         self.now = 0.0
         self.wakes: list[float] = []
+        self.machine = Ownership(
+            node,
+            failover_s=0.3,
+            grace_s=0.0,
+            budget=ArpBudget(),
+            chance=lambda: 0.5,
+            node_at=lambda _: None,
+            now=0.0,
+        )
+        self.machine.on_members({node: Speaker(protocol=0)}, now=0.0)
+        self.set_ports("eth0", "eth1")
+        self.machine.on_joined(now=0.0)
+        self.machine.take_actions(now=0.0)
+        self.announcer.set_listener(self.machine)
         self.passes = ServiceAnnouncer(
-            decide=lambda _key, *known: decide(*known, node=node, now=self.now),
+            decide=lambda *known: self.machine.decide(*known, now=self.now),
             services=self.services,
             endpoints=self.endpoints,
             announcer=AnnouncerHandle(
@@ -103,6 +120,9 @@ class AnnouncingSpeaker:
             )
         )
 
+    def set_ports(self, *names):
+        self.machine.set_ports([Port(name=name, mac=mac_of(1)) for name in names], {}, now=self.now)
+
     def set_slice(self, *, ready=True):
         self._version += 1
         self.slices.put(
@@ -132,6 +152,18 @@ class AnnouncingSpeaker:
         except StopIteration as done:
             return done.value
         raise AssertionError("a pass has waited")
+
+    def act(self):
+        """Do what the machine wants after a frame."""
+        for action in self.machine.take_actions(now=self.now):
+            if isinstance(action, Withdraw):
+                self.announcer.withdraw(action.key, now=self.now)
+            elif isinstance(action, Decide):
+                self.run()
+
+    def hear_claim(self):
+        self.machine.on_frame("eth0", IP, mac_of(2), is_answer=False, now=self.now)
+        self.act()
 
     def uids_told(self):
         return [event.subject.uid for event in self.recorder.events]

@@ -6,7 +6,7 @@ from ipaddress import ip_address
 
 from tests.fakes.memory_api import MemoryApi, merge
 from tests.fakes.memory_network import HOST, Network
-from tests.support.failover_world import question_of_client
+from tests.support.frames import question_of_client
 
 from ferrolb.controller import ControllerOptions
 from ferrolb.controller.program import _Controller

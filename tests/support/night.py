@@ -254,7 +254,7 @@ async def service_is_deleted(night):
 
 async def pool_is_full(night):
     night.serve("late", pool="tiny")
-    yield "shop/late", "noFreeAddress", 'no address was free in pool "tiny"'
+    yield "shop/late", "sharingRefused", 'free in pool "tiny", and none could be shared'
     night.api.remove("services", ("shop", "late"))
 
 

@@ -37,9 +37,7 @@ MOST_ARP = 12
 
 
 def _restart(world, node):
-    if node.process:
-        world.end_speaker(node, says_goodbye=True)
-    world.strike(node, "stopped", 3.0)
+    world.restart_speaker(node, 3.0)
 
 
 def _api_is_away(world, _node):
@@ -89,7 +87,7 @@ class Case:
 
 
 def case_of(first, second, roles, *, seed):
-    """Return a pair of events in a cluster, and at an offset, that the seed chooses."""
+    """Return a pair of events in a random cluster. Roles and seeds go through the offsets."""
     random = Random(f"{first} {second} {roles} {seed}")
     setup = Setup(
         nodes=random.choice((2, 3, 4)),
@@ -97,7 +95,10 @@ def case_of(first, second, roles, *, seed):
         network=random.choice([*Network]),
         seed=random.randrange(10**6),
     )
-    return Case(setup, ((0.0, first, roles[0]), (random.choice(OFFSETS_S), second, roles[1])))
+    turn = Random(f"{first} {second}").randrange(len(OFFSETS_S)) + 2 * ROLES.index(roles) + seed
+    return Case(
+        setup, ((0.0, first, roles[0]), (OFFSETS_S[turn % len(OFFSETS_S)], second, roles[1]))
+    )
 
 
 def case_at(seed):
@@ -136,7 +137,7 @@ class Clients:
 
 def _works(node):
     process = node.process
-    is_running = process and process.has_decided and not node.paused
+    is_running = process and process.has_decided and not (node.paused or process.is_leaving)
     return bool(is_running and node.is_reachable and not node.no_endpoint)
 
 
@@ -251,7 +252,7 @@ def main():
     options = parser.parse_args()
     if options.speakers:
         times = failover_times(options.speakers, deaths=5)
-        _say("seconds from each death to the next frame:", *(f"{one:.3f}" for one in times))
+        _say("seconds from each death to the next frame:", *(f"{took:.3f}" for took in times))
         return 0 if len(times) == 5 and max(times) <= 0.5 else 1
     until, failed, done = time.monotonic() + options.seconds, 0, 0
     for seed in count(options.first) if options.seed is None else [options.seed]:

@@ -1,6 +1,6 @@
 """Speakers that run `Ownership` on one virtual clock, in a made-up network, with faults.
 
-The machine, its datagrams, the election and the announcer's schedule are the real ones. Made up are
+The machine, its datagrams, the election, the announcer and its frames are real. Made up are
 kernels, the switch, the API, and the gossip's verdicts, which come as late as memberlist's.
 """
 
@@ -8,31 +8,52 @@ import heapq
 from collections import deque
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from ipaddress import IPv6Address, ip_address, ip_interface
+from ipaddress import IPv6Address, ip_address, ip_interface, ip_network
 from itertools import count
 from math import inf
 from random import Random
+from typing import assert_never
 
 from tests.support.announcing import ad, ends, make_node, make_view
 from tests.support.builders import make_pool, make_service
+from tests.support.frames import CLIENT_IP, question_of_client
 
-from ferrolb.decisions.announce import Announce, addresses_of, keyed_parts
-from ferrolb.decisions.ownership import (
-    PROTOCOL,
+from ferrolb.decisions.announce import HEAD_START_S, Announce, addresses_of, keyed_parts
+from ferrolb.decisions.election import MARK, PROTOCOL, Report, elect, with_report
+from ferrolb.decisions.failover import (
     AnnounceAgain,
+    CheckApi,
     Decide,
-    Echo,
+    Mute,
+    NodeSilent,
     Ownership,
     Probe,
+    ReadMarks,
     Send,
     Speaker,
+    Withdraw,
 )
-from ferrolb.model import MacAddress, NodeName
-from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Interface
+from ferrolb.model import FailedInterface, Fitness, MacAddress, NodeName
+from ferrolb.platform.net.answering import STALL_S
+from ferrolb.protocols.arp_ndp import (
+    Announcer,
+    ArpBudget,
+    Claimed,
+    Interface,
+    Reply,
+    decode_arp,
+    decode_nd,
+)
 from ferrolb.protocols.records import Channel, Facts, Port
+from ferrolb.speaker.interfaces.handover import HANDOVER_S
+from ferrolb.speaker.layer2.fitness import TOGETHER_S
+from ferrolb.speaker.members.api_check import ANSWER_S, PAUSE_S
+from ferrolb.speaker.members.membership import JOIN_PATIENCE_S
+from ferrolb.speaker.members.node_checks import CHECK_S
 
 GATEWAY, GATEWAY_MAC = ip_address("10.20.0.1"), MacAddress(bytes.fromhex("02ff00000001"))
 POOLS = [make_pool("pool", "10.20.128.0/17", "fd00::/112")]
+FAILED = FailedInterface(name="eth0", segments=frozenset(), networks=(ip_network("10.20.0.0/16"),))
 WAY_S = 0.0003
 PASS_S = 0.0005
 TICK_S = 0.1
@@ -62,6 +83,9 @@ class Setup:
     network: Network = Network.PLAIN
     addresses: int = 3
     has_gateway: bool = True
+    has_second_card: bool = False
+    """The gossip and the API use another card than the clients, and that one never fails."""
+    protocol: int = PROTOCOL
     failover_s: float = 0.3
     grace_s: float = 60.0
     seed: int = 0
@@ -76,7 +100,9 @@ class Node:
     port: Port
     process: "Process | None" = None
     protocol: int = PROTOCOL
+    has_second_card: bool = False
     answers_echoes: bool = True
+    is_cordoned: bool = False
     down: set = field(default_factory=set)
     """It is off."""
     cut: set = field(default_factory=set)
@@ -96,13 +122,24 @@ class Node:
     def is_reachable(self):
         return not (self.down or self.cut or self.no_carrier)
 
+    @property
+    def is_in_cluster(self):
+        return not self.down if self.has_second_card else self.is_reachable
+
+    @property
+    def has_api(self):
+        return self.is_in_cluster and not self.no_api
+
 
 class Process:
-    """A speaker: it passes events to the machine and carries out its actions."""
+    """A speaker. It calls the machine as `speaker.program` and `speaker.members` do.
+
+    Their tasks are generators here, which yield the seconds that they sleep.
+    """
 
     def __init__(self, world, node, *, proxy_s):
         self.world, self.node, setup = world, node, world.setup
-        budget = self.budget = ArpBudget()
+        budget = ArpBudget()
         self.announcer = Announcer(refresh_s=0, budget=budget)
         self.machine = Ownership(
             node.name,
@@ -113,24 +150,36 @@ class Process:
             node_at=lambda mac: world.by_mac[mac].name if mac in world.by_mac else None,
             now=world.now,
         )
+        self.announcer.set_listener(self.machine)
         self.members, self.unheard_since, self.rejoin_at = {}, {}, {}
         self.api = None
         self.ready_at = world.now + proxy_s
-        self.has_decided, self.is_starting = False, True
+        self.makes_passes = self.has_decided = self.is_leaving = False
+        self.is_starting = True
         self.queue, self.rechecks, self.backlog = {}, {}, []
         self.decisions = {}
         self.timer_at = inf
-        self.has_pass = False
+        self.has_pass = self.is_api_asked = False
+        self.tasks = {}
 
     def deliver(self, call, *args, **words):
         """Call a method with the time, when this process runs."""
+        if self._call(call, args, words):
+            self.act()
+
+    def read(self, call, *args, **words):
+        """The same for frames and echoes, after which a speaker acts only if there is news."""
+        if self._call(call, args, words) and self.machine.has_news:
+            self.act()
+
+    def _call(self, call, args, words):
         if self.node.process is not self:
-            return
+            return False
         if self.node.paused:
             self.backlog.append((call, args, words))
-            return
+            return False
         call(*args, **words, now=self.world.now)
-        self.act()
+        return True
 
     def resume(self):
         """Sockets are read before timers fire."""
@@ -139,36 +188,142 @@ class Process:
             call(*args, **words, now=self.world.now)
         self.act()
 
-    def carry_out(self, actions, now):
-        world, node = self.world, self.node
-        for action in actions:
-            match action:
-                case Echo():
-                    world.echo(self, action)
-                case Send(to, data):
-                    world.send(node, world.nodes[to], data)
-                case Decide(keys):
-                    self.queue |= dict.fromkeys(keys)
-                case Probe(_, ip, mac):
-                    world.probe(node, ip, mac)
-                case AnnounceAgain(addresses):
-                    for ip in addresses:
-                        self.announcer.insist(ip, now=now)
+    # Tasks
+
+    def spawn(self, task):
+        """Run a task, unless it runs already."""
+        if task not in self.tasks:
+            self.tasks[task] = task()
+            self.world.after(0.0, self.deliver, self._step, task)
+
+    def _step(self, task, *, now):
+        if (wait_s := next(self.tasks[task], None)) is None:
+            del self.tasks[task]
+        else:
+            self.world.at(now + wait_s, self.deliver, self._step, task)
+
+    def _until(self, condition, limit_s=inf):
+        until = self.world.now + limit_s
+        while not condition() and self.world.now < until:
+            yield 0.01
+
+    def start(self):
+        world, machine = self.world, self.machine
+        yield from self._until(lambda: self.api)
+        yield from self._until(lambda: len(self.members) > 1, JOIN_PATIENCE_S)
+        machine.on_joined(now=world.now)
+        yield from self._until(lambda: machine.has_records)
+        if is_plain := machine.is_plain:
+            yield from self._report_start()
+        else:
+            for ip, name in world.statuses.items():
+                machine.on_reported(ip, name, now=world.now)
+        self.makes_passes = True
+        yield from self._until(lambda: not self.queue)
+        if not is_plain:
+            yield from self._report_start()
+        if not self.is_leaving:
+            machine.on_decided()
+            self.has_decided = True
+
+    def _report_start(self):
+        is_first = all(member.is_starting for member in self.members.values())
+        self.spawn(self._await_proxy)
+        if is_first:
+            yield from self._until(lambda: self._starting() <= {self.node.name}, TOGETHER_S)
+        yield HEAD_START_S
+
+    def _await_proxy(self):
+        if self.is_starting:
+            yield max(self.ready_at - self.world.now, 0.0)
+            self.is_starting = False
+            self.machine.set_mark(with_report(MARK, Report(protocol=self.node.protocol)))
+            self.world.after(WAY_S, self.world.gossip)
+
+    def _starting(self):
+        return frozenset(name for name, member in self.members.items() if member.is_starting)
+
+    def leave(self):
+        self.is_leaving = True
+        self.machine.on_leaving()
+        self.world.tell_of_end(self.node, says_goodbye=True)
+        yield from self._until(lambda: not self.announcer.addresses, HANDOVER_S)
+        self.world.after(0.0, self.world.end_speaker, self.node)
+
+    def _check_api(self):
+        while self.is_api_asked:
+            self.is_api_asked = False
+            yield from self._until(lambda: self.node.has_api, ANSWER_S)
+            while not self.node.has_api:
+                self.machine.set_api(is_reachable=False)
+                yield PAUSE_S
+                yield from self._until(lambda: self.node.has_api, ANSWER_S)
+            yield PAUSE_S
+            self.machine.set_api(is_reachable=True)
+
+    def _check_nodes(self):
+        while absent := self.machine.absent_owners():
+            for name, has_ended in sorted(absent.items()):
+                node = self.world.nodes[name]
+                if not has_ended:
+                    if node.process or not self.world.connects(self.node, node):
+                        continue
+                    self.machine.on_ended(name, now=self.world.now)
+                if node.is_cordoned and not self.is_present(name):
+                    self.machine.on_going_down(name)
+            yield CHECK_S
+
+    def is_present(self, name):
+        return name in self.members and not self.members[name].is_suspected
+
+    # Actions and passes
+
+    def carry_out(self, action, now):  # noqa: C901, PLR0912 - a case for each action
+        world, node, announcer = self.world, self.node, self.announcer
+        if world.actions is not None:
+            world.actions.append(action)
+        match action:
+            case Send(to, data):
+                world.send(node, world.nodes[to], data)
+            case Decide(keys):
+                self.queue |= dict.fromkeys(self.decisions if keys is None else keys)
+            case Withdraw(key):
+                announcer.withdraw(key, now=now)
+            case Mute(interfaces):
+                announcer.mute(interfaces, now=now)
+            case Probe(name, ip, mac, is_ordinary):
+                for sent in announcer.probes_through(name, ip, mac, is_ordinary=is_ordinary):
+                    world.probe(node, sent, mac)
+            case AnnounceAgain(addresses):
+                for ip in addresses:
+                    announcer.insist(ip, now=now)
+            case CheckApi():
+                self.is_api_asked = True
+                self.spawn(self._check_api)
+            case ReadMarks() | NodeSilent():
+                pass  # no mark is long here, and nothing is logged
+            case _:
+                assert_never(action)
 
     def act(self):
         world, node, now = self.world, self.node, self.world.now
-        self.carry_out(self.machine.take_actions(now=now), now)
-        if self.machine.has_records and not self.has_decided and self.api:
-            self.queue |= dict.fromkeys(self.api.parts)
-        if (self.queue or not self.has_decided) and self.api and not self.has_pass:
+        for echo in self.machine.take_echoes(now=now):
+            world.echo(self, echo)
+        for action in self.machine.take_actions(now=now):
+            self.carry_out(action, now)
+        if self.queue and self.makes_passes and not self.has_pass:
             self.has_pass = True
-            wait_s = PASS_S if self.queue else 0.01
-            world.after(wait_s, self.deliver, self.make_passes)
+            world.after(PASS_S, self.deliver, self.make_passes)
         if (due := self.announcer.next_deadline()) is not None and due <= now:
-            for frame in self.announcer.frames_to_send(now=now):
-                world.claim(node, frame.ip)
+            for sent in self.announcer.frames_to_send(now=now):
+                world.claim(node, sent)
             due = self.announcer.next_deadline()
-        due = min(self.machine.next_deadline(), due or inf, *self.rechecks.values())
+        due = min(
+            self.machine.next_deadline(),
+            self.machine.next_echo(),
+            due or inf,
+            *self.rechecks.values(),
+        )
         if due < self.timer_at:
             self.timer_at = due
             world.at(max(due, now + 1e-5), self.wake, due)
@@ -185,65 +340,74 @@ class Process:
 
     def make_passes(self, *, now):
         keys, self.queue, self.has_pass = self.queue, {}, False
-        for key in keys:
+        for key in () if self.is_leaving else keys:
             part = self.api.parts.get(key)
+            self.announcer.reach.watch(key, () if part is None else addresses_of(part))
             decision = self.machine.decide(key, part, self.api.endpoints, self.api.view, now=now)
-            self.decisions[key] = decision
-            if isinstance(decision, Announce):
-                held = dict.fromkeys(decision.addresses, decision.interfaces)
-                self.announcer.announce(key, held, now=now)
-            else:
-                self.announcer.withdraw(key, now=now)
+            self._follow(key, decision, now)
             self.rechecks.pop(key, None)
             if decision.recheck_at is not None:
                 self.rechecks[key] = decision.recheck_at
-        if self.machine.has_records and not self.has_decided and keys.keys() >= set(self.api.parts):
-            self.has_decided = True
-            self.machine.on_decided()
+        if self.machine.absent_owners():
+            self.spawn(self._check_nodes)
+
+    def _follow(self, key, decision, now):
+        before, self.decisions[key] = self.decisions.get(key), decision
+        if not isinstance(decision, Announce):
+            self.announcer.withdraw(key, now=now)
+            return
+        held = dict.fromkeys(decision.addresses, decision.interfaces)
+        self.announcer.announce(key, held, now=now)
+        if decision.successor and not (isinstance(before, Announce) and before.successor):
+            for ip in held:
+                self.announcer.expect_successor(ip, now=now)
+
+    # Events
 
     def on_api(self, api, *, now):
-        if self.api is None:
-            for ip, name in self.world.statuses.items():
-                self.machine.on_reported(ip, name, now=now)
         self.queue |= dict.fromkeys((*api.parts, *self.decisions))
-        self.api = replace(api, view=replace(api.view, members=frozenset(self.members)))
-
-    def on_reachable_api(self, is_reachable, *, now):
-        self.machine.set_api(is_reachable=is_reachable)
+        fitness = replace(api.view.fitness, starting=self._starting())
+        view = replace(api.view, members=frozenset(self.members), fitness=fitness)
+        self.api = replace(api, view=view)
 
     def on_members(self, *, now):
-        self.machine.on_members(dict(self.members), now=now)
-        if self.api is not None:
-            self.on_api(self.api, now=now)
+        if not self.is_leaving:
+            self.machine.on_members(dict(self.members), now=now)
+            if self.api is not None:
+                self.on_api(self.api, now=now)
 
     def on_carrier(self, *, now):
         node, has_carrier = self.node, not self.node.no_carrier
-        link_local = IPv6Address(b"\xfe\x80" + bytes(8) + node.mac)
         link = Interface(
-            index=2, name="eth0", mac=node.mac, link_local=link_local, has_arp=True, has_ndp=True
+            index=2,
+            name="eth0",
+            mac=node.mac,
+            link_local=IPv6Address(b"\xfe\x80" + bytes(8) + node.mac),
+            ipv4=node.port.addresses[0].ip,
+            has_arp=True,
+            has_ndp=True,
         )
         self.announcer.set_interfaces({2: link} if has_carrier else {}, now=now)
         gateways = {"eth0": GATEWAY} if self.world.setup.has_gateway and has_carrier else {}
         self.machine.set_ports([node.port] if has_carrier else [], gateways, now=now)
 
-    def on_request(self, request, *, now):
-        words = {"client": request.client, "is_broadcast": True, "now": now}
-        mac = self.machine.on_request("eth0", request.ip, **words)
-        if request.ip in self.announcer.addresses:
-            mac = self.node.mac
-        is_stale = now - request.sent_at > 0.25  # the announcer answers none that waited so long
-        if mac is not None and not is_stale and self.world.passes(self.node):
-            self.world.after(WAY_S, self.world.on_answer, request, mac)
-
-    def on_probe(self, asker, ip, *, now):
-        if ip in self.announcer.addresses:
-            self.world.count_arp(self.node, ip)
-            self.budget.on_answered("eth0", now=now)
-            if self.world.passes(self.node):
-                self.world.tell(asker, ip, self.node.mac, is_answer=True)
+    def on_frame(self, frame, sender, sent_at, *, now):
+        """Take a frame of another `Node`, or of a client's `Request`."""
+        announcer = self.announcer
+        judge = announcer.on_stale_frame if now - sent_at > STALL_S else announcer.on_frame
+        outcome = judge(2, frame, now=now)
+        if isinstance(outcome, Claimed):
+            for action in self.machine.take_actions(now=now):
+                self.carry_out(action, now)
+            self.world.after(0.0, self.deliver, self.on_timer)
+            for key in announcer.holders(outcome.ip) if self.is_leaving else ():
+                announcer.withdraw(key, now=now)
+            outcome = outcome.reply if announcer.holders(outcome.ip) else None
+        if isinstance(outcome, Reply):
+            self.world.reply(self.node, outcome, sender)
 
     def on_ping(self, asker, *, now):
-        if self.world.passes(self.node, asker.node, is_gossip=True):
+        if self.world.routes(self.node, asker.node, is_gossip=True):
             reply = (asker.machine.on_echo_reply, self.node.name, None)
             self.world.after(WAY_S, lambda: asker.deliver(*reply, by_kernel=False))
 
@@ -261,7 +425,6 @@ class Request:
 
     ip: object
     client: object
-    sent_at: float
     answers: set = field(default_factory=set)
 
 
@@ -276,7 +439,10 @@ class World:
         for number in range(1, setup.nodes + 1):
             name, mac = NodeName(f"n{number}"), MacAddress(b"\x02\xfe\x00\x00" + number.to_bytes(2))
             own = ip_interface(f"{GATEWAY + 1 + number}/16")
-            self.nodes[name] = Node(name, mac, Port(name="eth0", mac=mac, addresses=(own,)))
+            port = Port(name="eth0", mac=mac, addresses=(own,))
+            self.nodes[name] = Node(
+                name, mac, port, protocol=setup.protocol, has_second_card=setup.has_second_card
+            )
         self.by_mac = {node.mac: node for node in self.nodes.values()}
         self.by_ip = {node.port.addresses[0].ip: node for node in self.nodes.values()}
         first = ip_address("10.20.128.1") + setup.seed % 100 * 16
@@ -286,6 +452,9 @@ class World:
         self.hosts = {GATEWAY: GATEWAY_MAC} if setup.has_gateway else {}
         self.is_proxy_arp = False
         self.drops_stand_ins = False
+        self.actions = None
+        """A list here collects what the machines ask for."""
+        self.routed_pools = frozenset()
         self.cache, self.statuses, self.moves = {}, {}, []
         self.on_api_changed()
 
@@ -328,7 +497,9 @@ class World:
             process.on_carrier(now=0.0)
             process.on_members(now=0.0)
             replica.channel = Channel(node.name, first_sequence=0)
+            process.is_starting = False
             self.after(0.0, self.update_view, process)
+            process.spawn(process.start)
         self.run(0.5 + self.random.random())
         self.moves.clear()
         return self
@@ -344,7 +515,13 @@ class World:
         return [node.process for node in self.nodes.values() if node.process]
 
     def announcers(self, ip):
-        return [one.node.name for one in self.processes if ip in one.announcer.addresses]
+        return [each.node.name for each in self.processes if ip in each.announcer.addresses]
+
+    def answers(self, ip):
+        """Return the nodes that a client is sent to."""
+        request = self.request(ip, CLIENT_IP)
+        self.run(0.001)
+        return set(request.answers)
 
     # The API
 
@@ -353,14 +530,21 @@ class World:
         nodes = [make_node(node.name, resting=bool(node.maintenance)) for node in every]
         view = make_view(ad(), nodes=nodes, pools=POOLS)
         annotated = replace(view.advertisements["pool"][0], **ANNOTATIONS[self.setup.annotation])
-        view = replace(view, advertisements={"pool": (annotated,)})
-        parts = {k: part for one in self.services for k, part in keyed_parts(one, view).items()}
+        unplugged = (node for node in every if node.no_carrier and node.has_second_card)
+        fitness = Fitness(failed={node.name: (FAILED,) for node in unplugged if node.process})
+        view = replace(
+            view,
+            advertisements={"pool": (annotated,)},
+            fitness=fitness,
+            routed_pools=self.routed_pools,
+        )
+        parts = {k: part for each in self.services for k, part in keyed_parts(each, view).items()}
         self.api = Api(view, ends(*(node.name for node in every if not node.no_endpoint)), parts)
         for process in self.processes:
             self.after(self.random.uniform(0.001, 0.05), self.update_view, process)
 
     def update_view(self, process):
-        if not process.node.no_api and process.node.is_reachable:
+        if process.node.has_api:
             process.deliver(process.on_api, self.api)
 
     # Speakers and the gossip
@@ -370,14 +554,30 @@ class World:
             node.paused.clear()
             process = node.process = Process(self, node, proxy_s=proxy_s)
             process.deliver(process.on_carrier)
-            self._gossip()
+            self.gossip()
+            process.spawn(process.start)
             self.after(0.02, self.update_view, process)
 
-    def end_speaker(self, node, *, says_goodbye=False):
+    def restart_speaker(self, node, seconds):
+        """Let a speaker say goodbye and hand over; the next one starts after this time."""
+        fault = object()
+        node.stopped.add(fault)
+        self.after(seconds, self._heal, node, "stopped", fault)
+        if node.process:
+            node.process.spawn(node.process.leave)
+
+    def end_speaker(self, node):
         """End a process. Its kernel closes the lifelines, unless it has died too."""
         node.process = None
+        self.tell_of_end(node, says_goodbye=False)
+
+    def tell_of_end(self, node, *, says_goodbye):
         for other in self.processes:
-            if node.name in other.members and self.connects(node, other.node):
+            if (
+                other.node is not node
+                and node.name in other.members
+                and self.connects(node, other.node)
+            ):
                 other.deliver(other.machine.on_ended, node.name)
                 other.unheard_since[node.name] = (self.now, 0.0)
                 other.members[node.name] = other.members[node.name]._replace(is_suspected=True)
@@ -386,18 +586,18 @@ class World:
                 other.deliver(other.on_members)
 
     def connects(self, node, other):
-        return node.is_reachable and other.is_reachable and not (node.no_gossip or other.no_gossip)
+        return (
+            node.is_in_cluster and other.is_in_cluster and not (node.no_gossip or other.no_gossip)
+        )
 
     def _tick(self):
-        self._gossip()
+        self.gossip()
         for process in self.processes:
             if process.api is None or process.api.endpoints is not self.api.endpoints:
                 self.update_view(process)
         self.after(TICK_S, self._tick)
 
-    def _gossip(self):
-        for process in self.processes:
-            process.is_starting &= not (process.has_decided and self.now >= process.ready_at)
+    def gossip(self):
         for process in self.processes:
             if not process.node.paused:
                 before = dict(process.members)
@@ -409,7 +609,8 @@ class World:
     def _judge_member(self, process, node):
         """Suspect after 1 to 2.5 s, declare dead 4 s later, and rejoin within 5 s."""
         name, members, other = node.name, process.members, node.process
-        if other is process or (other and not node.paused and self.connects(node, process.node)):
+        is_up = other and not (node.paused or other.is_leaving)
+        if other is process or (is_up and self.connects(node, process.node)):
             process.unheard_since.pop(name, None)
             was_declared_dead, wait_s = process.rejoin_at.get(name, (None, 0.0))
             if was_declared_dead is other and wait_s > 0:
@@ -427,25 +628,36 @@ class World:
 
     # The network
 
-    def passes(self, *nodes, is_gossip=False):
-        """Return whether a packet gets through the ports of these nodes."""
+    def passes(self, node):
+        """Return whether a frame gets through a node's port on the clients' segment."""
+        return node.is_reachable and not self._is_lost()
+
+    def routes(self, *nodes, is_gossip=False):
+        """Return whether a packet gets through these nodes' ports on the cluster's network."""
         return all(
-            node.is_reachable
-            and not (is_gossip and node.no_gossip)
-            and not (self.loss and self.random.random() < self.loss)
+            node.is_in_cluster and not (is_gossip and node.no_gossip) and not self._is_lost()
             for node in nodes
         )
 
+    def _is_lost(self):
+        return self.loss and self.random.random() < self.loss
+
     def send(self, node, to, data):
-        if (process := to.process) and self.passes(node, to, is_gossip=True):
+        if (process := to.process) and self.routes(node, to, is_gossip=True):
             self.after(WAY_S, process.deliver, process.machine.on_datagram, data)
 
     def echo(self, asker, echo):
         node = self.nodes[echo.node]
-        if node.answers_echoes and self.passes(asker.node, node, node, asker.node):
-            reply = (asker.machine.on_echo_reply, echo.node, echo.address)
-            self.after(2 * WAY_S, lambda: asker.deliver(*reply, by_kernel=True))
-        if echo.with_ping and node.process and self.passes(asker.node, node, is_gossip=True):
+        way = (asker.node, node, node, asker.node)
+        reply = (asker.machine.on_echo_reply, echo.node, echo.address)
+        if node.answers_echoes and all(map(self.passes if echo.address else self.routes, way)):
+            self.after(2 * WAY_S, lambda: asker.read(*reply, by_kernel=True))
+        if not echo.with_ping:
+            return
+        if not asker.is_present(node.name):
+            if self.routes(*way, is_gossip=True):  # its kernel accepts or refuses a connection
+                self.after(2 * WAY_S, lambda: asker.deliver(*reply, by_kernel=False))
+        elif node.process and self.routes(asker.node, node, is_gossip=True):
             self.after(WAY_S, node.process.deliver, node.process.on_ping, asker)
 
     def count_arp(self, node, ip):
@@ -454,12 +666,17 @@ class World:
             node.most_arp = max(node.most_arp, sum(at >= self.now - 1 for at in node.arp_times))
 
     def tell(self, node, ip, mac, *, is_answer):
-        """Deliver a frame in which a host says that it has an address."""
+        """Deliver a frame in which a host that is no speaker says that it has an address."""
         if (process := node.process) and self.passes(node):
             frame = (process.machine.on_frame, "eth0", ip, mac)
-            self.after(WAY_S, lambda: process.deliver(*frame, is_answer=is_answer))
+            self.after(WAY_S, lambda: process.read(*frame, is_answer=is_answer))
 
-    def claim(self, node, ip):
+    def carry(self, frame, sender, to):
+        if to is not sender and (process := to.process) and self.passes(to):
+            self.after(WAY_S, process.read, process.on_frame, frame, sender, self.now)
+
+    def claim(self, node, sent):
+        ip = sent.ip
         self.count_arp(node, ip)
         if not self.passes(node):
             return
@@ -467,10 +684,10 @@ class World:
         if not node.no_api:
             self.statuses[ip] = node.name
         for other in self.nodes.values() if self.setup.network is Network.PLAIN else ():
-            if other is not node:
-                self.tell(other, ip, node.mac, is_answer=False)
+            self.carry(sent.frame, node, other)
 
-    def probe(self, node, ip, mac):
+    def probe(self, node, sent, mac):
+        ip = sent.ip
         self.count_arp(node, ip)
         network = self.setup.network
         if not self.passes(node):
@@ -482,25 +699,32 @@ class World:
         if network is Network.ISOLATED or (mac is None and network is Network.SUPPRESSING):
             return
         for other in self.nodes.values() if mac is None else [self.by_mac[mac]]:
-            if self.by_ip.get(ip) is other and self.passes(other, other):
+            if self.by_ip.get(ip) is other and self.passes(other) and self.passes(other):
                 self.tell(node, ip, other.mac, is_answer=True)
-            elif other is not node and other.process and self.passes(other):
-                self.after(WAY_S, other.process.deliver, other.process.on_probe, node, ip)
+            else:
+                self.carry(sent.frame, node, other)
 
     def request(self, ip, client):
         """Let a client ask for an address; the answers arrive within a millisecond."""
-        request = Request(ip, client, self.now)
+        request = Request(ip, client)
         self.hosts[client] = GATEWAY_MAC
-        for process in self.processes:
-            if self.passes(process.node):
-                self.after(WAY_S, process.deliver, process.on_request, request)
+        frame = question_of_client(ip, client)
+        for node in self.nodes.values():
+            self.carry(frame, request, node)
         return request
 
-    def on_answer(self, request, mac):
-        node = self.by_mac[mac]
-        is_own = node.process is not None and request.ip in node.process.announcer.addresses
-        if is_own or not self.drops_stand_ins:
-            request.answers.add(node.name)
+    def reply(self, node, reply, to):
+        if isinstance(to, Node):
+            self.count_arp(node, reply.ip)
+            if self.passes(node):
+                self.carry(reply.frame, node, to)
+        elif self.passes(node):
+            is_arp = reply.ip.version == 4
+            mac = (
+                decode_arp(reply.frame).sender_mac if is_arp else decode_nd(reply.frame).link_layer
+            )
+            if mac == node.mac or not self.drops_stand_ins:
+                to.answers.add(self.by_mac[mac].name)
 
     def _learn(self, ip, node):
         if self.cache.get(ip) != node.name:
@@ -526,16 +750,36 @@ class World:
         process = node.process
         if effect in {"no_endpoint", "maintenance"}:
             self.on_api_changed()
-        elif effect in {"down", "stopped"} and process:
-            self.end_speaker(node)
         elif effect in {"down", "stopped"}:
+            if process:
+                self.end_speaker(node)
             self.start_speaker(node, proxy_s=2.0 if effect == "down" else 0.0)
         elif effect == "paused" and process and not node.paused:
             process.resume()
         elif effect == "no_carrier" and process:
             process.deliver(process.on_carrier)
-        elif effect == "no_api" and process:
-            self.after(3.0 if node.no_api else 0.1, self._tell_api, process)
+            if node.has_second_card:
+                self.on_api_changed()
 
-    def _tell_api(self, process):
-        process.deliver(process.on_reachable_api, not process.node.no_api)
+
+def started(**setup):
+    """Return a cluster at rest, its first address, and that one's nodes, the owner first."""
+    world = World(Setup(**setup)).start()
+    world.run(3.0 + world.random.random())
+    world.moves.clear()
+    ip = world.addresses[0]
+    names = dict.fromkeys((world.cache[ip], *elect(ip, world.nodes, scores={})))
+    return world, ip, [world.nodes[name] for name in names]
+
+
+def time_to_move(world, ip, *, within_s):
+    began = world.now
+    world.run(within_s)
+    return next((at - began for at, moved, _, _ in world.moves if moved == ip), inf)
+
+
+def add_service(world, *ips):
+    service = make_service(f"new{len(world.services)}", status=ips, local=True, from_pool="pool")
+    world.services.append(service)
+    world.on_api_changed()
+    return addresses_of(service)

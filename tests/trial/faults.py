@@ -46,7 +46,7 @@ FAULTS = {
             "''",
         ),
         "a request for another pool is ignored": (
-            "decisions.assign.validation:Validator.validate",
+            "decisions.assign.validation:Validator._suits_request",
             "is_elsewhere or ",
             "",
         ),

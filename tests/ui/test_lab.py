@@ -21,7 +21,7 @@ def test_find_out_why_a_service_is_pending(page, ui):
     page.goto(ui.address)
     expect(page.get_by_role("list", name="Current problems")).to_contain_text("default/shop")
     follow(page, "default/shop")
-    expect(page.locator("#verdict")).to_have_text(re.compile(r'has no address: .*"dmz".* full'))
+    expect(page.locator("#verdict")).to_have_text(re.compile(r'no address: .*"dmz".*default/mail'))
     expect(page.locator("pre")).to_contain_text("kubectl")
 
 

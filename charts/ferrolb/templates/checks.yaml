@@ -1,4 +1,4 @@
-{{- /* Combinations of values; the schema checks each value by itself. */}}
+{{- /* What the schema cannot check: combinations of values, and the length of times. */}}
 {{- include "ferrolb.translate" . }}
 {{- with .Values }}
 {{- if .observe.enabled }}
@@ -26,6 +26,12 @@
 {{- end }}
 {{- if and .configInline (not .pools) }}
 {{- fail "configInline has no effect, so Services would lose their addresses: write its content as custom resources and remove it, or list its pools in `pools` instead" }}
+{{- end }}
+{{- range $name, $hours := dict "restartGrace" 1 "keepConnectionsFor" 168 }}
+{{- $time := get $.Values.speaker $name | default 0 }}
+{{- if gt (include "ferrolb.milliseconds" $time | float64) (mulf $hours 3600000) }}
+{{- fail (printf "speaker.%s is %v, but the speaker accepts at most %dh" $name $time $hours) }}
+{{- end }}
 {{- end }}
 {{- range $program, $own := dict "controller" .controller "speaker" .speaker }}
 {{- if and $own.readinessProbe.enabled (ne (int $own.readinessProbe.port) (int $own.livenessProbe.port)) }}

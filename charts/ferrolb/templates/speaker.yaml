@@ -28,6 +28,9 @@ spec:
             {{- if not $own.hostNetwork }}
             - --health-probe-host=
             {{- end }}
+            {{- with $own.failoverTime }}
+            - --failover-time={{ . }}
+            {{- end }}
             {{- with .Values.failoverProfile }}
             - --failover-profile={{ . }}
             {{- end }}

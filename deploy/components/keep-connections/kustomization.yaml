@@ -1,5 +1,6 @@
 # TCP connections survive when addresses move. Speakers get NET_ADMIN.
 # On OpenShift, list it after the openshift component, which it patches.
+# It has no effect with OVN-Kubernetes, OpenShift's default network.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import os
-import re
 import sys
 from typing import Final
 
 import click
 
 from ferrolb.cli.flags import ControllerFlags
-from ferrolb.cli.gocommand import GoCommand, hidden_flags
+from ferrolb.cli.gocommand import GoCommand, WholeSeconds, hidden_flags
 from ferrolb.cli.metrics_options import metrics_of
 from ferrolb.cli.observe_options import observe_if_asked, observe_options
 from ferrolb.cli.program_options import probe_port, program_options, start_log
@@ -23,13 +22,6 @@ _RETIRED_SWITCHES: Final = ("disable-epslices", "enable-pprof")
 _NOT_YET: Final = ("pprof-bind-address",)
 _NOT_YET_SWITCHES: Final = ("webhook-http2",)
 """Flags of HTTP/2 and of profiling: without effect until those exist."""
-
-
-def _lease_seconds(_ctx: click.Context, _param: click.Parameter, text: str) -> int:
-    found = re.fullmatch(r"([0-9]{1,3})s?", text.strip())
-    if found is None or not 1 <= int(found[1]) <= 300:
-        raise click.BadParameter(f"{text[:40]!r} is not 1 to 300 whole seconds, such as 15s")
-    return int(found[1])
 
 
 @click.command(
@@ -83,7 +75,7 @@ Examples:
     envvar="FERROLB_LEASE_DURATION",
     default="15s",
     metavar="SECONDS",
-    callback=_lease_seconds,
+    type=WholeSeconds(1, 300),
     show_default=True,
     show_envvar=True,
     help="How long standbys wait for a silent leader.",

@@ -55,7 +55,7 @@ Examples:
   ferrolb explain service shop/web --at 03:14
   ferrolb explain pool lan --from must-gather/ -o json
 
-Exit status: 0 nothing is wrong, 1 something is wrong, 2 not known.
+Exit status: 0 no fault found, 1 something is wrong, 2 not known.
 """,
 )
 @click.argument(

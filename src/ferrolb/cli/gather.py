@@ -9,25 +9,22 @@ import tempfile
 import zipfile
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Final, NoReturn
+from typing import NoReturn
 
 import click
 
 from ferrolb.cli.asking import Asking, live_options
-from ferrolb.decisions.config import parse_duration
+from ferrolb.decisions.config import read_seconds
 from ferrolb.diagnostics.collect import ARCHIVE_STEM, Gathered, SurveyError, gather
 from ferrolb.diagnostics.report import escape
-
-_NS_PER_S: Final = 1e9
 
 
 def _since(_context: click.Context, _option: click.Parameter, text: str | None) -> dict[str, str]:
     if not text:
         return {}
-    nanoseconds = parse_duration("".join(text.lower().split()))
-    if nanoseconds is None or nanoseconds <= 0:
+    if not (seconds := read_seconds(text)):
         raise click.BadParameter("write a duration such as 90s, 30m or 48h")
-    return {"sinceSeconds": str(math.ceil(nanoseconds / _NS_PER_S))}
+    return {"sinceSeconds": str(math.ceil(seconds))}
 
 
 def _since_time(
@@ -74,8 +71,8 @@ def command(
 ) -> None:
     """Write objects, logs and BGP sessions into one archive for a bug report.
 
-    It reads no Secret, and removes passwords, and the variables, arguments and annotations of
-    other products. Names and addresses stay. Every command with --from reads the archive.
+    It reads no Secret, and keeps only the fields that the other commands read, without passwords.
+    Names, labels and addresses stay. Every command with --from reads the archive.
     """
     if since and since_time:
         raise click.UsageError("use either --since or --since-time")
@@ -100,7 +97,9 @@ def command(
     click.echo(escape(f"Wrote {target} ({math.ceil(size / 1000)} kB): {content}."))
     for line in found.unknown:
         click.echo(escape(f"  missing: {line}"))
-    click.echo("Passwords and keys are removed; the cluster's names and addresses are not.")
+    click.echo(
+        "It has no passwords and no free text of other products. Names, labels and addresses stay."
+    )
 
 
 def _fail(sentence: str) -> NoReturn:

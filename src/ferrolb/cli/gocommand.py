@@ -29,6 +29,26 @@ def hidden_flags(
     return decorate
 
 
+class WholeSeconds(click.IntRange):
+    """A number of seconds, which may also be written with units: `120`, `120s` or `2 min`."""
+
+    @override
+    def convert(
+        self, value: object, param: click.Parameter | None, ctx: click.Context | None
+    ) -> int:
+        from ferrolb.decisions.config import read_seconds
+
+        seconds = read_seconds(str(value), needs_unit=False)
+        if (
+            seconds is None
+            or seconds % 1
+            or not (self.min or 0) <= seconds <= (self.max or seconds)
+        ):
+            wanted = f"{self.min} to {self.max} whole seconds, such as 15s"
+            self.fail(f"{str(value)[:40]!r} is not {wanted}", param, ctx)
+        return int(seconds)
+
+
 class GoCommand(click.Command):
     """Accepts `-flag=value` and `-flag value` beside click's own syntax."""
 

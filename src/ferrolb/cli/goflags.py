@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
+
+from ferrolb.model import read_boolean
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-_TRUE: Final = frozenset({"1", "t", "T", "true", "TRUE", "True"})
-_FALSE: Final = frozenset({"0", "f", "F", "false", "FALSE", "False"})
-
 
 class GoFlagError(ValueError):
-    """A boolean flag has a value that Go would refuse; the text names it."""
+    """A boolean flag has a value that says neither yes nor no; the text names it."""
 
 
 def normalise(
@@ -36,8 +35,8 @@ def normalise(
             result.append(argument)
         elif name not in bare:
             result.append(f"--{name}{equals}{value}")
-        elif not equals or value in _TRUE:
+        elif not equals or (is_set := read_boolean(value)):
             result.append(f"--{name}")
-        elif value not in _FALSE:
+        elif is_set is None:
             raise GoFlagError(f"invalid boolean value {value!r} for -{name}: use true or false")
     return result

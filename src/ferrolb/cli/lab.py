@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from ferrolb.cli.extras import require_devserver
+from ferrolb.cli.failover_options import FAILOVER_TIME_HELP, parse_failover_time
 from ferrolb.cli.lab_measure import command as measure
 from ferrolb.cli.lab_options import (
     api_option,
@@ -80,7 +81,9 @@ class _UpFlags:
     log_level: str
     no_controller: bool
     no_speakers: bool
+    overlay: bool
     keep_connections: bool
+    failover_time: float | None
     speaker_command: str
     speaker_arguments: str
     output: str
@@ -137,7 +140,18 @@ Examples:
 @click.option("--log-level", default="info", show_default=True, help="Of controller and speakers.")
 @click.option("--no-controller", is_flag=True, help="Start no controller.")
 @click.option("--no-speakers", is_flag=True, help="Start no speakers.")
+@click.option(
+    "--overlay",
+    is_flag=True,
+    help="Connect the Pods by VXLAN, as Flannel does; only nodes reach them.",
+)
 @keep_connections_option
+@click.option(
+    "--failover-time",
+    metavar="DURATION",
+    callback=parse_failover_time,
+    help=f"{FAILOVER_TIME_HELP}  [default: 0.3s]",
+)
 @click.option("--speaker-command", default="", hidden=True)
 @click.option("--speaker-arguments", default="", hidden=True)
 @_output_option
@@ -188,7 +202,9 @@ def up(ctx: click.Context, /, **_params: object) -> None:
         service_networks=tuple(networks) or DEFAULT_SERVICE_NETWORKS,
         speaker_command=tuple(shlex.split(flags.speaker_command)),
         speaker_arguments=tuple(shlex.split(flags.speaker_arguments)),
+        has_overlay=flags.overlay,
         keeps_connections=flags.keep_connections,
+        failover_time_s=flags.failover_time,
         has_controller=not flags.no_controller,
         has_speakers=not flags.no_speakers,
         log_level=flags.log_level,

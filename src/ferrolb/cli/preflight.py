@@ -20,7 +20,7 @@ Examples:
   ferrolb preflight
   ferrolb preflight --fail-on warning --ignore wireless
 
-Exit status: 0 nothing is wrong, 1 something is wrong, 2 not known.
+Exit status: 0 no fault found, 1 something is wrong, 2 not known.
 """,
 )
 @pipeline_options

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from ferrolb.cli.failover_options import FAILOVER_TIME_HELP, parse_failover_time
 from ferrolb.cli.flags import SpeakerFlags
-from ferrolb.cli.gocommand import GoCommand, hidden_flags
+from ferrolb.cli.gocommand import GoCommand, WholeSeconds, hidden_flags
 from ferrolb.cli.metrics_options import metrics_of
 from ferrolb.cli.observe_options import observe_if_asked, observe_options
 from ferrolb.cli.program_options import probe_port, program_options, start_log
@@ -36,13 +37,12 @@ _MAX_INTERVAL_S: Final = 2**31 - 1
 
 
 def _seconds(_ctx: click.Context, _param: click.Parameter, text: str, *, max_h: int) -> float:
-    from ferrolb.decisions.config import SECOND, parse_duration
+    from ferrolb.decisions.config import read_seconds
 
-    text = text.strip()
-    nanoseconds = parse_duration(f"{text}s" if text[-1:].isdigit() else text)
-    if nanoseconds is None or not 0 <= nanoseconds <= max_h * 3600 * SECOND:
+    seconds = read_seconds(text, needs_unit=False)
+    if seconds is None or seconds > max_h * 3600:
         raise click.BadParameter(f"{text[:40]!r} is not a time from 0 to {max_h}h, such as 90s")
-    return nanoseconds / SECOND
+    return seconds
 
 
 @click.command(
@@ -89,7 +89,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
 @click.option(
     "--gratuitous-arp-interval",
     envvar="METALLB_GRATUITOUS_ARP_INTERVAL",
-    type=click.IntRange(0, _MAX_INTERVAL_S),
+    type=WholeSeconds(0, _MAX_INTERVAL_S),
     default=None,
     show_envvar=True,
     help="Seconds between refreshes of an address on the wire, 0 = off.  [default: 240]",
@@ -162,6 +162,16 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     show_envvar=True,
     help="Take over from dead speakers in 0.35 s, or with MetalLB's timing.  [default: fast, or "
     "metallb where timing of MetalLB is given]",
+)
+@click.option(
+    "--failover-time",
+    envvar="FERROLB_FAILOVER_TIME",
+    default="0.3s",
+    metavar="DURATION",
+    callback=parse_failover_time,
+    show_default=True,
+    show_envvar=True,
+    help=FAILOVER_TIME_HELP,
 )
 @click.option(
     "--restart-grace",
@@ -284,6 +294,7 @@ def _gossip_options(flags: SpeakerFlags, environment: Mapping[str, str]) -> Goss
         is_wan=flags.ml_wan_config,
         peers_prefer=flags.ml_peers_prefer,
         failover_profile=None if profile is None else FailoverProfile(profile),
+        failover_time_s=flags.failover_time,
         restart_grace_s=flags.restart_grace,
     )
 

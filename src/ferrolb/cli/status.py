@@ -35,25 +35,40 @@ if TYPE_CHECKING:
     epilog="""\b
 Examples:
   ferrolb status
+  ferrolb status --connect
   ferrolb status --watch
   ferrolb status --at 03:14
   ferrolb status --fail-on warning --ignore poolNearlyFull -o json
 
-Exit status: 0 nothing is wrong, 1 something is wrong, 2 not known.
+Exit status: 0 no fault found, 1 something is wrong, 2 not known.
 """,
 )
 @click.option("-w", "--watch", is_flag=True, help="Print the status again whenever it changes.")
+@click.option(
+    "--connect", is_flag=True, help="Open a TCP connection from here to one port of each Service."
+)
 @at_option
 @pipeline_options
 @asking_options
 def command(
-    *, asking: Asking, watch: bool, at: str | None, ignore: tuple[str, ...], fail_on: Severity
+    *,
+    asking: Asking,
+    watch: bool,
+    connect: bool,
+    at: str | None,
+    ignore: tuple[str, ...],
+    fail_on: Severity,
 ) -> None:
     """Show what is wrong now, the programs, the Services and the pools.
 
     It changes nothing, and also works where MetalLB runs.
     """
-    asking, question = asking.about_installation(), partial(ask_status, ignore=ignore)
+    if connect and (watch or at is not None or asking.saved is not None):
+        raise click.UsageError(
+            "--connect tests a running cluster once: not with --watch, --at or --from"
+        )
+    asking = asking.about_installation()
+    question = partial(ask_status, ignore=ignore, connects=connect, progress=_show_progress)
     if at is not None:
         if watch:
             raise click.UsageError("--watch shows the present, not --at")
@@ -66,6 +81,13 @@ def command(
     with suppress(asyncio.CancelledError):
         asyncio.run(display.follow(question))
     sys.exit(2 if display.answer is None else display.answer.exit_status(fail_on))
+
+
+def _show_progress(done: int, total: int) -> None:
+    """Count the attempts in one line of a terminal, and blank that line after the last."""
+    if sys.stderr.isatty():
+        line = f"Connecting: {done} of {total} Services tried"
+        click.echo(f"{line if done < total else ' ' * len(line)}\r", nl=False, err=True)
 
 
 class _Display:

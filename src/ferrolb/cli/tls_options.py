@@ -45,7 +45,12 @@ _KEY_EXCHANGES: Final = {
 }
 """Go's suites for TLS 1.2 are pairs of these, with OpenSSL's names."""
 
-_CURVES: Final = {
+SUITE_PATTERN: Final = "|".join(
+    [*sorted(_ALWAYS), f"({'|'.join(_KEY_EXCHANGES)})_WITH_({'|'.join(_CIPHERS)})"]
+)
+"""Matches the names of all known suites; for the schema of the chart."""
+
+CURVES: Final = {
     "23": "prime256v1",
     "24": "secp384r1",
     "25": "secp521r1",
@@ -125,6 +130,6 @@ def _cipher(suite: str) -> str:
 
 def _curve(numbers: list[str]) -> str:
     for number in numbers:
-        if number not in _CURVES:
+        if number not in CURVES:
             raise click.ClickException(f"--tls-curve-preferences: {number!r} is not known")
-    return next((_CURVES[number] for number in numbers if _CURVES[number]), "")
+    return next((CURVES[number] for number in numbers if CURVES[number]), "")

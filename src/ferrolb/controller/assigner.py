@@ -275,18 +275,13 @@ class Assigner:
         obj = self.watches.services.get(key)
         if obj is None:
             return Urgency.DELETED
-        marks, spec = obj.metadata.annotations, obj.spec
-        address = "" if spec is None else spec.loadBalancerIP or "".join(spec.externalIPs or ())
-        has_address = bool(obj.ingress) and self._engine.has_address(ServiceKey(*key))
-        if marks is None:
-            return Urgency.of(address=address, pool=None, has_address=has_address)
+        marks, service_key = obj.metadata.annotations, ServiceKey(*key)
+        if self._engine.has_open_request(service_key):
+            return Urgency.ASKS_FOR_ADDRESS
         return Urgency.of(
-            address=address
-            or marks.load_balancer_ips
-            or marks.load_balancer_ips_legacy
-            or marks.addresses,
-            pool=marks.address_pool or marks.address_pool_legacy,
-            has_address=has_address,
+            address=obj.requested_addresses,
+            pool=None if marks is None else marks.address_pool or marks.address_pool_legacy,
+            has_address=bool(obj.ingress) and self._engine.has_address(service_key),
         )
 
     def _subscribe_to_configuration(self) -> None:

@@ -29,6 +29,9 @@ _MAX_TEXT: Final = 300
 _LOSSES: Final = frozenset({"ClearAssignment", "AddressReplaced"})
 """Events that say why a Service has lost its address."""
 
+_NONE_FREE: Final = (Reason.NO_FREE_ADDRESS, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
+"""Why a pool has nothing to choose from, if the Service has requested no other one's address."""
+
 _REPEATABLE: Final = frozenset(
     {
         Reason.CHOSEN,
@@ -170,7 +173,7 @@ def _describe(
                 pinned=one.allocation is not None,
                 priority=one.allocation and one.allocation.priority,
                 reserved=not is_compatible(one, claim),
-                full=considered.get(one.name) is Reason.NO_FREE_ADDRESS,
+                full=not holders and considered.get(one.name) in _NONE_FREE,
             )
             for one in listed[:_MAX_LISTED]
         },

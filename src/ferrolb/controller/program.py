@@ -12,6 +12,7 @@ from ferrolb.controller.leader_election import Leadership, hold_identity
 from ferrolb.controller.memberlist import MemberlistSecret
 from ferrolb.controller.webhook import run_webhooks
 from ferrolb.decisions.announce import UnannouncedReason
+from ferrolb.model import ServiceKey, text_at
 from ferrolb.model.rbac import Program
 from ferrolb.platform.kube import (
     ApiError,
@@ -21,6 +22,7 @@ from ferrolb.platform.kube import (
     RecorderSettings,
     RightEvents,
     Rights,
+    allocated_from,
     connect,
     wait_for_lists,
 )
@@ -102,6 +104,15 @@ class _Controller:
     def _samples(self) -> list[PoolSample]:
         return self._assigner.samples()
 
+    def _assigned(self) -> dict[ServiceKey, list[str]]:
+        return {
+            ServiceKey(obj.metadata.namespace, obj.metadata.name): [
+                text_at(entry, "ip") for entry in obj.ingress
+            ]
+            for obj in self._assigner.watches.services.values()
+            if len(obj.ingress) > 1 and allocated_from(obj)
+        }
+
     def _on_rights(self) -> None:
         self._assigner.reload()
 
@@ -139,7 +150,9 @@ class _Controller:
         group.create_task(self._recorder.run(), name="own events")
         group.create_task(events.run(), name="missing rights")
         if options.webhooks is not None:
-            webhooks = run_webhooks(self._client, options.webhooks, namespace=options.namespace)
+            webhooks = run_webhooks(
+                self._client, options.webhooks, namespace=options.namespace, assigned=self._assigned
+            )
             group.create_task(webhooks, name="webhooks")
 
     async def _run_terms(self, leadership: Leadership) -> None:

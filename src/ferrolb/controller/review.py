@@ -15,9 +15,10 @@ from ferrolb.decisions.config import (
     PEER_KIND,
     ConfigRemark,
     review_configuration,
+    stray_annotations,
 )
-from ferrolb.model import NodeName
-from ferrolb.platform.kube import is_selected_anew, node_from
+from ferrolb.model import NodeName, ObjectRef
+from ferrolb.platform.kube import NAMESPACES, NODES, NamespaceObject, is_selected_anew, node_from
 from ferrolb.platform.runtime import ObjectEvents, report_lasting
 
 if TYPE_CHECKING:
@@ -42,7 +43,8 @@ class ConfigurationReviewer:
     ) -> None:
         """`on_review` gets each result at once; `on_remarks` is called when `remarks` change."""
         self._watches = watches
-        self._events = ObjectEvents(watches.sources(), recorder)
+        self._annotated = ((NODES, watches.nodes), (NAMESPACES, watches.namespaces))
+        self._events = ObjectEvents([*watches.sources(), *self._annotated], recorder)
         self._on_review = on_review
         self._on_remarks = on_remarks
         self._changed = asyncio.Event()
@@ -57,6 +59,8 @@ class ConfigurationReviewer:
         """Review until cancelled; pools and nodes must have been listed."""
         watches = self._watches
         watches.nodes.subscribe(self._on_node)
+        watches.nodes.subscribe(self._on_annotated)
+        watches.namespaces.subscribe(self._on_annotated)
         for cache in (
             watches.pools,
             watches.legacy_pools,
@@ -85,6 +89,24 @@ class ConfigurationReviewer:
         if before != after:
             self._changed.set()
 
+    def _on_annotated(self, change: Change[NodeObject] | Change[NamespaceObject]) -> None:
+        before = () if change.old is None else change.old.unknown_annotations
+        if before != (() if change.new is None else change.new.unknown_annotations):
+            self._changed.set()
+
+    def _stray_annotations(self) -> list[ConfigRemark]:
+        """Return the remarks on Nodes and Namespaces; those on our own kinds are in the review."""
+        return [
+            ConfigRemark(
+                object=ObjectRef(resource.kind, "", obj.metadata.name),
+                path=issue.path,
+                message=issue.message,
+            )
+            for resource, cache in self._annotated
+            for obj in cache.values()
+            for issue in stray_annotations(resource.kind, obj.unknown_annotations)
+        ]
+
     def _find(self) -> Sequence[Finding]:
         watches = self._watches
         optional = {PEER_KIND: watches.bgp_peers, BFD_PROFILE_KIND: watches.bfd_profiles}
@@ -101,7 +123,7 @@ class ConfigurationReviewer:
         review = replace(review, remarks=(*review.remarks, *misplaced_remarks(watches)))
         self._node_labels = review.node_labels
         self._on_review(review)
-        return (*review.errors, *review.remarks)
+        return (*review.errors, *review.remarks, *self._stray_annotations())
 
     def _report(self, findings: Sequence[Finding]) -> None:
         self._events.tell(findings)

@@ -201,9 +201,10 @@ class ServiceReconciler:
 
 
 def _may_use_addresses(obj: ServiceObject) -> bool:
-    """Return whether addresses may stand in a Service that we do not give, cluster IPs apart."""
+    """Return whether a Service names addresses that others should not get, cluster IPs apart."""
     spec = obj.spec
-    return spec is not None and bool(spec.externalIPs or (spec.loadBalancerClass and obj.ingress))
+    is_using = spec is not None and (spec.externalIPs or (spec.loadBalancerClass and obj.ingress))
+    return bool(is_using or obj.requested_addresses)
 
 
 def _sooner(again: RequeueAfter | None, delay_s: float | None) -> RequeueAfter | None:

@@ -43,13 +43,13 @@ from ferrolb.model.json import Json, JsonArray, JsonObject, array_at, object_at,
 from ferrolb.model.layer2 import (
     EXCLUDE_LABEL,
     MAINTENANCE_ANNOTATION,
-    Attachment,
     Endpoints,
     InterfaceRule,
     L2Advertisement,
     MacAddress,
     Node,
     is_maintenance,
+    is_virtual_router,
 )
 from ferrolb.model.names import Namespace, NodeName, ObjectRef, PoolName, ServiceKey
 from ferrolb.model.old_names import find_old_name
@@ -76,7 +76,7 @@ from ferrolb.model.service import (
     Service,
 )
 from ferrolb.model.tables import hanging_lines, table_lines
-from ferrolb.model.text import quote, quote_list, quote_short, quote_some
+from ferrolb.model.text import quote, quote_list, quote_short, quote_some, read_boolean
 from ferrolb.model.verdict import PoolVerdict, Reason, Verdict
 
 __all__ = [
@@ -95,7 +95,6 @@ __all__ = [
     "AddressCondition",
     "AddressEntry",
     "Annotation",
-    "Attachment",
     "BadAddress",
     "BfdProfile",
     "BgpAdvertisement",
@@ -149,6 +148,7 @@ __all__ = [
     "is_buggy",
     "is_maintenance",
     "is_served",
+    "is_virtual_router",
     "label_keys",
     "object_at",
     "other_family",
@@ -158,6 +158,7 @@ __all__ = [
     "quote_list",
     "quote_short",
     "quote_some",
+    "read_boolean",
     "served_classes",
     "summarize_range",
     "table_lines",

@@ -33,7 +33,7 @@ class Fitness:
     """The reports of all speakers, as far as the election uses them. Empty while all is well."""
 
     starting: frozenset[NodeName] = frozenset()
-    """Nodes whose speaker waits for its Node or its service proxy."""
+    """Nodes whose speaker waits for its Node, its service proxy or the Pod network."""
     failed: Mapping[NodeName, tuple[FailedInterface, ...]] = field(
         default_factory=lambda: MappingProxyType({})
     )

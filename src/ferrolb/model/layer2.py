@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final, NamedTuple, NewType
+from typing import TYPE_CHECKING, Final, NewType
+
+from ferrolb.model.text import read_boolean
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ferrolb.model.address import IPAddress
     from ferrolb.model.names import NodeName
     from ferrolb.model.selector import LabelSelector
 
@@ -20,11 +21,16 @@ labels)."""
 MAINTENANCE_ANNOTATION: Final = "ferrolb.io/maintenance"
 """A node on which this is true gives its addresses to other nodes, as far as there are any."""
 
-_TRUE: Final = frozenset({"true", "yes", "on", "1"})
-_FALSE: Final = frozenset({"false", "no", "off", "0"})
-
 MacAddress = NewType("MacAddress", bytes)
 """Six bytes, in the order of the wire."""
+
+
+def is_virtual_router(mac: bytes) -> bool:
+    """Return whether several hosts share a MAC address by VRRP (RFC 5798 section 7.3).
+
+    A frame with that source makes the switch send the virtual router's traffic to its sender.
+    """
+    return mac.startswith((b"\x00\x00\x5e\x00\x01", b"\x00\x00\x5e\x00\x02"))
 
 
 def is_maintenance(text: str | None) -> bool | None:
@@ -32,8 +38,7 @@ def is_maintenance(text: str | None) -> bool | None:
 
     None is returned for what cannot be understood.
     """
-    word = "false" if text is None else text.strip().lower()
-    return True if word in _TRUE else False if word in _FALSE else None
+    return False if text is None else read_boolean(text)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,15 +75,6 @@ class Node:
     def is_excluded(self) -> bool:
         """Whether the node bears the label that keeps it out of external load balancing."""
         return EXCLUDE_LABEL in self.labels
-
-
-class Attachment(NamedTuple):
-    """An interface of a node, as other nodes on its segment see it."""
-
-    segment: str
-    mac: MacAddress
-    ip: IPAddress
-    """An address of the node itself, for which its kernel answers."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,10 +6,11 @@ from pkgutil import resolve_name
 from typing import Final
 
 OLD_NAMES: Final = {
-    "ferrolb.decisions.announce.Rival": "ferrolb.decisions.failover:Rival",
+    "ferrolb.decisions.announce.LateClaims": "ferrolb.decisions.succession:LateClaims",
+    "ferrolb.decisions.announce.Rival": "ferrolb.decisions.succession:Rival",
     "ferrolb.decisions.announce.Silences": "ferrolb.decisions.announce:WarningDelays",
-    "ferrolb.decisions.announce.Succession": "ferrolb.decisions.failover.succession:Succession",
-    "ferrolb.protocols.arp_ndp.Inquiry": "ferrolb.protocols.arp_ndp:AddressProbe",
+    "ferrolb.decisions.announce.Succession": "ferrolb.decisions.succession:Succession",
+    "ferrolb.protocols.arp_ndp.Inquiry": "ferrolb.decisions.succession:AddressProbe",
     "ferrolb.platform.runtime.SilenceTeller": "ferrolb.platform.runtime:UnannouncedWarner",
     "ferrolb.platform.runtime.settle": "ferrolb.platform.runtime:freeze_loaded_objects",
 }

@@ -70,6 +70,11 @@ class Pool:
         """Every prefix, in the order of `spec.addresses`."""
         return tuple(prefix for entry in self.entries for prefix in entry.prefixes)
 
+    @property
+    def excluded_versions(self) -> list[int]:
+        """The IP versions of which the pool has addresses, but only excluded ones."""
+        return self.rules.covered_versions(self.prefixes)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Withheld:

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ferrolb.model.address import IPAddress, IPNetwork
 
 
@@ -20,6 +23,12 @@ class PoolRule(StrEnum):
     CLASSES = "ferrolb.io/classes"
     EXTERNAL_IPS = "ferrolb.io/external-ips"
     ANNOUNCE_CLASSES = "ferrolb.io/announce-classes"
+
+
+_BANS: Final = frozenset(
+    {PoolRule.EXCLUDE, PoolRule.MAX_PER_NAMESPACE, PoolRule.RETIRED, PoolRule.CLASSES}
+)
+"""The rules that forbid assignments. The others only order addresses, or allow something."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,16 +50,38 @@ class PoolRules:
     written: frozenset[PoolRule] = frozenset()
     """The annotations that have a value in force."""
     unreadable: frozenset[PoolRule] = frozenset()
-    """Those that cannot be read and have no earlier value; the pool assigns nothing new then."""
+    """Those that cannot be read and have no earlier value."""
+
+    @property
+    def unreadable_bans(self) -> frozenset[PoolRule]:
+        """The unreadable rules that close the pool, because any assignment might break them."""
+        return self.unreadable & _BANS
 
     @property
     def is_closed(self) -> bool:
         """Whether the pool assigns nothing new."""
-        return self.is_retired or bool(self.unreadable)
+        return self.is_retired or bool(self.unreadable_bans)
 
     def excludes(self, ip: IPAddress) -> bool:
         """Return whether the address is excluded; the time grows with the exclusions."""
         return any(ip in prefix for prefix in self.excluded)
+
+    def covered_versions(self, prefixes: Iterable[IPNetwork]) -> list[int]:
+        """Return the IP versions whose prefixes are all excluded entirely."""
+        if not self.excluded:
+            return []
+        runs: list[tuple[int, int, int]] = []
+        for version, first, last in sorted(map(_span, self.excluded)):
+            if runs and runs[-1][0] == version and first <= runs[-1][2] + 1:
+                runs[-1] = version, runs[-1][1], max(last, runs[-1][2])
+            else:
+                runs.append((version, first, last))
+        covered: dict[int, bool] = {}
+        for version, first, last in map(_span, prefixes):
+            run = runs[bisect_left(runs, (version, first + 1)) - 1]
+            is_inside = run[0] == version and run[1] <= first and last <= run[2]
+            covered[version] = is_inside and covered.get(version, True)
+        return [version for version in sorted(covered) if covered[version]]
 
     def admits_class(self, load_balancer_class: str | None) -> bool:
         """Return whether Services of this class may get addresses from the pool."""
@@ -62,6 +93,10 @@ class PoolRules:
         The caller checks that no other Service has the address.
         """
         return (load_balancer_class or "") in self.announced_classes and not self.excludes(ip)
+
+
+def _span(prefix: IPNetwork) -> tuple[int, int, int]:
+    return prefix.version, int(prefix.network_address), int(prefix.broadcast_address)
 
 
 NO_RULES: Final = PoolRules()

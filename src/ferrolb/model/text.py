@@ -59,3 +59,11 @@ def _escape(char: str) -> str:
     if code < 0x20 or code == 0x7F:
         return f"\\x{code:02x}"
     return f"\\u{code:04x}" if code <= 0xFFFF else f"\\U{code:08x}"
+
+
+def read_boolean(text: str) -> bool | None:
+    """Return what `true`, `yes`, `on`, `1` or their opposites say, in any case; else None."""
+    word = text.strip().lower()
+    if word in {"true", "t", "yes", "y", "on", "1"}:
+        return True
+    return False if word in {"false", "f", "no", "n", "off", "0"} else None

@@ -54,6 +54,13 @@ class PoolVerdict:
     pool: PoolName
     reason: Reason
     text: str
+    cause: str = field(default="", compare=False)
+    """What `text` leaves out, or the remedy."""
+
+    @property
+    def explanation(self) -> str:
+        """The sentence, then the cause."""
+        return f"{self.text}: {self.cause}" if self.cause else self.text
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,6 +79,8 @@ class Verdict:
     pools: tuple[PoolVerdict, ...] = ()
     shortfall: Verdict | None = None
     """Why a Service that asks for several addresses holds only some of them."""
+    loss: str = field(default="", compare=False)
+    """Why the Service loses addresses that its status shows."""
 
     @property
     def is_assigned(self) -> bool:

@@ -234,6 +234,7 @@ def _describe_layer2(
         # it matters which node had the address
         "partial": (decision.recheck_at is not None and view.former)
         or verdict.failback_s
+        or (view.fitness.knows_failback and view.fitness.starting and not source)
         or verdict.is_placed
         or (view.foreign and len(view.everybody) > _MAX_NODES),
     }

@@ -39,6 +39,7 @@ class FailoverProfile(StrEnum):
 
 DEFAULT_FAILOVER_PROFILE: Final = FailoverProfile.FAST
 DEFAULT_RESTART_GRACE_S: Final = 60.0
+DEFAULT_FAILOVER_TIME_S: Final = 0.3
 DEFAULT_KEEP_CONNECTIONS_S: Final = 3600.0
 
 
@@ -64,6 +65,8 @@ class GossipOptions:
     """None: `metallb` where MetalLB's timing is given, else the default."""
     restart_grace_s: float = DEFAULT_RESTART_GRACE_S
     """How long addresses stay with a working node whose speaker is absent; 0: they move."""
+    failover_time_s: float = DEFAULT_FAILOVER_TIME_S
+    """How long a node may be silent before its addresses move."""
     tuning_file: Path = TUNING_FILE
     """Timing of memberlist; absent: defaults."""
 

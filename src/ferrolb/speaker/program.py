@@ -45,13 +45,10 @@ from ferrolb.speaker.configuration import (
     ConfigurationReconciler,
 )
 from ferrolb.speaker.connections.component import Connections
-from ferrolb.speaker.decision import build_decision
 from ferrolb.speaker.facts.component import Facts
 from ferrolb.speaker.interfaces.component import Interfaces
 from ferrolb.speaker.interfaces.frames import report_frames
 from ferrolb.speaker.layer2.component import Layer2
-from ferrolb.speaker.layer2.deference import Deference, reaches_api
-from ferrolb.speaker.layer2.first_use import FirstUse
 from ferrolb.speaker.life import MISSED_S, Input
 from ferrolb.speaker.maintenance import MaintenanceReporter
 from ferrolb.speaker.members.component import OtherSpeakers
@@ -70,7 +67,7 @@ if TYPE_CHECKING:
         RawObject,
         RequeueAfter,
     )
-    from ferrolb.protocols.arp_ndp import Claimed, Found
+    from ferrolb.protocols.arp_ndp import Claimed
     from ferrolb.speaker.members.membership import Members
     from ferrolb.speaker.options import SpeakerOptions
 
@@ -126,8 +123,6 @@ class _Speaker:
             shared,
             links_changed=self._on_links,
             claimed=self._on_claimed,
-            found=self._on_found,
-            stalled=self._on_stalled,
         )
         self._speakers = speakers = OtherSpeakers(
             shared,
@@ -135,27 +130,7 @@ class _Speaker:
             changed=self._on_members,
             wake=self._wake,
             stood_in=self._on_stand_in,
-        )
-        self._first_use = FirstUse(
-            interfaces.announcer,
-            probe=interfaces.frames.probe,
-            is_node=speakers.is_node,
-            changed=self._reload,
-        )
-        self._deference = Deference(
-            interfaces.announcer,
-            interfaces.frames,
-            is_member=speakers.is_member,
-            has_api=lambda: reaches_api(client),
-            wake=self._wake,
-        )
-        decide = build_decision(
-            shared.node,
-            failover=speakers.failover,
-            first_use=self._first_use,
-            deference=self._deference,
-            now=shared.now,
-            observe=speakers.on_decision,
+            withheld=self._reload,
         )
         self._maintenance = MaintenanceReporter(
             node=shared.node,
@@ -164,9 +139,7 @@ class _Speaker:
             decided=shared.decided,
             kept=lambda: {*self._layer2.services.kept(), *self._bgp.announced()},
         )
-        self._layer2 = Layer2(
-            shared, interfaces, speakers, decide=decide, changed=self._on_announced
-        )
+        self._layer2 = Layer2(shared, interfaces, speakers, changed=self._on_announced)
         self._bgp = Bgp(
             shared, interfaces.monitor, speakers, wake_all=self._wake, reload=self._reload
         )
@@ -175,7 +148,6 @@ class _Speaker:
             interfaces,
             speakers=speakers,
             layer2=self._layer2,
-            first_use=self._first_use,
             bgp=self._bgp,
         )
         self._connections: Connections | None = None
@@ -201,7 +173,7 @@ class _Speaker:
             put_in_force=self._on_view,
             bgp=self._bgp.configuration,
             file_errors=interfaces.file_errors,
-            used_addresses=self._first_use.replaceable,
+            used_addresses=lambda: speakers.foreign_hosts(is_replaceable=True),
         )
         self._config_queue = QueueDriver("configuration", self._configure, observer=shared.failures)
 
@@ -236,17 +208,13 @@ class _Speaker:
             if self._connections is not None:
                 await self._connections.start(self._layer2.services.view)
                 group.create_task(self._connections.run(), name="connections")
-            await self._layer2.fitness.start()
-            self._start_passes(group)
+            await self._decide_first(group)
             if self._bgp.lacks_sessions():
                 self._health.wait_for(_SESSIONS)
             self._health.done(_MEMBERS)  # only now, or a probe could find it ready in between
             get_logger().info(
                 "started", services=len(shared.watches.services), nodes=len(shared.watches.nodes)
             )
-            await shared.decided.wait()
-            shared.life.on(Input.FIRST_ROUND_DONE)
-            self._first_use.watch()
             group.create_task(self._bgp.run(), name="bgp")
             await self._bgp.wait_for_sessions()
             self._health.done(_SESSIONS)
@@ -285,29 +253,50 @@ class _Speaker:
         await wait_for_lists(lists, self._health.done)
         await self._speakers.wait_for_members()
 
+    async def _decide_first(self, group: asyncio.TaskGroup) -> None:
+        """Decide every Service, and tell the other speakers that this one has started.
+
+        They stop standing in at that word, so it follows the first passes. By the plain rule it
+        comes first: a speaker that is still starting would not elect itself.
+        """
+        failover, decided = self._speakers.failover, self._shared.decided
+        if is_plain := failover.machine.is_plain:
+            await self._layer2.fitness.start()
+        else:
+            self._layer2.recall_owners()
+        self._start_passes(group)
+        await decided.wait()
+        if not is_plain:
+            await self._layer2.fitness.start()
+        failover.machine.on_decided()
+        failover.act()
+        await decided.wait()
+        self._shared.life.on(Input.FIRST_ROUND_DONE)
+        self._start_reports(group)
+
     def _start_passes(self, group: asyncio.TaskGroup) -> None:
         self._shared.life.on(Input.READY)
         self._shared.decision_logger.start()
-        if self._speakers.failover is not None:
+        if self._speakers.members is not None and self._speakers.members.is_fast:
             self._interfaces.frames.notice_stalls()
         self._reload()
+        group.create_task(self._reload_for_passwords(), name="first password")
+        group.create_task(self._config_queue.run())
+        group.create_task(self._shared.passes.run())
+
+    def _start_reports(self, group: asyncio.TaskGroup) -> None:
         services = self._layer2.services
         recovery = self._speakers.recovery.run(
             name_successors=services.name_successors, reclaim=services.reclaim
         )
-        group.create_task(self._reload_for_passwords(), name="first password")
         facts = self._facts.run(lambda: self._config_queue.add(FACTS), self._connections)
         group.create_task(facts, name="facts")
-        group.create_task(self._config_queue.run())
-        group.create_task(self._shared.passes.run())
-        group.create_task(self._deference.run(), name="deference")
         group.create_task(self._layer2.run(), name="layer 2")
         group.create_task(self._maintenance.run(), name="maintenance")
         group.create_task(
             report_frames(self._interfaces.frames, self._health), name="frames' health"
         )
         group.create_task(recovery, name="recovery")
-        group.create_task(self._speakers.check_nodes(), name="node checks")
 
     def _subscribe(self) -> None:
         watches = self._shared.watches
@@ -432,6 +421,7 @@ class _Speaker:
     # News from the interfaces
 
     def _on_links(self) -> None:
+        self._speakers.on_links()
         if self._layer2.on_links():
             self._wake()
         self._publish_lost()
@@ -443,13 +433,4 @@ class _Speaker:
         if self._shared.life.is_leaving:
             self._interfaces.handover.on_claim(claim.ip)
             return True
-        self._deference.on_claim(claim)
         return self._layer2.on_claim(claim)
-
-    def _on_found(self, found: Found) -> None:
-        self._first_use.on_found(found.ip, found.mac)
-        self._deference.on_found(found)
-        self._speakers.on_found(found)
-
-    def _on_stalled(self) -> None:
-        self._speakers.on_stalled()

@@ -2,13 +2,15 @@
 
 The node in a status cannot be changed, so a move takes a delete, a create and a status write
 (C-36). The old owner deletes its object at once. The new owner waits `PATIENCE_S` for that, and
-then deletes it itself. So the object is not deleted twice, and a Service never has two.
+then deletes it itself. So the object is not deleted twice, and a Service has two only while two
+speakers keep announcing it; see `rivals`.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping
+from math import inf
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, assert_never
 
@@ -24,6 +26,7 @@ from ferrolb.platform.kube import (
 )
 from ferrolb.platform.reconcile import Need, Overwrites
 from ferrolb.speaker.pace import Pace
+from ferrolb.speaker.rivals import Overlaps, Rivals
 from ferrolb.speaker.service_status_plan import (
     Action,
     Create,
@@ -89,7 +92,7 @@ class ServiceStatusReconciler:
     otherwise deleted.
     """
 
-    def __init__(  # noqa: PLR0913 - four have a default
+    def __init__(  # noqa: PLR0913 - five have a default
         self,
         *,
         node: NodeName,
@@ -98,6 +101,7 @@ class ServiceStatusReconciler:
         announced: Announced,
         stand_ins: Mapping[ServiceKey, StandIn] = MappingProxyType({}),
         shares: Callable[[ServiceKey], Mapping[NodeName, Share]] = lambda _: {},
+        report_rivals: Callable[[ServiceKey, Overlaps], None] = lambda _key, _overlaps: None,
         observer: QueueObserver | None = None,
         pace: Pace | None = None,
     ) -> None:
@@ -107,6 +111,8 @@ class ServiceStatusReconciler:
         self._announced = announced
         self._shares = shares
         self._stand_ins = stand_ins
+        self._rivals = Rivals()
+        self._report_rivals = report_rivals
         self._pace = pace or Pace(rate=WRITES_PER_S, burst=BURST, together=TOGETHER)
         self._index: ServiceIndex[ServiceStatusObject] = ServiceIndex(
             lambda obj: service_of(obj, node=node)
@@ -184,6 +190,12 @@ class ServiceStatusReconciler:
 
     async def _reconcile(self, key: ServiceKey) -> RequeueAfter | None:
         """Make one pass; an error of the API is raised, and the pass repeated later."""
+        began = clock.now()
+        again = await self._correct(key)
+        wait_s = max(self._rivals.next_deadline(key, now=began) - clock.now(), 0.0)
+        return RequeueAfter(wait_s) if wait_s < (again.delay_s if again else inf) else again
+
+    async def _correct(self, key: ServiceKey) -> RequeueAfter | None:
         step = self._next_step(key)
         if step is None or isinstance(step, RequeueAfter):
             return step
@@ -219,20 +231,49 @@ class ServiceStatusReconciler:
 
     def _next_step(self, key: ServiceKey) -> Action | RequeueAfter | None:
         """Return what to do now, how long to wait before, or None if all is well."""
-        if shares := self._shares(key):
+        now, shares = clock.now(), self._shares(key)
+        self._observe_rivals(key, shares, now=now)
+        spared = self._rivals.spared(key, now=now)
+        objects = [obj for obj in self._objects(key) if obj.metadata.uid not in spared]
+        if shares:
             uid = self._owner.uid if self._owner is not None else ""
-            actions = plan_shares(key, self._objects(key), shares, node=self._node, owner_uid=uid)
+            actions = plan_shares(
+                key,
+                objects,
+                shares,
+                node=self._node,
+                owner_uid=uid,
+                is_contested=self._rivals.is_contested(key),
+            )
         else:
-            actions = plan(self._objects(key), self._wanted(key), node=self._named(key))
+            actions = plan(objects, self._wanted(key), node=self._named(key))
         if not any(isinstance(action, Delete) and action.is_foreign for action in actions):
             self._foreign_since.pop(key, None)
             return actions[0] if actions else None
-        now = clock.now()
         left_s = self._foreign_since.setdefault(key, now) + PATIENCE_S - now
         first = actions[0]
         if isinstance(first, Delete) and first.is_foreign and left_s > 0:
             return RequeueAfter(left_s)
         return first
+
+    def _observe_rivals(
+        self, key: ServiceKey, shares: Mapping[NodeName, Share], *, now: float
+    ) -> None:
+        is_whole = not shares and key not in self._stand_ins and self._announced(key) is not None
+        if is_whole or self._node in shares:
+            own = frozenset(() if is_whole else map(str, shares[self._node].addresses))
+            names = {self._node, *shares}
+            foreign = (
+                obj
+                for obj in self._objects(key)
+                if not any(is_own(obj, node=name) for name in names)
+            )
+            self._rivals.observe(key, foreign, own=own, now=now)
+        else:
+            self._rivals.forget(key)
+        if self._rivals.take_truce(key, now=now):
+            self._overwrites.forget(key)  # or the rival's checks would be answered ever later
+        self._report_rivals(key, self._rivals.overlaps(key, now=now))
 
     def _wanted(self, key: ServiceKey) -> Wanted | None:
         if (stand_in := self._stand_ins.get(key)) is not None:
@@ -241,7 +282,13 @@ class ServiceStatusReconciler:
         if told is None:
             return None
         owner_uid = self._owner.uid if self._owner is not None else ""
-        return wanted_status(key, told, node=self._node, owner_uid=owner_uid)
+        return wanted_status(
+            key,
+            told,
+            node=self._node,
+            owner_uid=owner_uid,
+            is_contested=self._rivals.is_contested(key),
+        )
 
     async def _perform(self, action: Action) -> bool:
         """Make one write; False if there is nowhere to write to."""

@@ -100,12 +100,22 @@ def node_label(node: NodeName) -> str:
 
 
 def wanted_status(
-    key: ServiceKey, told: Told, *, node: NodeName, owner_uid: str = "", addresses: str = ""
+    key: ServiceKey,
+    told: Told,
+    *,
+    node: NodeName,
+    owner_uid: str = "",
+    addresses: str = "",
+    is_contested: bool = False,
 ) -> Wanted:
     """Return the object for a Service that `node` announces."""
     return Wanted(
         labels=ServiceStatusLabels(
-            node=node_label(node), service=key.name, namespace=key.namespace, addresses=addresses
+            node=node_label(node),
+            service=key.name,
+            namespace=key.namespace,
+            addresses=addresses,
+            is_contested=is_contested,
         ),
         status=_content(key, told, node=node),
         owner_uid=owner_uid,
@@ -170,6 +180,7 @@ def plan_shares(
     *,
     node: NodeName,
     owner_uid: str,
+    is_contested: bool = False,
 ) -> tuple[Action, ...]:
     """As `plan`, for a Service with several parts; other nodes in `shares` are stood in for.
 
@@ -185,7 +196,14 @@ def plan_shares(
             if name != node:  # several nodes may stand in for one, each for some addresses
                 text = next(filter(None, map(_addresses, own)), text)
             uid = owner_uid if name == node else ""
-            wanted = wanted_status(key, share.interfaces, node=name, owner_uid=uid, addresses=text)
+            wanted = wanted_status(
+                key,
+                share.interfaces,
+                node=name,
+                owner_uid=uid,
+                addresses=text,
+                is_contested=is_contested and name == node,
+            )
         actions += plan(own, wanted, node=name)
     here = {"", *(str(ip) for share in shares.values() for ip in share.addresses)}
     wrong = (obj for obj in rest if not here.isdisjoint(_addresses(obj).split(",")))

@@ -23,11 +23,10 @@ def measure(tmp_path, monkeypatch):
             asked.append((what, settings["fault"]))
             if broken:
                 raise LabError("nobody announces")
-            figures = {"cpu_percent": 0.4, "packets_per_s": 120.0, "moves": 0, "violations": []}
+            figures = {"moves": 0, "violations": []}
             return {**figures, "series": {"frame, IPv4": [310.0, 330.0]}}
 
         monkeypatch.setattr(failover, "run_measurement", report)
-        monkeypatch.setattr(failover, "resting", lambda *_: report(Measured.REST, fault=""))
         result = CliRunner().invoke(failover.main, [*words, *paths])
         return result.exit_code, asked, page.read_text()
 
@@ -46,7 +45,6 @@ def test_what_was_measured_is_not_measured_again(measure, tmp_path):
     assert status == 0
     assert len(asked) == sum(run.times for run in failover.RUNS) - 5
     assert "| speaker killed, 3 nodes | frame, IPv4 | 10 |" in page
-    assert "| 500 speakers at rest, simulated | 0.4 | 120.0 |" in page
 
 
 def test_what_fails_is_tried_again_next_time(measure):

@@ -8,6 +8,7 @@ from tests.support.checking import ask, codes_of
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.installers import ROOT, objects_in
 from tests.support.metallb_published import FOLDER, MISSING
+from tests.support.saved import ask_saved
 from tests.unit.diagnostics.explain.test_rules import annotated, holding
 
 pytestmark = pytest.mark.rule("MIG-1")
@@ -95,8 +96,7 @@ class Saved:
             self.make("apps/v1", kind, f"{program}-{revision}", meta, **fields)
 
     def check(self, *words):
-        self.file.write_text(json.dumps({"kind": "List", "items": [*self.objects.values()]}))
-        return check(self.file, *words)
+        return ask_saved(self.file, [*self.objects.values()], lambda: check(self.file, *words))
 
 
 def check(path, *words):

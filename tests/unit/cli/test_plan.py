@@ -8,6 +8,7 @@ import yaml
 from click.testing import CliRunner
 from tests.fakes.memory_api import merge
 from tests.support.cluster import advertisement, node, pool, service
+from tests.support.saved import ask_saved
 
 from ferrolb.cli.plugin import complete
 from ferrolb.cli.root import root
@@ -79,10 +80,17 @@ class Saved:
         if objects := [one for one in words if isinstance(one, dict)]:
             stdin = yaml.safe_dump_all(objects)
         words = [one for one in words if isinstance(one, str)] + ["-f-"] * (stdin is not None)
-        result = CliRunner().invoke(
-            root, ["plan", self.option(), *words], stdin, catch_exceptions=False
-        )
-        return result.exit_code, result.output
+        source = self.option()
+
+        def ask():
+            result = CliRunner().invoke(
+                root, ["plan", source, *words], stdin, catch_exceptions=False
+            )
+            return result.exit_code, result.output
+
+        answer = ask()
+        # complaints about the input may quote kubectl, with the time
+        return answer if answer[0] == 2 else ask_saved(self.path, self.objects, ask)
 
     def codes(self, *words):
         changes = json.loads(self.plan("-ojson", *words)[1])["changes"]
@@ -99,7 +107,7 @@ def test_a_smaller_pool_lists_the_services_that_lose_their_address(saved):
         "2 of 3 Services would lose their address 5 s after this change.",
         "  SERVICE        NOW          THEN         WHY",
         "  default/smtp   192.0.2.11   none         it asks for an address that no pool would have",
-        "  default/web    192.0.2.10   192.0.2.33   no pool would have the old one",
+        "  default/web    192.0.2.10   192.0.2.33   no pool has 192.0.2.10 any more",
         "  not known: which speakers run: the files have no pods",
         "1 Service keeps address and node.",
     ]
@@ -277,6 +285,8 @@ def test_a_drain_says_how_to_end_the_maintenance(saved):
         (ConnectionFacts(obstacle="it lacks x"), "--drain=n1", "broken", "on n2, it lacks x"),
         (ConnectionFacts(nodes_elsewhere=("n1",)), "--drain=n1", "broken", "in common with n1"),
         (ConnectionFacts(nodes_elsewhere=("n7",)), "--drain=n1", "kept", "are kept while"),
+        (ConnectionFacts(nodes_filtered=("n1",)), "--drain=n1", "unknown", "rp_filter on n2"),
+        (ConnectionFacts(), "--drain=n1", "unknown", "have seen no connection"),
         ("silent", "--drain=n1", "unknown", "no report from n2"),
     ],
 )
@@ -284,7 +294,7 @@ def test_a_move_says_what_happens_to_open_connections(saved, is_routed, of_n2, c
     if is_routed:
         saved.drop("L2Advertisement")
         saved.objects += [ROUTED, PEER]
-    saved.report("n1", connections=ConnectionFacts())
+    saved.report("n1", connections=ConnectionFacts(has_seen_traffic="seen no" not in text))
     if of_n2 != "silent":
         saved.report("n2", connections=of_n2)
     output = saved.plan(change)[1]

@@ -82,6 +82,11 @@ def test_failover_profile(parse, arguments, variable, expected):
     assert options.gossip.failover_profile == expected
 
 
+def test_failover_time(parse):
+    assert parse("--failover-time=3s", **ENVIRONMENT).gossip.failover_time_s == 3
+    assert parse(**ENVIRONMENT, FERROLB_FAILOVER_TIME="500ms").gossip.failover_time_s == 0.5
+
+
 @pytest.mark.rule("C-11")
 @pytest.mark.parametrize(
     ("arguments", "variable", "expected"),

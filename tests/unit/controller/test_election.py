@@ -264,7 +264,7 @@ def test_a_service_that_cannot_be_fenced_does_not_stop_the_leader(error, limit_s
     run_virtual(main())
 
 
-@pytest.mark.parametrize("text", ["0", "1m", "1.5", "301s", ""])
+@pytest.mark.parametrize("text", ["0", "6m", "1.5", "301s", ""])
 def test_a_bad_lease_duration_is_rejected(text):
     result = CliRunner().invoke(command, ["-leader-elect", f"-leader-elect-lease-duration={text}"])
     assert result.exit_code == 2

@@ -19,7 +19,7 @@ from ferrolb.controller.review import ConfigurationReviewer
 from ferrolb.controller.watches import Watches
 from ferrolb.decisions.announce import View
 from ferrolb.model import EXCLUDE_LABEL
-from ferrolb.platform.kube import decode_node, decode_raw, decode_service
+from ferrolb.platform.kube import decode_namespace, decode_node, decode_raw, decode_service
 
 
 def made(kind: str, name: str, *, namespace=NAMESPACE, generation=1, **spec) -> dict[str, Any]:
@@ -64,6 +64,8 @@ class Controller:
         data = json.dumps({**raw, "metadata": metadata}).encode()
         if raw["kind"] == "Node":
             self.watches.nodes.put(decode_node(data))
+        elif raw["kind"] == "Namespace":
+            self.watches.namespaces.put(decode_namespace(data))
         elif raw["kind"] == "Service":
             self.watches.services.put(decode_service(data))
         else:
@@ -236,3 +238,25 @@ def test_service_of_another_class_is_left_alone_if_served_or_not_meant_for_us():
         service("slow", annotations=REQUESTED, loadBalancerClass="a/b", ip="192.0.2.1"),
     )
     assert done.recorder.messages == []
+
+
+@pytest.mark.parametrize(
+    ("name", "words"),
+    [("ferrolb.io/zzz", "is unknown"), ("ferrolb.io/exclude", "set it on the IPAddressPool")],
+)
+@pytest.mark.parametrize(
+    "raw",
+    [
+        l2("x"),
+        bgp("x"),
+        peer("x"),
+        made("BFDProfile", "x"),
+        made("Node", "x", namespace=""),
+        made("Namespace", "x", namespace=""),
+    ],
+    ids=lambda raw: raw["kind"],
+)
+def test_an_annotation_without_effect_is_named_on_any_kind(raw, name, words):
+    annotated = raw | {"metadata": raw["metadata"] | {"annotations": {name: "1"}}}
+    events = Controller().play(raw, 30, annotated).events("x").splitlines()
+    assert any(name in event and words in event for event in events)

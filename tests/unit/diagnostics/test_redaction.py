@@ -3,12 +3,16 @@
 import json
 
 import pytest
+from tests.support.saved import gathered
 
-from ferrolb.diagnostics.collect.redaction import redact, redact_line
+from ferrolb.diagnostics.collect.redaction import redact_line
 
 
 def daemon(**container):
-    return {"kind": "DaemonSet", "spec": {"template": {"spec": {"containers": [container]}}}}
+    template = {"spec": {"containers": [container]}}
+    if container.get("image") == "ferrolb":
+        template["metadata"] = {"labels": {"component": "speaker"}}
+    return {"kind": "DaemonSet", "spec": {"template": template}}
 
 
 def annotated(kind, key, value):
@@ -22,7 +26,11 @@ SECRET = [
     },
     {"kind": "FRRConfiguration", "spec": {"raw": {"rawConfig": "key-string hush"}}},
     {"kind": "ConfigMap", "data": {"kubeconfig.conf": "client-key-data: hush"}},
-    {"kind": "Event", "message": 'cannot apply {"password":"hush"}'},
+    *(
+        {"kind": "Event", "source": {"component": "metallb-speaker"}, "message": message}
+        for message in ('cannot apply {"password":"hush"}', "GET https://a:hush@b/c?d=hush")
+    ),
+    annotated("Service", "example.com/metallb-hook", "hush"),
     {
         "kind": "ValidatingWebhookConfiguration",
         "webhooks": [{"clientConfig": {"url": "https://a:hush@b/?hush"}}],
@@ -46,24 +54,25 @@ def test_secret_is_removed_also_from_the_copy_of_kubectl(obj):
     copy = annotated(
         obj["kind"], "kubectl.kubernetes.io/last-applied-configuration", json.dumps(obj)
     )
-    assert "hush" not in json.dumps([redact(obj), redact(copy)])
+    assert "hush" not in json.dumps(gathered([obj, copy]))
 
 
 @pytest.mark.parametrize(
     "obj",
     [
         {"kind": "BGPPeer", "spec": {"password": "", "passwordSecret": {"name": "router"}}},
-        {"kind": "ConfigMap", "data": {"config.conf": "mode: ipvs\nipvs: {strictARP: false}"}},
+        {"kind": "ConfigMap", "data": {"config.conf": "mode: ipvs\nstrictARP: false"}},
         annotated("Service", "metalb.io/loadBalancerIPs", "192.0.2.1, 2001:db8::1"),
         annotated("IPAddressPool", "ferrolb.io/exclude", "192.0.2.1 \u2013 192.0.2.9"),
         daemon(image="ferrolb", args=["--lb-class", "a/b", "--ml-secret-key-path=/etc/ml"]),
         daemon(image="ferrolb", env=[{"name": "METALLB_ML_SECRET_KEY_PATH", "value": "/etc/ml"}]),
         daemon(image="kube-vip", env=[{"name": "svc_enable", "value": "true"}]),
-        daemon(image="kube-router", args=["--run-router=true", "-bird-ready"]),
+        daemon(args=["--run-router=true"]),
+        daemon(image="ferrolb", args=["--lb-class=a, b", "--restart-grace", "10 min"]),
     ],
 )
 def test_what_answers_depend_on_is_kept(obj):
-    assert redact(obj) == obj
+    assert gathered([obj]) == [{"metadata": {}, **obj}]
 
 
 @pytest.mark.parametrize(

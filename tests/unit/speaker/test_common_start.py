@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 from tests.fakes.memory_segment import (
-    WatchingMembership,
+    FastMembership,
     replace_sockets_with_segment,
 )
 from tests.fakes.virtual_time import run_virtual
@@ -21,7 +21,7 @@ NODES = ("n1", "n2", "n3")
 SERVICES = 9
 
 
-class SlowMembership(WatchingMembership):
+class SlowMembership(FastMembership):
     """The others learn late what a speaker says of itself."""
 
     DELAY_S = 0.3

@@ -9,7 +9,7 @@ import pytest
 from ferrolb.decisions.config import NodeFacts, QuestionFacts
 from ferrolb.platform.net import ConnectFailed
 from ferrolb.protocols.bgp import Notification, SessionEnded, Unanswered
-from ferrolb.speaker.bgp.record import describe_failure
+from ferrolb.speaker.bgp.record import FailureCause, SessionRecord, describe_failure
 from ferrolb.speaker.facts.publication import Publication
 
 NOON = datetime(2026, 1, 1, 12, tzinfo=UTC)
@@ -56,3 +56,22 @@ def test_flapping_is_written_four_times_a_minute_and_its_end_is_not_lost():
 )
 def test_each_failure_has_its_kind(failure, kind):
     assert describe_failure(failure, asn=64512).kind == kind
+
+
+@pytest.mark.parametrize(
+    ("losses", "now", "flaps"),
+    [
+        ([1, 2], 3, False),
+        ([1, 2, 3], 32, True),
+        ([1, 2, 3], 33, False),
+        ([90, 180, 270], 400, True),
+        ([1, 1000, 2000], 2001, False),
+    ],
+)
+def test_flapping_is_a_series_of_lost_sessions_and_ends_by_itself(losses, now, flaps):
+    record = SessionRecord(since=0)
+    for lost_at in losses:
+        record.up(object(), now=lost_at - 1)
+        record.failed("down: lost", FailureCause("lost"), now=lost_at)
+        record.down(now=lost_at)
+    assert record.flapping(now=now) == ((losses[0], "lost") if flaps else None)

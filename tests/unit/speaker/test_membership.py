@@ -11,7 +11,7 @@ from ferrolb.model import NodeName
 from ferrolb.platform.kube import Access, ApiClient
 from ferrolb.platform.kube.decoding.speaker_objects import decode_pod
 from ferrolb.speaker import FailoverProfile, GossipOptions, SpeakerOptions
-from ferrolb.speaker.members.membership import Members, _is_watching, _keyring, _settings
+from ferrolb.speaker.members.membership import Members, _is_fast, _keyring, _settings
 
 SECRET = b"0123456789abcdef0123456789abcdef and more"
 PEER = GossipOptions(bind_address=ip_address("10.0.0.1"), labels="app=metallb")
@@ -51,7 +51,7 @@ def test_without_a_secret_nothing_is_sealed():
 )
 def test_failover_is_fast_unless_metallbs_timing_is_asked_for(given, is_fast):
     gossip = replace(PEER, **given)
-    assert _is_watching(gossip, _settings(gossip)) == is_fast
+    assert _is_fast(gossip, _settings(gossip)) == is_fast
 
 
 OWN, OTHER, UNBORN = ("speaker-a", "10.0.0.1"), ("speaker-b", "127.0.0.9"), ("speaker-a", "")

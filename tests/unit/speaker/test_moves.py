@@ -1,4 +1,4 @@
-"""An address that moves between living speakers: a client is answered at every step, by one."""
+"""An address that moves by the plain rule: a client is answered at every step, by one."""
 
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
@@ -10,10 +10,10 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.announcing_speaker import IP, AnnouncingSpeaker, view
 
 from ferrolb.decisions.announce import View
+from ferrolb.decisions.failover.rules import YIELD_S
 from ferrolb.model import EXCLUDE_LABEL, MacAddress, Node, NodeName
 from ferrolb.protocols.arp_ndp import ArpPacket, Claimed, Interface, Reply, encode_arp
 from ferrolb.speaker.interfaces.handover import Handover
-from ferrolb.speaker.layer2.yielding import SUCCESSOR_S
 
 N1, N2, N3 = NAMES = (NodeName("n1"), NodeName("n2"), NodeName("n3"))
 CLIENT = MacAddress(b"\x02\xff\x00\x00\x00\x01")
@@ -26,7 +26,7 @@ class Segment:
         self.speakers = {name: AnnouncingSpeaker(name) for name in NAMES}
         self.answering: list[set[str]] = []
         """Which node has answered the client, after each frame."""
-        self.claimed: Callable[[AnnouncingSpeaker], object] = lambda one: one.passes.on_claim(IP)
+        self.claimed: Callable[[AnnouncingSpeaker], object] = AnnouncingSpeaker.act
         for number, speaker in enumerate(self.speakers.values(), 1):
             mac = MacAddress(bytes((2, 0, 0, 0, 0, number)))
             port = Interface(
@@ -113,7 +113,7 @@ def test_every_question_has_an_answer_whoever_hears_of_the_change_first(
     [owner] = segment.answering[-1]
     assert owner not in segment.answering[0]
     segment.answering.clear()
-    segment.pass_time(SUCCESSOR_S)
+    segment.pass_time(YIELD_S)
     assert all(names == {owner} for names in segment.answering)
 
 

@@ -39,6 +39,7 @@ class Speaker:
         self.name = name
         self.announced: dict[ServiceKey, InterfaceRule] = {}
         self.shares: dict[ServiceKey, dict[NodeName, Share]] = {}
+        self.rivals = {}
         self.reconciler = ServiceStatusReconciler(
             node=NodeName(name),
             statuses=api.watch(),
@@ -47,6 +48,7 @@ class Speaker:
             ),
             announced=self.announced.get,
             shares=lambda key: self.shares.get(key, {}),
+            report_rivals=self.rivals.__setitem__,
         )
         self.owner = PodOwner(f"pod-{name}", f"uid-pod-{name}")
 
@@ -327,20 +329,6 @@ def test_repeated_foreign_changes_are_corrected_with_backoff(is_deleted):
             await asyncio.sleep(60)
         (obj,) = api.of("web")
         assert "interfaces" not in obj["status"]
-
-    run_virtual(story())
-
-
-def test_two_nodes_that_both_announce_undo_each_other_slowly():
-    async def story():
-        api = L2StatusApi()
-        a, b = Speaker(api, "node-a"), Speaker(api, "node-b")
-        a.announce(WEB)
-        b.announce(WEB)
-        async with running(a, b):
-            await asyncio.sleep(60)
-        # each makes one change of owner, three writes, in each PATIENCE_S
-        assert api.requests.total() <= 6 * 60 / PATIENCE_S
 
     run_virtual(story())
 

@@ -10,7 +10,7 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.announcing import ad
 from tests.support.announcing_speaker import IP, KEY, NODE, OTHER_IP, AnnouncingSpeaker, view
 from tests.support.config_objects import pool_object
-from tests.support.failover_world import interface_of
+from tests.support.frames import interface_of
 
 from ferrolb.decisions.announce import ADVERTISEMENT_HOLD_S, Former
 from ferrolb.decisions.config import (
@@ -18,6 +18,7 @@ from ferrolb.decisions.config import (
     AdvertisementObjects,
     parse_advertisements,
 )
+from ferrolb.decisions.failover.rules import FORBIDDEN_S, YIELD_S
 from ferrolb.model import (
     EXCLUDE_LABEL,
     InterfaceRule,
@@ -37,7 +38,6 @@ from ferrolb.platform.kube import (
 )
 from ferrolb.protocols.arp_ndp import ArpPacket, Interface, Reply, encode_arp
 from ferrolb.speaker.layer2.services import Announced
-from ferrolb.speaker.layer2.yielding import FORBIDDEN_S, SUCCESSOR_S
 from ferrolb.speaker.life import Input
 
 
@@ -165,9 +165,9 @@ def lose(speaker, **changes):
 @pytest.mark.rule("C-22")
 def test_a_lost_address_is_answered_for_until_its_new_owner_speaks(speaker):
     speaker.run()
-    assert lose(speaker) == RequeueAfter(SUCCESSOR_S)
+    assert lose(speaker) == RequeueAfter(YIELD_S)
     assert (speaker.announcer.addresses, list(speaker.passes.kept())) == ({IP: 1}, [])
-    assert speaker.passes.on_claim(IP)
+    speaker.hear_claim()
     assert (speaker.announcer.addresses, speaker.passes.announced) == ({}, {})
     assert speaker.metrics() == []
 
@@ -185,7 +185,7 @@ def test_no_repeated_announcement_crosses_the_new_owners_first_one(speaker):
 def test_a_new_owner_that_never_speaks_is_waited_for_some_time(speaker):
     speaker.run()
     lose(speaker)
-    speaker.now += SUCCESSOR_S
+    speaker.now += YIELD_S
     assert speaker.run() is None
     assert speaker.announcer.addresses == {}
 
@@ -193,7 +193,7 @@ def test_a_new_owner_that_never_speaks_is_waited_for_some_time(speaker):
 @pytest.mark.rule("L1")
 def test_a_new_owner_that_spoke_first_is_not_waited_for(speaker):
     speaker.run()
-    assert not speaker.passes.on_claim(IP)
+    speaker.hear_claim()
     speaker.now += 0.5
     assert lose(speaker) is None
     assert speaker.announcer.addresses == {}
@@ -204,7 +204,7 @@ def test_an_address_that_is_given_back_at_once_never_left(speaker):
     lose(speaker)
     speaker.passes.set_view(view())
     speaker.run()
-    speaker.passes.on_claim(IP)
+    speaker.hear_claim()
     assert speaker.announcer.addresses == {IP: 1}
     assert speaker.recorder.messages == ['announcing from node "n1"']
 
@@ -221,6 +221,7 @@ def test_a_node_that_lost_its_interfaces_waits_for_nobody(speaker):
     speaker.run()
     assert speaker.passes.lost_interfaces() == {"eth2"}
     speaker.passes.set_interfaces(("eth0", "eth1"), usable=frozenset({"eth0"}))
+    speaker.set_ports("eth0")
     assert lose(speaker) is None
     assert speaker.announcer.addresses == {}
 

@@ -8,7 +8,10 @@ import ferrolb.speaker
 
 def nodes_of(kind):
     for path in Path(ferrolb.speaker.__file__).parent.rglob("*.py"):
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+        module = ast.parse(path.read_text(encoding="utf-8"))
+        if "\nPure" in ast.get_docstring(module):
+            continue  # no component: it has only its own values to change
+        for node in ast.walk(module):
             if isinstance(node, kind):
                 yield f"{path}:{node.lineno}", node
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 import msgspec
 
@@ -23,12 +23,15 @@ from ferrolb.decisions.admission import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping, Sequence
 
     from starlette.types import Receive, Scope, Send
 
     from ferrolb.controller.webhook.existing import ExistingObjects
-    from ferrolb.model import Json, JsonObject
+    from ferrolb.model import Json, JsonObject, ServiceKey
+
+Assigned: TypeAlias = "Callable[[], Mapping[ServiceKey, Sequence[str]]]"
+"""Returns the addresses of the Services that have more than one, as far as they are known."""
 
 CONVERT_PATH: Final = "/convert"
 
@@ -61,8 +64,14 @@ class WebhookApp:
     """Answers the API server."""
 
     def __init__(
-        self, existing: ExistingObjects, *, namespace: str, validation_s: float = VALIDATION_S
+        self,
+        existing: ExistingObjects,
+        *,
+        namespace: str,
+        validation_s: float = VALIDATION_S,
+        assigned: Assigned = dict,
     ) -> None:
+        self._assigned = assigned
         self._existing = existing
         self._namespace = namespace
         # one validation at a time: it takes a processor, and assigning addresses comes first
@@ -132,8 +141,9 @@ class WebhookApp:
             )
         except ExistingError as error:
             return answer(review, Decision(refusals=(Refusal("", str(error)),)))
+        assigned = self._assigned()
         decision = await self._validate(
-            lambda: decide(rule, review, existing, namespace=self._namespace)
+            lambda: decide(rule, review, existing, namespace=self._namespace, assigned=assigned)
         )
         return answer(review, decision)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.controller.webhook.app import WebhookApp
+from ferrolb.controller.webhook.app import Assigned, WebhookApp
 from ferrolb.controller.webhook.callers import Callers
 from ferrolb.controller.webhook.existing import ExistingObjects
 from ferrolb.platform.runtime import (
@@ -35,7 +35,12 @@ _STEP: Final = "webhooks"
 
 
 async def run_webhooks(
-    client: ApiClient, options: WebhookOptions, *, namespace: str, health: Health | None = None
+    client: ApiClient,
+    options: WebhookOptions,
+    *,
+    namespace: str,
+    health: Health | None = None,
+    assigned: Assigned = dict,
 ) -> None:
     """Serve until cancelled; raises nothing, so that what else the program does goes on.
 
@@ -44,7 +49,7 @@ async def run_webhooks(
     """
     while True:
         try:
-            await _Webhooks(client, options, namespace, health).run()
+            await _Webhooks(client, options, namespace, health).run(assigned)
         except Exception as error:  # noqa: BLE001 - addresses are given whatever happens here
             get_logger().error("webhooks failed, starting them again", exc_info=error)
         await asyncio.sleep(RETRY_S)
@@ -60,14 +65,16 @@ class _Webhooks:
         self._health = health
         self._context = new_server_context(options.tls)
 
-    async def run(self) -> None:
+    async def run(self, assigned: Assigned) -> None:
         async with asyncio.TaskGroup() as group:
             is_shown = await self._keep_certificate(group)
             await is_shown.wait()
             listener = await self._listen()
             get_logger().info("webhooks served", port=self._options.port)
             app = WebhookApp(
-                ExistingObjects(self._client, namespace=self._namespace), namespace=self._namespace
+                ExistingObjects(self._client, namespace=self._namespace),
+                namespace=self._namespace,
+                assigned=assigned,
             )
             await serve_http(app, listener, tls=self._context, keep_alive_s=KEEP_ALIVE_S)
 

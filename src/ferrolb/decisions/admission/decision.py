@@ -6,10 +6,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.admission.reviews import Decision, Refusal
-from ferrolb.decisions.config import own_annotations
-from ferrolb.model import object_at
+from ferrolb.decisions.admission.splits import split_warnings
+from ferrolb.decisions.config import own_annotations, stray_annotations
+from ferrolb.model import ServiceKey, object_at
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
     from ferrolb.decisions.admission.reviews import Review
     from ferrolb.decisions.admission.rules import Existing, Rule
     from ferrolb.model import Json
@@ -24,8 +27,18 @@ def objects_needed(rule: Rule, review: Review, *, namespace: str) -> tuple[str, 
     return rule.users if review.operation == "DELETE" else rule.others
 
 
-def decide(rule: Rule, review: Review, existing: Existing, *, namespace: str) -> Decision:
-    """Return the decision; `existing` has the kinds that `objects_needed` names."""
+def decide(
+    rule: Rule,
+    review: Review,
+    existing: Existing,
+    *,
+    namespace: str,
+    assigned: Mapping[ServiceKey, Sequence[str]] | None = None,
+) -> Decision:
+    """Return the decision; `existing` has the kinds that `objects_needed` names.
+
+    `assigned` has the addresses of the Services that have more than one; it only adds warnings.
+    """
     early = _decide_alone(rule, review, namespace)
     if early is not None:
         return early
@@ -37,8 +50,14 @@ def decide(rule: Rule, review: Review, existing: Existing, *, namespace: str) ->
     }
     decision = rule.check(_youngest(review.new), others)
     if review.is_dry_run and not decision.is_allowed:
-        return _conflicts_as_warnings(decision, alone=rule.check(review.new, {}))
-    return decision
+        decision = _conflicts_as_warnings(decision, alone=rule.check(review.new, {}))
+    strays = [
+        issue.message
+        for issue in stray_annotations(rule.kind, own_annotations(review.new))
+        if not any(issue.message in warning for warning in decision.warnings)
+    ]
+    splits = split_warnings(rule.kind, review.new, assigned or {}) if decision.is_allowed else []
+    return replace(decision, warnings=(*decision.warnings, *strays, *splits))
 
 
 def _conflicts_as_warnings(decision: Decision, *, alone: Decision) -> Decision:

@@ -102,9 +102,8 @@ def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
     # one with a name that is not known yet is in use as soon as it is
     valid = [one for one, wrong in others if all(issue.transient for issue in wrong)]
     nodes = [label_map(raw) for raw in existing.get(NODE_KIND, ())]
-    annotated = read_path_annotations(new)
-    issues += [*pool_issues(advertisement, valid, pools, nodes), *annotated.invalid]
-    return replace(_refusing(issues), warnings=tuple(one.message for one in annotated.misspelt))
+    issues += pool_issues(advertisement, valid, pools, nodes)
+    return _refusing([*issues, *read_path_annotations(new).invalid])
 
 
 def _check_bfd_profile(new: Json, _existing: Existing) -> Decision:

@@ -7,7 +7,6 @@ router. Wire formats are handled elsewhere.
 
 from __future__ import annotations
 
-from ferrolb.decisions.announce.claims import LateClaims
 from ferrolb.decisions.announce.coverage import explain_unannounced, find_unannounced
 from ferrolb.decisions.announce.decision import (
     Announce,
@@ -29,8 +28,10 @@ from ferrolb.decisions.announce.events import (
     announce_failed,
     node_assigned,
     not_announced,
+    pods_not_reached,
     proxy_not_healthy,
     same_subnet,
+    several_announcers,
 )
 from ferrolb.decisions.announce.former import (
     ADVERTISEMENT_HOLD_S,
@@ -48,6 +49,7 @@ from ferrolb.decisions.announce.reporting import (
     HEAD_START_S,
     PROXY_WAIT_S,
     Awaited,
+    Pods,
     Proxy,
     Reporter,
     is_recovery,
@@ -89,7 +91,6 @@ __all__ = [
     "Delivery",
     "Former",
     "Judgement",
-    "LateClaims",
     "NodeRule",
     "NodeVerdict",
     "NodeVerdicts",
@@ -98,6 +99,7 @@ __all__ = [
     "OtherNodes",
     "Outages",
     "Placing",
+    "Pods",
     "Proxy",
     "Reporter",
     "RouteTable",
@@ -136,12 +138,14 @@ __all__ = [
     "node_matters",
     "not_announced",
     "parts_of",
+    "pods_not_reached",
     "proxy_not_healthy",
     "remember",
     "routes_by_peer",
     "same_subnet",
     "service_key",
     "session_id",
+    "several_announcers",
     "unfit_reason",
     "unusable",
 ]

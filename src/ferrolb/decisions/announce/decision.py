@@ -51,6 +51,8 @@ class WithholdReason(StrEnum):
     NODE_LABELED_EXCLUDE_BALANCERS = "nodeLabeledExcludeBalancers"
     NODE_IN_MAINTENANCE = "nodeInMaintenance"
     """Ours: other nodes announce to the routers."""
+    NODE_STARTING = "nodeStarting"
+    """Ours: the same, while this node may not be able to forward yet."""
     NO_LOCAL_ENDPOINTS = "noLocalEndpoints"
     LOCAL_ENDPOINTS_TERMINATING = "localEndpointsTerminating"
     """Ours: nodes with a ready endpoint announce to the same routers."""
@@ -86,6 +88,8 @@ class Announce:
     """Addresses of the Service that are left out since other hosts have them."""
     successor: NodeName | None = None
     """The elected node, if this one only answers until that one does."""
+    is_cut_off: bool = False
+    """This node has lost its interface and all other speakers, so they have probably taken over."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

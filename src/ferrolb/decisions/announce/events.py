@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce.reporting import PROXY_WAIT_S
-from ferrolb.model import EventNote, EventType, quote
+from ferrolb.model import EventNote, EventType, quote, quote_some
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ferrolb.model import IPAddress, MacAddress, NodeName
     from ferrolb.protocols.arp_ndp import Twins
 
@@ -45,6 +47,19 @@ def address_claimed(
         f"another host, with MAC address {mac.hex(':')}, has {quote(address)} too (seen on "
         f"interface {quote(interface)} of node {quote(node)}): some clients reach that host "
         "instead. Give it another address, or take this one out of the address pool",
+    )
+
+
+def several_announcers(
+    addresses: Sequence[IPAddress], *, node: NodeName, others: Sequence[str]
+) -> EventNote:
+    """Say that other speakers keep announcing what this one does."""
+    return EventNote(
+        EventType.WARNING,
+        "severalAnnouncers",
+        f"node {quote(node)} announces {quote_some([str(ip) for ip in addresses])} at the same "
+        f"time as {quote_some(others)}: clients switch between the nodes, and connections break. "
+        "Check that the speakers reach each other on the gossip port, by TCP and UDP",
     )
 
 
@@ -100,6 +115,17 @@ def proxy_not_healthy(port: int) -> EventNote:
         f"the service proxy was not healthy on port {port} within {PROXY_WAIT_S:.0f} s, so the "
         "speaker takes its addresses back without it, and requests may fail. Check the Pod of "
         "kube-proxy, or of its replacement, on this node",
+    )
+
+
+def pods_not_reached() -> EventNote:
+    """Say that a starting speaker has stopped waiting for the Pod network of its node."""
+    return EventNote(
+        EventType.WARNING,
+        "podsNotReached",
+        f"this node had no way to the Pods of some other nodes within {PROXY_WAIT_S:.0f} s, so the "
+        "speaker takes its addresses back without it, and requests may fail. Check the network "
+        "plugin on this node",
     )
 
 

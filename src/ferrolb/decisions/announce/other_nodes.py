@@ -11,6 +11,8 @@ import zlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
+from ferrolb.decisions.announce.view import Hindrance
+
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
@@ -25,6 +27,14 @@ Sessions: TypeAlias = "Mapping[NodeName, frozenset[str]]"
 def session_id(peer: str, version: int) -> str:
     """Return the gossip's short name for one IP version of the session with a BGPPeer."""
     return f"{zlib.crc32(f'{peer}/{version}'.encode()):08x}"
+
+
+def reluctance(view: View, node: NodeName) -> Hindrance:
+    """Return why a node leaves its routes to nodes that are hindered less, as on layer 2."""
+    if node in view.fitness.starting:
+        return Hindrance.STARTING
+    is_in_maintenance = node in view.nodes and view.nodes[node].is_in_maintenance
+    return Hindrance.MAINTENANCE if is_in_maintenance else Hindrance.NONE
 
 
 class Outlet(NamedTuple):
@@ -77,10 +87,11 @@ class OtherNodes:
         return [*self.bgp.peers, *self.bgp.other_peers]
 
     def _staying(self, outlet: Outlet) -> Iterator[NodeName]:
-        """Yield the nodes that announce to this router and do not withdraw for maintenance."""
+        """Yield the nodes that announce to this router and do not give way to this node."""
+        own = max(reluctance(self.view, self.node), Hindrance.MAINTENANCE)
         peers = [one for one in self._peers if outlet.is_like(one)]
         for name in self._announcing(peers, outlet.version):
-            if name in self.view.foreign or not self.view.nodes[name].is_in_maintenance:
+            if name in self.view.foreign or reluctance(self.view, name) < own:
                 yield name
 
     def _announcing(self, peers: list[BgpPeer], version: int) -> Iterator[NodeName]:

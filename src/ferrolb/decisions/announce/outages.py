@@ -32,10 +32,6 @@ class Outages:
             self._answered_at.clear()
         self._answered_at[ip] = now
 
-    def forget(self, key: ServiceKey) -> None:
-        """The Service is answered for in its owner's name, so its silent speaker is no outage."""
-        self._owners.pop(key, None)
-
     def on_decision(
         self,
         key: ServiceKey,

@@ -72,13 +72,12 @@ def rank(
             nodes = keep_apart(siblings, listed=standing.listed, able=able, scores=scores)
             order = _in_front(order, [nodes[siblings.index(addresses[0])]])
         if view.fitness.knows_failback:
-            return_s, failback_s = inf if standing.spread else failback_s, inf
+            failback_s = inf
             eldest = next(iter(siblings), None)
             placing = Placing(
                 able=able,
                 eldest=eldest,
                 spread=standing.spread,
-                return_s=return_s,
                 failback_s=standing.failback_s,
                 evens_out=standing.evens_out,
             )
@@ -134,7 +133,8 @@ def _fittest_first(
     """Pass over a first node that is hindered, or whose endpoints are terminating."""
     service, addresses, endpoints, _ = subject
     hindered = standing.hindered
-    if failed := failed_interfaces(service, addresses, standing):
+    failed = failed_interfaces(service, addresses, standing)
+    if failed and not all(node in failed for node in order):  # else it hides the other hindrances
         hindered = {**hindered, **dict.fromkeys(failed, Hindrance.NO_INTERFACE)}
     if order and order[0] in hindered:
         there = frozenset[str]().union(*(one.segments for one in failed.values()))

@@ -1,11 +1,13 @@
 """What this speaker tells the others about its node: when it is ready, and what has failed.
 
 After a reboot a speaker often runs before its node can forward anything. It counts as starting
-until its Node is ready and its service proxy is healthy, and the election prefers other nodes
-meanwhile. This happens once: later faults of the Node or the proxy move nothing.
+until its Node is ready, its service proxy is healthy, and it has a way to other nodes' Pods. This
+is the one rule of return: meanwhile the election prefers other nodes, and its routes are left to
+them. It applies once: later faults move nothing.
 
 A speaker stores nothing on its node, so it forgets at a restart which addresses an interface
-without carrier had served. The other speakers repeat that until it is back and has started.
+without carrier had served, and that the node does without a proxy. The other speakers repeat that
+until it is back and has started.
 """
 
 from __future__ import annotations
@@ -23,8 +25,8 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import Reach
 
 PROXY_WAIT_S: Final = 60.0
-"""Longest wait for the service proxy once the Node is ready. This node may have another proxy than
-the others, or one with another port."""
+"""Longest wait for service proxy and Pod network once the Node is ready. This node may have another
+proxy than the others, or one with another port."""
 
 HEAD_START_S: Final = 0.05
 """How long after telling the others a speaker acts on its own recovery. They then know that its
@@ -42,11 +44,22 @@ class Proxy(Enum):
     HEALTHY = auto()
 
 
+class Pods(Enum):
+    """How this node reaches the endpoints on other nodes."""
+
+    ROUTED = auto()
+    """Each has a route other than the default one, or there are none."""
+    ANSWERING = auto()
+    """Those without such a route have answered an echo, or are this node's own."""
+    UNREACHED = auto()
+
+
 class Awaited(StrEnum):
     """What a starting speaker waits for."""
 
     NODE = "node"
     PROXY = "proxy"
+    PODS = "pods"
 
 
 class Reporter:
@@ -58,41 +71,69 @@ class Reporter:
         self._others: Mapping[NodeName, Report] = {}
         self._remembered: dict[NodeName, tuple[FailedInterface, ...]] = {}
         self._proxy = Proxy.ABSENT
+        self._pods = Pods.ROUTED
+        self._without_proxy: dict[NodeName, None] = {}
         self._node_ready_at: float | None = None
         self.awaited: Awaited | None = Awaited.NODE
         """None once the speaker has started."""
-        self.has_given_up = False
-        """The speaker has started without a healthy proxy, and has seen none since."""
+        self.given_up: frozenset[Awaited] = frozenset()
+        """What the speaker has started without, and has not seen since."""
+
+    @property
+    def has_given_up(self) -> bool:
+        """Whether the speaker has stopped waiting for something that is still missing."""
+        return bool(self.given_up)
+
+    @property
+    def expects_pod_routes(self) -> bool:
+        """Whether a missing route to a Pod is a fault: the nodes that work have such routes.
+
+        Silence alone proves nothing, since a NetworkPolicy may drop echoes.
+        """
+        working = [report for report in self._others.values() if not report.is_starting]
+        return bool(working) and all(report.has_pod_routes for report in working)
 
     def on_members(self, reports: Mapping[NodeName, Report]) -> None:
         """Take the reports of the present members."""
+        self._without_proxy |= {n: None for n, r in self._others.items() if r.forgoes_proxy}
         self._others = {name: one for name, one in reports.items() if name != self._node}
         for name, report in self._others.items():
+            if not report.is_starting:
+                self._without_proxy.pop(name, None)
             if report.failed:
                 self._remembered[name] = report.failed
             elif not report.is_starting:
                 self._remembered.pop(name, None)
-        for name in list(self._remembered)[:-MAX_REMEMBERED]:
-            del self._remembered[name]
+        for memory in (self._remembered, self._without_proxy):
+            for name in list(memory)[:-MAX_REMEMBERED]:
+                del memory[name]
         if self.awaited is not None:
             own = node_id(self._node)
             for failed in {one for r in reports.values() for n, one in r.remembered if n == own}:
                 self._reach.inherit(failed)
 
-    def on_health(self, *, is_node_ready: bool, proxy: Proxy, now: float) -> None:
-        """Take the state of the Node and its proxy; only once the other speakers are known."""
-        self._proxy = proxy
-        is_expected = proxy is not Proxy.ABSENT or any(r.has_proxy for r in self._others.values())
-        lacks_proxy = is_expected and proxy is not Proxy.HEALTHY
+    def on_health(
+        self, *, is_node_ready: bool, proxy: Proxy, now: float, pods: Pods = Pods.ROUTED
+    ) -> None:
+        """Take the state of the node; only once the other speakers are known."""
+        self._proxy, self._pods, others = proxy, pods, self._others.values()
+        is_expected = proxy is not Proxy.ABSENT or any(report.has_proxy for report in others)
+        missing = [Awaited.PROXY] if is_expected and proxy is not Proxy.HEALTHY else []
+        if pods is Pods.UNREACHED and self.expects_pod_routes:
+            missing.append(Awaited.PODS)
         if self.awaited is None:
-            self.has_given_up &= lacks_proxy
+            self.given_up = self.given_up.intersection(missing)
         elif not is_node_ready:
             self.awaited, self._node_ready_at = Awaited.NODE, None
         else:
             if self._node_ready_at is None:
                 self._node_ready_at = now
-            self.has_given_up = lacks_proxy and now - self._node_ready_at >= PROXY_WAIT_S
-            self.awaited = Awaited.PROXY if lacks_proxy and not self.has_given_up else None
+            awaited = missing if now - self._node_ready_at < PROXY_WAIT_S else []
+            own = node_id(self._node)
+            if proxy is Proxy.ABSENT and any(own in report.without_proxy for report in others):
+                awaited = [what for what in awaited if what is not Awaited.PROXY]
+            self.awaited = next(iter(awaited), None)
+            self.given_up = frozenset(() if awaited else missing)
 
     def report(self, pools: PoolIndex | None) -> Report:
         """Return what to tell the others; `pools` is None until they are known."""
@@ -105,6 +146,9 @@ class Reporter:
         return Report(
             is_starting=self.awaited is not None or pools is None,
             has_proxy=self._proxy is not Proxy.ABSENT,
+            forgoes_proxy=self._proxy is Proxy.ABSENT and Awaited.PROXY in self.given_up,
+            without_proxy=frozenset(map(node_id, self._without_proxy)),
+            has_pod_routes=self._pods is Pods.ROUTED or Awaited.PODS in self.given_up,
             failed=() if pools is None else self._reach.failed(pools.overlaps),
             segments=self._reach.segments(wanted),
             remembered=frozenset((node_id(name), one) for name, some in absent for one in some),

@@ -9,8 +9,9 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.announce.decision import Withhold, WithholdReason, unfit_reason
-from ferrolb.decisions.announce.other_nodes import OtherNodes, Outlet
+from ferrolb.decisions.announce.other_nodes import OtherNodes, Outlet, reluctance
 from ferrolb.decisions.announce.parts import addresses_of
+from ferrolb.decisions.announce.view import Hindrance
 from ferrolb.model import Route
 
 if TYPE_CHECKING:
@@ -91,11 +92,7 @@ def decide_routes(
 
 def is_giving_way(service: Service, endpoints: Endpoints, view: View, *, node: NodeName) -> bool:
     """Return whether the decision of `node` depends on the sessions of other nodes."""
-    return _is_in_maintenance(view, node) or _is_terminating(service, endpoints, node)
-
-
-def _is_in_maintenance(view: View, node: NodeName) -> bool:
-    return node in view.nodes and view.nodes[node].is_in_maintenance
+    return bool(reluctance(view, node)) or _is_terminating(service, endpoints, node)
 
 
 def _is_terminating(service: Service, endpoints: Endpoints, node: NodeName) -> bool:
@@ -110,7 +107,10 @@ def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
         for address in wanted.addresses
         if peer.name in wanted.routes and peer.carries(address.version)
     ]
-    if _is_in_maintenance(others.view, others.node) and any(map(others.can_take_over, outlets)):
+    hindrance = reluctance(others.view, others.node)
+    if hindrance and any(map(others.can_take_over, outlets)):
+        if hindrance is Hindrance.STARTING:
+            return Withhold(reason=WithholdReason.NODE_STARTING)
         return Withhold(reason=WithholdReason.NODE_IN_MAINTENANCE)
     if not _is_terminating(others.service, others.endpoints, others.node):
         return wanted

@@ -45,8 +45,6 @@ class Placing:
     """The first address of a Service whose addresses avoid each other's nodes."""
     spread: str = ""
     """The L2Advertisement whose addresses are spread evenly."""
-    return_s: float = 0.0
-    """How long after the able nodes have changed an address may leave the node of a sibling."""
     failback_s: float = 0.0
     """What the advertisements say, also with `spread`."""
     evens_out: bool = False

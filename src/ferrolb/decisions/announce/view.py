@@ -47,7 +47,7 @@ class Hindrance(IntEnum):
     NONE = 0
     MAINTENANCE = 1
     STARTING = 2
-    """Its speaker waits for the Node to be ready, or for the service proxy."""
+    """Its speaker waits for the Node to be ready, the service proxy, or the Pod network."""
     NO_INTERFACE = 3
     """None of the named interfaces can be used there, or one that served the address has failed."""
     NOT_READY = 4

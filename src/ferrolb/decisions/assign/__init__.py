@@ -7,7 +7,12 @@ address, and the controller reads and writes the objects.
 from __future__ import annotations
 
 from ferrolb.decisions.assign.address_request import address_request_of
-from ferrolb.decisions.assign.condition import decide_condition, reason_of, refusal_text
+from ferrolb.decisions.assign.condition import (
+    POOL_REASONS,
+    decide_condition,
+    reason_of,
+    refusal_text,
+)
 from ferrolb.decisions.assign.engine import Engine
 from ferrolb.decisions.assign.events import MESSAGE_LIMIT_BYTES
 from ferrolb.decisions.assign.ignored import explain_other_class, meant_annotation
@@ -19,6 +24,7 @@ from ferrolb.decisions.ipam import Breach
 
 __all__ = [
     "MESSAGE_LIMIT_BYTES",
+    "POOL_REASONS",
     "Breach",
     "Engine",
     "Outcome",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
@@ -17,6 +18,8 @@ from ferrolb.model import (
     BadAddress,
     Family,
     PoolName,
+    PoolRule,
+    families_of,
     family_of,
     parse_address,
     quote,
@@ -46,7 +49,7 @@ class AddressRequest:
 
     def fit(self, held: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
         """Return those of `held` that are wanted: the named ones, and the oldest of the others."""
-        if self.error and self.is_several:
+        if (self.error and self.is_several) or (len(held) < 2 and not self.ips):
             return tuple(held)
         used = Counter(ip.version for ip in self.ips)
         kept = []
@@ -111,11 +114,19 @@ def _external_ips(service: Service, pools: PoolSet, *, is_patient: bool) -> tupl
     taking = [pool for pool in pools.pools.values() if pool.rules.takes_external_ips]
     prefixes = [prefix for pool in taking for prefix in pool.prefixes]
     ips = [ip for ip in dict.fromkeys(service.external_ips) if not isinstance(ip, BadAddress)]
-    if (is_patient or pools.is_frozen) and service.allocated_from not in (None, *pools.pools):
-        shown = tuple(ip for ip in ips if ip in service.addresses_in_status)
-        if largest_family(shown) > 1:  # a single address is kept for now also without a request
-            return shown
+    shown = tuple(ip for ip in ips if ip in service.addresses_in_status)
+    # a single address is kept also without a request
+    if largest_family(shown) > 1 and _is_rule_unknown(shown, pools, is_patient=is_patient):
+        return shown
     return tuple(ip for ip in ips if any(ip in prefix for prefix in prefixes))
+
+
+def _is_rule_unknown(ips: Sequence[IPAddress], pools: PoolSet, *, is_patient: bool) -> bool:
+    """Return whether their pool may take external IPs as requests, but cannot say so now."""
+    for pool in pools.pools.values():
+        if any(ip in prefix for prefix in pool.prefixes for ip in ips):
+            return PoolRule.EXTERNAL_IPS in pool.rules.unreadable
+    return is_patient or pools.is_frozen
 
 
 def _metallb_request(service: Service) -> AddressRequest:
@@ -154,6 +165,9 @@ def explain_address_request(service: Service, error: str) -> str:
         cause = f"this field takes one address; request two with the annotation {name}"
     else:
         cause = explain_address(single)
+    parsed = {parse_address(text) for text in re.findall(r"[^\s,;]+", listed or single)}
+    if family_of(parsed) == Family.UNKNOWN != families_of(parsed):
+        cause += f"; {ADDRESSES_ANNOTATION} requests several of one family"
     # a long value is shortened so that the event has room for the cause
     shown = error.replace(quote(listed or single), quote_short(listed or single))
     return f"{shown.replace(Annotation.LOAD_BALANCER_IPS.stable, name, 1)}: {cause}"

@@ -36,7 +36,8 @@ class RequestAllocator:
         if requested.error:
             return Refused(Reason.BAD_REQUEST, requested.error)
         if requested.ips:
-            return self._allocate_requested()
+            first = self._first_requested()
+            return first if isinstance(first, Refused) else self.allocator.assign(claim, first)
         if (former := self._allocate_former()) is not None:
             return former
         if requested.pool is None or not self.pools.exists(requested.pool):
@@ -48,16 +49,28 @@ class RequestAllocator:
         cause = events.where_pools_are_explained(self.situation.namespace)
         return Refused(Reason.POOL_INVALID, text, (verdict,), cause)
 
-    def _allocate_requested(self) -> Assigned | Refused:
-        claim, requested = self.request.claim, self.request.requested
-        # MetalLB's requests need both families even where one is enough for the Service
-        takes_one = requested.source and self.request.is_prefer_dual
-        if families_of(requested.ips) != claim.family and not takes_one:
-            return self.family_mismatch(requested.ips)
-        ips = requested.ips
-        if requested.is_several:
-            ips = _first_of_each(sorted(ips, key=lambda ip: self.refusal_of([ip]) is not None))
-        return self.refusal_of(ips) or self.allocator.assign(claim, ips)
+    def would_give(self, ip: IPAddress) -> bool:
+        """Return whether the Service requests this address, and nothing speaks against it."""
+        if ip not in self.request.requested.ips or self.refusal_of([ip]):
+            return False
+        first = self._first_requested()
+        pool_of = self.allocator.pool_covering
+        return not isinstance(first, Refused) and pool_of(first[0]) is pool_of(ip)
+
+    def wrong_families(self) -> Refused | None:
+        """Refuse a request that names a family too many, or lacks one that the Service requires."""
+        request, ips = self.request, self.request.requested.ips
+        is_right = not ips or request.is_prefer_dual or families_of(ips) == request.claim.family
+        return None if is_right else self.family_mismatch(ips)
+
+    def _first_requested(self) -> tuple[IPAddress, ...] | Refused:
+        """Return the requested addresses to begin with, at most one of each family."""
+        ips, status = self.request.requested.ips, self.request.status
+        if self.request.requested.is_several:
+            ips = _first_of_each(
+                sorted(ips, key=lambda ip: (self.refusal_of([ip]) is not None, ip not in status))
+            )
+        return self.wrong_families() or self.refusal_of(ips) or ips
 
     def family_mismatch(self, ips: Sequence[IPAddress]) -> Refused:
         """Refuse requested addresses whose families are not the Service's."""
@@ -95,7 +108,7 @@ class RequestAllocator:
             )
             return (
                 f"the Service is dual-stack; request one IPv4 and one IPv6 address in {name}, "
-                "or set spec.ipFamilyPolicy to SingleStack"
+                "or set spec.ipFamilyPolicy to PreferDualStack"
             )
         family = "IPv4" if self.request.claim.family == Family.IPV4 else "IPv6"
         return (
@@ -106,7 +119,7 @@ class RequestAllocator:
     def _allocate_former(self) -> Assigned | None:
         """Give a Service that was deleted and created again what it had, if that is still free."""
         claim, requested, former = self.request.claim, self.request.requested, self.situation.former
-        if former and (requested.is_several or self.request.family_of(former) == Family.UNKNOWN):
+        if former:
             wanted = self.request.still_wanted(former)
             former = _first_of_each([ip for ip in wanted if self.refusal_of([ip]) is None])
         if not self.request.may_hold_family_of(former):

@@ -19,35 +19,42 @@ _ASSIGNED: Final = AddressCondition(
     is_assigned=True, reason="assigned", message="the Service has its address"
 )
 
-_MESSAGES: Final = {
-    Reason.NO_POOLS: NO_POOLS_TEXT,
+_CLOSE: Final = {
+    Reason.PORT_IN_USE: "another Service uses the same port on the address",
+    Reason.SHARING_REFUSED: "another Service has the requested address or the pool's last, and "
+    "they may not share it",
     Reason.NO_FREE_ADDRESS: "every address pool that the Service may use is full",
-    Reason.NO_SUITABLE_POOL: "no address pool is suitable for the Service",
+    Reason.NAMESPACE_LIMIT: "the namespace has as many addresses of the pool as it may",
+    Reason.EXCLUDED: "the pool excludes the addresses that the Service could get",
+    Reason.RULE_UNREADABLE: "an annotation of the pool cannot be read",
+    Reason.POOL_RETIRED: "the pool is retired",
+}
+"""Refusals by a pool that is meant for the Service."""
+
+_UNSUITABLE: Final = {
+    Reason.POOL_INVALID: "the requested address pool is invalid",
     Reason.NO_ADDRESS_OF_FAMILY: "the requested pool lacks an IP family that the Service needs",
+    Reason.CLASS_NOT_ADMITTED: "the pool is reserved for other load balancer classes",
     Reason.PINNED_ELSEWHERE: "the pool is reserved for other namespaces or Services",
+    Reason.NOT_AUTO_ASSIGN: "the pool is only for Services that name it",
+    Reason.FAMILY_MISMATCH: "the IP families of the request and of the Service do not match",
+}
+"""Refusals by a pool that may be meant for other Services."""
+
+POOL_REASONS: Final = (*_CLOSE, *_UNSUITABLE)
+"""All that can rule out a pool; the earlier, the more likely the Service was meant to use it."""
+
+_MESSAGES: Final = {
+    **_CLOSE,
+    **_UNSUITABLE,
+    Reason.NO_POOLS: NO_POOLS_TEXT,
+    Reason.NO_SUITABLE_POOL: "no address pool is suitable for the Service",
     Reason.NOT_IN_POOL: "no address pool contains the requested address",
     Reason.NOT_REQUESTED: "the requested address is not in the requested pool",
     Reason.ADDRESS_IN_USE: "the requested address is in use",
-    Reason.SHARING_REFUSED: "another Service has the requested address, and they may not share it",
-    Reason.PORT_IN_USE: "another Service uses the same port on the requested address",
-    Reason.POOL_INVALID: "the requested address pool is invalid",
     Reason.BAD_REQUEST: "the request for an address is invalid",
-    Reason.FAMILY_MISMATCH: "the IP families of the request and of the Service do not match",
     Reason.NOT_ENOUGH_CLUSTER_IPS: "the Service requires dual stack but has only one cluster IP",
-    Reason.EXCLUDED: "the requested address is excluded from its pool",
-    Reason.POOL_RETIRED: "the pool is retired",
-    Reason.NAMESPACE_LIMIT: "the namespace has as many addresses of the pool as it may",
-    Reason.CLASS_NOT_ADMITTED: "the pool is reserved for other load balancer classes",
-    Reason.RULE_UNREADABLE: "an annotation of the pool cannot be read",
 }
-
-_CLOSE: Final = (
-    Reason.NO_FREE_ADDRESS,
-    Reason.NAMESPACE_LIMIT,
-    Reason.RULE_UNREADABLE,
-    Reason.POOL_RETIRED,
-)
-"""Reasons of pools that are meant for the Service, the most telling first."""
 
 
 def reason_of(verdict: Verdict) -> Reason:

@@ -1,7 +1,7 @@
 """The decision sequence: one pass over one Service.
 
-The order of the steps is MetalLB's. First comes whether the Service may keep the addresses that it
-has; only if not, it loses them and gets others.
+The order of the steps is MetalLB's. First comes which of its addresses the Service may keep; then
+it gets those that it lacks.
 """
 
 from __future__ import annotations
@@ -21,20 +21,20 @@ from ferrolb.decisions.assign.waiting import NOTHING, Waits, waits_after
 from ferrolb.decisions.ipam import Refused
 from ferrolb.model import (
     Family,
-    IPFamilyPolicy,
     PoolVerdict,
     Reason,
     Verdict,
     families_of,
     family_of,
+    other_family,
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Sequence
 
     from ferrolb.decisions.assign.situation import Situation
     from ferrolb.decisions.ipam import Allocator
-    from ferrolb.model import EventNote, IPAddress, PoolName, PoolSet, RequestedAddress, Service
+    from ferrolb.model import EventNote, IPAddress, PoolName, PoolSet, Service
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -89,7 +89,7 @@ class Pass:
         }
         self._new_events: list[EventNote] = []
         self._standing_events: list[EventNote] = []
-        self._explanation = self._cause = ""
+        self._explanation = self._cause = self._loss = ""
         self._waits = NOTHING
 
     def adopt(self) -> bool:
@@ -114,17 +114,16 @@ class Pass:
         is_foreign = unmet is Reason.NO_POOLS and request.service.allocated_from is None
         if unmet not in (None, Reason.NO_POOLS) or is_foreign:
             return
-        wanted = self._wanted_of_status()
-        addresses = addresses_in(wanted)
-        if request.may_hold_family_of(wanted) and not request.asks_for_others(addresses):
-            self._allocator.adopt_in_doubt(request.claim, addresses)
+        self._allocator.adopt_in_doubt(request.claim, self._wanted_of_status())
 
     def decide(self) -> Decision:
         """Run the whole sequence."""
         if (unmet := self._unmet_condition()) is not None:
             return self._refuse(unmet)
         request = self._request
-        if (shown := self._wanted_of_status()) and request.family_of(shown) == Family.UNKNOWN:
+        # several addresses that we assigned are no mistake, even if they are not wanted any more
+        family = families_of if request.service.allocated_from else request.family_of
+        if request.status and family(request.status) == Family.UNKNOWN:
             self._standing_events.append(events.no_family_of_status(request.status))
         if request.status and request.claim.family == Family.UNKNOWN:
             cluster_ips = request.service.cluster_ips
@@ -153,13 +152,11 @@ class Pass:
             return Reason.NO_CLUSTER_IP
         if not self._pools.pools and not self._pools.is_frozen:
             return Reason.NO_POOLS
-        needs_two = service.ip_family_policy == IPFamilyPolicy.REQUIRE_DUAL_STACK
-        if needs_two and len(service.cluster_ips) < 2:
-            return Reason.NOT_ENOUGH_CLUSTER_IPS
-        return None
+        return Reason.NOT_ENOUGH_CLUSTER_IPS if self._request.lacks_cluster_ip else None
 
     def _refuse(self, reason: Reason) -> Decision:
         if reason == Reason.NO_POOLS:
+            self._loss = events.NO_POOLS_TEXT
             return self._without_pools()
         self._allocator.unassign(self._request.claim.key)
         if reason != Reason.NOT_ENOUGH_CLUSTER_IPS:
@@ -188,52 +185,64 @@ class Pass:
     # steps 6 and 7: may it keep what it has
 
     def _keep(self) -> bool:
-        """Let the Service keep the best of what it has; False: it may keep nothing."""
+        """Let the Service keep all that it has and still wants; False: it may not."""
         for ips in self._candidates():
             validated = self._validator.validate(ips)
             if isinstance(validated, Legal):
                 self._record(ips, validated)
                 return True
             if ips == self._wanted_of_status() and validated.refused is not None:
-                text = self._explained(validated.refused, addresses_in(ips))
+                text = self._explained(validated.refused, ips)
+                self._loss = self._why_illegal(validated.refused, ips)
                 self._new_events.append(events.clear_assignment(self._request.claim.key, text))
         return False
 
-    def _candidates(self) -> Iterator[Sequence[RequestedAddress]]:
-        """Return what the Service may want to keep, the best first."""
-        status, held = self._wanted_of_status(), self._request.still_wanted(self._held())
-        is_ahead = set(held) > set(status)
-        if is_ahead:  # the status does not show all of it yet, or no more
-            yield held
-        yield status
-        if not is_ahead and set(held) != set(status):
-            yield held
-        # it was dual stack and is not any more: it keeps the address of its remaining family
-        family = self._request.claim.family
-        rest = [ip for ip in addresses_in(status) if family == family_of([ip])]
-        if len(rest) == 1 and len(status) == 2:
-            yield rest
+    def _why_illegal(self, refused: Refused, ips: tuple[IPAddress, ...]) -> str:
+        if refused.reason is not Reason.NOT_IN_POOL:
+            return refused.explanation
+        outside = ", ".join(map(str, self._uncovered(ips)))
+        return f"no pool has {outside} any more" if outside else refused.cause
 
-    def _wanted_of_status(self) -> tuple[RequestedAddress, ...]:
-        """Return the status, without those of several addresses that are not wanted any more."""
+    def _candidates(self) -> Iterable[tuple[IPAddress, ...]]:
+        """Return what the Service may want to keep, the best first."""
+        status, held = self._wanted_of_status(), self._wanted(self._held())
+        if set(held) == set(status):
+            return [status]
+        # if it holds more, the status does not show all of it yet, or no more
+        return [held, status] if set(held) > set(status) else [status, held]
+
+    def _wanted_of_status(self) -> tuple[IPAddress, ...]:
+        return self._wanted(self._shown())
+
+    def _shown(self) -> tuple[IPAddress, ...]:
+        """Return the addresses of the status, without those that are evidently another's work.
+
+        A missing pool annotation alone proves nothing: `kubectl replace` removes it.
+        """
+        request, ips = self._request, addresses_in(self._request.status)
+        if request.service.allocated_from or request.may_hold_family_of(request.status):
+            return ips
+        return tuple(
+            ip for ip in ips if self._allocator.pool_covering(ip) and self._giver.is_unused(ip)
+        )
+
+    def _wanted(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
+        """Return those that the Service still wants; naming others frees no frozen ones (C-17)."""
         request = self._request
-        # several addresses that neither the Service nor we are known to have wanted are a mistake
-        if len(request.status) < 2 or not (
-            request.requested.is_several or request.service.allocated_from
-        ):
-            return request.status
-        addresses = addresses_in(request.status)
-        return request.still_wanted(addresses) if addresses == request.status else request.status
+        is_frozen = self._pools.is_frozen and self._allocator.is_uncovered(ips)
+        if is_frozen and not request.requested.is_several and request.may_hold_family_of(ips):
+            return ips
+        return request.still_wanted(ips)
 
     def _held(self) -> tuple[IPAddress, ...]:
         allocation = self._allocator.allocations.get(self._request.claim.key)
         return () if allocation is None else allocation.ips
 
-    def _record(self, ips: Sequence[RequestedAddress], validated: Legal) -> None:
+    def _record(self, ips: Sequence[IPAddress], validated: Legal) -> None:
         if validated.pool is None:
-            self._allocator.hold_frozen(self._request.claim, addresses_in(ips))
+            self._allocator.hold_frozen(self._request.claim, ips)
         else:
-            self._allocator.assign(self._request.claim, addresses_in(ips))
+            self._allocator.assign(self._request.claim, ips)
 
     def _keep_for_now(self) -> bool:
         """Let the Service keep in doubt what it holds, if it may; False: it may not."""
@@ -245,16 +254,21 @@ class Pass:
         return True
 
     def _keep_some(self) -> bool:
-        """Let a Service with several addresses keep those that are still legal."""
-        if not self._request.requested.is_several:
-            return False
-        for ips in self._validator.legal_parts(
-            (*addresses_in(self._request.status), *self._held())
-        ):
-            validated = self._validator.validate(ips)
-            if isinstance(validated, Legal):
-                self._record(ips, validated)
+        """Let the Service keep the addresses that are still legal; False: none is.
+
+        A Service that requires both families keeps them only if their pool has the other family.
+        """
+        request, filler = self._request, Filler(self._giver)
+        for ips in self._validator.legal_parts((*self._shown(), *self._held())):
+            is_enough = request.may_hold_family_of(ips)
+            # another balancer's status stays, so a failed attempt would recur in every pass
+            if not (is_enough or self._held() or filler.can_add_other_family(ips[0])):
+                continue
+            if isinstance(self._allocator.assign(request.claim, ips), Refused):
+                continue
+            if is_enough or (refused := filler.add_other_family()) is None:
                 return True
+            self._loss = self._loss or f"it requires both IP families: {refused.explanation}"
         return False
 
     # step 8: what else to do for a Service that keeps its addresses
@@ -280,6 +294,9 @@ class Pass:
         else:
             considered = self._add_other_family(held.pool) or considered
             self._fill()
+            if self._shortfall is None and (refused := self._giver.wrong_families()):
+                reason, text = Reason.BAD_REQUEST, refused.explanation
+                self._standing_events.append(events.load_balancer_failed(text))
         return self._decision(reason, text, considered)
 
     def _add_other_family(self, pool: PoolName) -> tuple[PoolVerdict, ...]:
@@ -294,9 +311,14 @@ class Pass:
             or families_of(self._held()) == Family.DUAL
         ):
             return ()
-        extra = self._allocator.allocate_additional(request.claim)
+        version = other_family(self._held()[0].version)
+        extra = self._allocator.allocate_another(
+            request.claim, version, avoids=self._situation.is_promised
+        )
         if isinstance(extra, Refused) and extra.reason != Reason.NO_ADDRESS_OF_FAMILY:
-            self._standing_events.append(events.additional_assign_failed(extra.text))
+            self._standing_events.append(
+                events.additional_assign_failed(self._explained(extra, ()))
+            )
             self._waits = Waits(
                 pools=frozenset({pool}),
                 sharing=request.claim.terms.sharing,
@@ -305,9 +327,10 @@ class Pass:
         return extra.pools
 
     def _fill(self) -> None:
-        """Give a Service that asks for several addresses the others, or let it wait for them."""
+        """Give the Service the other addresses that it asks for, or let it wait for them."""
         request = self._request
-        if not request.requested.is_several or not (refusals := Filler(self._giver).fill()):
+        may_lack = request.requested.is_several or request.requested.ips
+        if not may_lack or not (refusals := Filler(self._giver).fill()):
             return
         first = min(refusals, key=lambda one: one.reason is not Reason.OLDER_SPEAKERS)
         text = self._explained(first, request.requested.ips)
@@ -406,6 +429,7 @@ class Pass:
                 pool=held.pool if held is not None else None,
                 pools=pools,
                 shortfall=self._shortfall,
+                loss=self._why_lost(ips),
             ),
             new_events=tuple(self._new_events),
             standing_events=(*self._standing_events, *remarks),
@@ -415,6 +439,14 @@ class Pass:
             duplicates=frozenset(duplicates),
             is_untouched=is_untouched,
         )
+
+    def _why_lost(self, ips: tuple[IPAddress, ...]) -> str:
+        shown = self._request.status
+        if all(ip in ips for ip in shown):
+            return ""
+        if ips and set(ips) < set(shown) and self._shortfall is None:
+            return self._loss or "it asks for fewer addresses"
+        return self._loss or "it asks for another address, pool or IP family"
 
     def _note_assigned(self, ips: tuple[IPAddress, ...]) -> None:
         """Add the events for addresses that the status does not show yet."""

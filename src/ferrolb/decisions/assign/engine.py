@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.assign.address_request import address_request_of
@@ -12,6 +13,7 @@ from ferrolb.decisions.assign.decision import Decision, Pass
 from ferrolb.decisions.assign.known import AS_MARKED, NOTHING_KNOWN, Known, known_after
 from ferrolb.decisions.assign.memory import Former, MissingPools, Unconfirmed, Written
 from ferrolb.decisions.assign.outcome import Outcome, differs, untouched
+from ferrolb.decisions.assign.promises import Promises
 from ferrolb.decisions.assign.replacing import Replacer
 from ferrolb.decisions.assign.request import addresses_in
 from ferrolb.decisions.assign.situation import Situation
@@ -79,6 +81,7 @@ class Engine:
         self._written = Written()
         self._missing_pools = MissingPools()
         self._replacer = Replacer(self._allocator)
+        self._promises = Promises(self._allocator)
         self.cooling = Cooling(self._allocator)
         self._older_speakers: frozenset[NodeName] = frozenset()
         self._now = 0.0
@@ -95,7 +98,7 @@ class Engine:
         in any way, and all that name a pool which came, went, or became valid or invalid.
         """
         before = self._pools
-        self._pools = pools
+        self._pools = self._promises.pools = pools
         if before == pools:
             return frozenset()
         # with a delay, the pass over each Service decides when it loses its addresses
@@ -187,13 +190,14 @@ class Engine:
         return self._replacer.on_used(ip, mac)
 
     def set_uses(self, service: Service) -> frozenset[ServiceKey]:
-        """Record the Service's addresses that we do not assign; return the Services to wake.
+        """Record the addresses that the Service uses or requests; return the Services to wake.
 
         A pass over the Service does the same. This is for its changes as they come, so that no
         other pass gives such an address before.
         """
         uses = uses_of_service(service, is_handled=self._is_handled(service))
-        return self._allocator.set_foreign(service.key, uses) | self._woken()
+        concerned = self._allocator.set_foreign(service.key, uses) | self._note_request(service)
+        return concerned | self._woken()
 
     def converge(self, service: Service, *, now: float = 0.0) -> Outcome:
         """Make one pass: decide what the Service holds, and which events it gets.
@@ -210,7 +214,7 @@ class Engine:
         uses = uses_of_service(service, is_handled=is_handled)
         concerned = self._allocator.set_foreign(key, uses)
         if not is_handled:
-            return self._let_go(service, concerned)
+            return self._let_go(service, concerned | self._note_request(service))
         had = self._in_use(key)
         self._allocator.set_leaving(key, ())
         untold_s = self._report_delay_s(service, self._pools, now)
@@ -225,6 +229,7 @@ class Engine:
         events = decision.new_events + decision.standing_events
         reported = self._known.get(key, NOTHING_KNOWN).reported_of(service)
         self._remember(service, decision)
+        concerned |= self._note_request(service)
         if self._allocator.allocations.get(key) != held:
             # the change may give back their right to Services that hold the same address in doubt
             concerned |= self._allocator.doubtful(addresses)
@@ -285,7 +290,7 @@ class Engine:
         self._allocator.unassign(key)
         self._allocator.set_leaving(key, ())
         self.cooling.add(key, had, now=self._now)
-        concerned = self._allocator.set_foreign(key, ())
+        concerned = self._allocator.set_foreign(key, ()) | self._promises.note(key, None)
         return (self._woken() | concerned) - {key}
 
     def current_events(self, key: ServiceKey) -> tuple[EventNote, ...]:
@@ -300,6 +305,10 @@ class Engine:
     def has_address(self, key: ServiceKey) -> bool:
         """Return whether the Service holds an address."""
         return key in self._allocator.allocations
+
+    def has_open_request(self, key: ServiceKey) -> bool:
+        """Return whether the Service waits for particular addresses."""
+        return self._promises.has_open_request(key)
 
     def former_addresses(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return what a deleted Service of this name held."""
@@ -319,6 +328,10 @@ class Engine:
 
     def _is_handled(self, service: Service) -> bool:
         return is_served(service.load_balancer_class, self._lb_class)
+
+    def _note_request(self, service: Service) -> frozenset[ServiceKey]:
+        woken = self._promises.note(service.key, service if self._is_handled(service) else None)
+        return frozenset(key for key in woken if key in self._known)
 
     def _in_use(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return the addresses that clients may know the Service by: its status has shown them."""
@@ -341,6 +354,7 @@ class Engine:
             wanted_pool=self._known.get(key, NOTHING_KNOWN).wanted_pool,
             former=self._former.get(key) or self.cooling.of(key),
             older_speakers=self._older_speakers,
+            is_promised=partial(self._promises.withholds, key),
             unwritten=self._unconfirmed.get(key),
             written=self._written.get(key),
             reports_missing_pool=not is_unreported,

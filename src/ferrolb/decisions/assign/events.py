@@ -12,7 +12,6 @@ from ferrolb.model import (
     BadAddress,
     EventNote,
     EventType,
-    PoolRule,
     Reason,
     ServiceKey,
     quote,
@@ -49,10 +48,6 @@ _REMEDIES: Final = {
     Reason.PINNED_ELSEWHERE: "spec.serviceAllocation reserves a pinned pool for other namespaces "
     "or labels: add this Service there",
     Reason.NOT_AUTO_ASSIGN: "a pool with autoAssign: false must be requested by its name",
-    Reason.NAMESPACE_LIMIT: f"{PoolRule.MAX_PER_NAMESPACE} of the pool sets the limit",
-    Reason.POOL_RETIRED: f"a pool with {PoolRule.RETIRED} assigns nothing new",
-    Reason.CLASS_NOT_ADMITTED: f"{PoolRule.CLASSES} of the pool lists the classes",
-    Reason.RULE_UNREADABLE: "the pool's events say how to correct the annotation",
 }
 """For pools that an automatic search skips."""
 
@@ -269,7 +264,9 @@ def search_error(refused: Refused, namespace: str = "") -> str:
     """
     if refused.reason != Reason.NO_SUITABLE_POOL:
         return refused.explanation if namespace else refused.text
-    text = refused.text + "".join(f"; {pool.pool}: {pool.text}" for pool in refused.pools)
+    text = refused.text + "".join(
+        f"; {pool.pool}: {pool.explanation if namespace else pool.text}" for pool in refused.pools
+    )
     reasons = {pool.reason for pool in refused.pools}
     remedies = {Reason.POOL_INVALID: where_pools_are_explained(namespace), **_REMEDIES}
     hint = "; ".join(remedy for reason, remedy in remedies.items() if reason in reasons)

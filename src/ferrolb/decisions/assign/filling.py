@@ -1,4 +1,4 @@
-"""Gives a Service that asks for several addresses of a family those that it still lacks."""
+"""Gives a Service that holds some of its addresses those that it still lacks."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.ipam import Refused
-from ferrolb.model import Family, Reason, family_of, quote_some
+from ferrolb.model import Reason, other_family, quote_some
 
 if TYPE_CHECKING:
     from ferrolb.decisions.assign.allocation import RequestAllocator
@@ -24,7 +24,23 @@ class Filler:
         requested = self.giver.request.requested
         refusals = [self._add(ip) for ip in requested.ips if ip not in self._held]
         refusals += map(self._add_unnamed, sorted({ip.version for ip in self._held}))
-        return [one for one in refusals if one is not None]
+        return [refused for refused in refusals if refused is not None]
+
+    def can_add_other_family(self, kept: IPAddress) -> bool:
+        """Return whether an address of the other family can be had beside this; changes nothing."""
+        giver = self.giver
+        if named := [ip for ip in giver.request.requested.ips if ip.version != kept.version]:
+            return any(giver.refusal_of([kept, ip]) is None for ip in named)
+        return giver.allocator.has_other_family(giver.request.claim, kept)
+
+    def add_other_family(self) -> Refused | None:
+        """Add one address of the family that the Service lacks: a named one, if it names any."""
+        version = other_family(self._held[0].version)
+        refused = None
+        for ip in self.giver.request.requested.ips:
+            if ip.version == version and (refused := self._add(ip)) is None:
+                return None
+        return refused or self._choose(version)
 
     @property
     def _held(self) -> tuple[IPAddress, ...]:
@@ -32,7 +48,7 @@ class Filler:
 
     def _add(self, ip: IPAddress) -> Refused | None:
         giver = self.giver
-        if giver.request.claim.family not in (family_of([ip]), Family.DUAL):
+        if not giver.request.has_family_of(ip):
             return giver.family_mismatch([ip])
         if refused := self._older_speakers(ip.version) or giver.refusal_of([ip]):
             return refused
@@ -40,20 +56,25 @@ class Filler:
         return given if isinstance(given, Refused) else None
 
     def _add_unnamed(self, version: int) -> Refused | None:
-        giver, requested = self.giver, self.giver.request.requested
-        former = [ip for ip in giver.situation.former if ip.version == version]
-        while requested.lacks_unnamed(self._held, version):
-            if former:
-                ip = former.pop(0)
-                if ip not in (*self._held, *requested.ips) and giver.is_unused(ip):
-                    self._add(ip)
-                continue
-            given = self._older_speakers(version) or giver.allocator.allocate_another(
-                giver.request.claim, version, besides=requested.ips
-            )
-            if isinstance(given, Refused):
-                return given
+        while self.giver.request.requested.lacks_unnamed(self._held, version):
+            if refused := self._older_speakers(version) or self._choose(version):
+                return refused
         return None
+
+    def _choose(self, version: int) -> Refused | None:
+        """Add an address that nobody has requested, if possible one that the Service had before."""
+        giver = self.giver
+        for ip in giver.situation.former:
+            is_new = ip.version == version and ip not in self._held and giver.is_unused(ip)
+            if is_new and not self._is_requested(ip) and self._add(ip) is None:
+                return None
+        given = giver.allocator.allocate_another(
+            giver.request.claim, version, avoids=self._is_requested
+        )
+        return given if isinstance(given, Refused) else None
+
+    def _is_requested(self, ip: IPAddress) -> bool:
+        return ip in self.giver.request.requested.ips or self.giver.situation.is_promised(ip)
 
     def _older_speakers(self, version: int) -> Refused | None:
         nodes = self.giver.situation.older_speakers

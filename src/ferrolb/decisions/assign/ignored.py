@@ -7,6 +7,7 @@ from difflib import get_close_matches
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.config import ANNOTATED_KINDS, explain_annotation
 from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
@@ -66,6 +67,8 @@ def _class(name: str) -> str:
 
 def meant_annotation(name: str) -> str:
     """Return the annotation that a misspelt name probably means; "" if none is similar."""
+    if name in ANNOTATED_KINDS:  # spelt correctly, on the wrong object
+        return ""
     is_own = name.lower().startswith(ANNOTATION_PREFIXES)
     letters = re.sub(r"[^a-z]", "", re.split("/" if "/" in name else r"\.", name.lower())[-1])
     cutoff = 0.75 if name.lower().startswith("ferrolb") else 0.9
@@ -86,6 +89,8 @@ def _explain_unknown(name: str) -> str:
     text = f"the annotation {quote(name)} is unknown and has no effect"
     if meant := meant_annotation(name):
         return f"{text}: write {meant}"
+    if name.lower().startswith("ferrolb."):
+        return f"the {explain_annotation('Service', name)}"
     if own is None:
         return ""
     return f"{text}: remove it, or write one of {', '.join(own + one for one in _REQUESTS)}"

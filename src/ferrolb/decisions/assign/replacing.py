@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.assign import events
 from ferrolb.decisions.assign.request import request_of
 from ferrolb.decisions.ipam import ForeignUse, UseKind
-from ferrolb.model import EventNote, EventType, Reason, quote
+from ferrolb.model import EventNote, EventType, PoolRule, Reason, quote
 
 if TYPE_CHECKING:
     from ferrolb.decisions.assign.decision import Decision
@@ -113,5 +113,5 @@ def _address_replaced(ip: IPAddress, mac: MacAddress) -> EventNote:
         EventType.WARNING,
         "AddressReplaced",
         f"another host, with MAC address {mac.hex(':')}, already uses {quote(ip)}, so the Service "
-        "gets another address. Take that one out of the address pool",
+        f"gets another address. Take that one out of the address pool, as by {PoolRule.EXCLUDE}",
     )

@@ -32,6 +32,12 @@ class Request:
         policy = self.claim.policy
         return self.claim.family == Family.DUAL and policy == IPFamilyPolicy.PREFER_DUAL_STACK
 
+    @property
+    def lacks_cluster_ip(self) -> bool:
+        """Whether it requires dual stack without having two cluster IPs."""
+        needs_two = self.claim.policy == IPFamilyPolicy.REQUIRE_DUAL_STACK
+        return needs_two and len(self.service.cluster_ips) < 2
+
     def family_of(self, ips: Sequence[RequestedAddress]) -> Family:
         """Return the family of the addresses; unknown if they are too many for this Service."""
         return families_of(ips) if self.requested.is_several else family_of(ips)
@@ -43,19 +49,16 @@ class Request:
             return family != Family.UNKNOWN
         return self.is_prefer_dual
 
-    def asks_for_others(self, ips: Sequence[IPAddress]) -> bool:
-        """Return whether it names addresses, and not these. Of several, it may lack some."""
-        if self.requested.is_several:
-            return len(self.requested.fit(ips)) < len(ips)
-        return bool(self.requested.ips) and set(self.requested.ips) != set(ips)
+    def has_family_of(self, ip: IPAddress) -> bool:
+        """Return whether the Service has a cluster IP of this address's family."""
+        return self.claim.family in (family_of([ip]), Family.DUAL)
 
     def still_wanted(self, ips: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
-        """Return what is left of several addresses after a change of count, list or families."""
-        if not self.requested.is_several and family_of(ips) != Family.UNKNOWN:
-            return tuple(ips)
-        return self.requested.fit(
-            [ip for ip in ips if self.claim.family in (family_of([ip]), Family.DUAL)]
-        )
+        """Return the addresses that fit the Service's families, count and named addresses."""
+        named = self.requested.ips
+        if named and not (self.requested.is_several or any(map(self.has_family_of, named))):
+            return ()
+        return self.requested.fit([ip for ip in ips if self.has_family_of(ip)])
 
 
 def request_of(

@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from ferrolb.model import IPAddress, NodeName, PoolName
 
@@ -34,6 +34,8 @@ class Situation:
     `kubectl apply` may be about to create the pool."""
     older_speakers: frozenset[NodeName] = frozenset()
     """Nodes whose speakers cannot follow several addresses of a family."""
+    is_promised: Callable[[IPAddress], bool] = frozenset[object]().__contains__
+    """Whether another Service requests an address, and will get it in its next pass."""
     namespace: str = ""
     """The namespace of the pools. If empty, events have only MetalLB's text, without advice."""
 

@@ -1,4 +1,9 @@
-"""Whether a Service may go on holding the addresses that it has."""
+"""Whether a Service may go on holding the addresses that it has.
+
+A Service keeps each address that it still wants and that its pool and the other Services allow.
+All that it keeps lie in one pool, because speakers, MetalLB's too, choose the advertisements of a
+Service by its pool.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.assign.request import addresses_in
 from ferrolb.decisions.ipam import Refused, UseKind
-from ferrolb.model import Reason
+from ferrolb.model import Family, Reason, families_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -43,7 +48,7 @@ class Validator:
     situation: Situation
 
     def validate(self, ips: Sequence[RequestedAddress]) -> Legal | Illegal:
-        """Return whether the Service may keep exactly these addresses."""
+        """Return whether the Service may keep exactly these addresses, which it still wants."""
         request, allocator = self.request, self.allocator
         if not request.may_hold_family_of(ips):
             return Illegal()
@@ -57,22 +62,43 @@ class Validator:
             return Legal(None) if conflict is None else Illegal(conflict)
         if self.was_written_first_elsewhere(addresses):
             return Illegal(allocator.foreign_conflict(request.claim, addresses))
-        requested = request.requested
-        if requested.error:
-            return Legal(checked)
-        is_elsewhere = requested.pool in self.pools.pools and requested.pool != checked
-        if is_elsewhere or request.asks_for_others(addresses):
-            return Illegal()
-        return Legal(checked)
+        return Legal(checked) if self._suits_request(checked, addresses) else Illegal()
 
     def legal_parts(self, ips: Sequence[IPAddress]) -> list[tuple[IPAddress, ...]]:
-        """Return for each pool those of the addresses that are legal and wanted, the most first."""
+        """Return for each pool those of the addresses that are legal and wanted.
+
+        The largest part comes first, and of equal ones that with the Service's primary family. A
+        part may lack a family that the Service requires.
+        """
+        request = self.request
         by_pool: dict[PoolName, list[IPAddress]] = {}
         for ip in dict.fromkeys(ips):
-            pool = self.allocator.check(self.request.claim, [ip])
+            pool = self.allocator.check(request.claim, [ip])
             if not isinstance(pool, Refused) and not self.was_written_first_elsewhere([ip]):
                 by_pool.setdefault(pool, []).append(ip)
-        return sorted(map(self.request.still_wanted, by_pool.values()), key=len, reverse=True)
+        parts = [
+            part
+            for pool, legal in by_pool.items()
+            if (part := request.still_wanted(legal)) and self._suits_request(pool, part)
+        ]
+        primary = (request.claim.primary, Family.DUAL)
+        return sorted(parts, key=lambda part: (-len(part), families_of(part) not in primary))
+
+    def _suits_request(self, pool: PoolName, ips: Sequence[IPAddress]) -> bool:
+        requested = self.request.requested
+        is_elsewhere = requested.pool in self.pools.pools and requested.pool != pool
+        return bool(requested.error) or not (is_elsewhere or self._names_another_pool(ips))
+
+    def _names_another_pool(self, ips: Sequence[IPAddress]) -> bool:
+        """Return whether the Service can have a requested address only by leaving these."""
+        named = self.request.requested.ips
+        if not named or any(ip in named for ip in ips):
+            return False
+        theirs, own = (
+            {pool.name for ip in some if (pool := self.allocator.pool_covering(ip))}
+            for some in (named, ips)
+        )
+        return bool(theirs) and theirs.isdisjoint(own)
 
     def may_keep_for_now(self, ips: Sequence[IPAddress]) -> bool:
         """Return whether the Service may keep for a while addresses that are not legal any more.
@@ -85,7 +111,7 @@ class Validator:
         return (
             situation.is_patient
             and request.requested.pool == situation.wanted_pool
-            and not request.asks_for_others(ips)
+            and not self._names_another_pool(ips)
             # no Service loses an address that no status has ever shown
             and any(ip in request.status or ip in situation.written for ip in ips)
             and request.may_hold_family_of(ips)

@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 
 _T = TypeVar("_T")
 
+_OCCUPIED: Final = (Reason.NO_FREE_ADDRESS, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
+"""Refusals by a pool that end when one of its addresses becomes free."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Waits:
@@ -36,7 +39,8 @@ def waits_after(request: Request, refusals: Sequence[Refused], *, also: Waits = 
     """Return what a refused Service waits for: the addresses it asks for, or room in a pool."""
     verdicts = [one for refused in refusals for one in refused.pools]
     limited = {one.pool for one in verdicts if one.reason is Reason.NAMESPACE_LIMIT}
-    full = {one.pool for one in verdicts if one.reason is Reason.NO_FREE_ADDRESS}
+    chooses = request.requested.count > 1 or not request.requested.ips
+    full = {verdict.pool for verdict in verdicts if verdict.reason in _OCCUPIED and chooses}
     if not (request.requested.ips or full or limited):
         return also
     return Waits(

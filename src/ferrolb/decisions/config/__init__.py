@@ -15,6 +15,11 @@ from ferrolb.decisions.config.advertisements import (
     AdvertisementObjects,
     parse_advertisements,
 )
+from ferrolb.decisions.config.annotations import (
+    ANNOTATED_KINDS,
+    explain_annotation,
+    stray_annotations,
+)
 from ferrolb.decisions.config.bfd_profiles import BFD_PROFILE_KIND, read_bfd_profile
 from ferrolb.decisions.config.bgp import AcceptedBgp, BgpConfig, BgpObjects, parse_bgp
 from ferrolb.decisions.config.bgp_advertisements import (
@@ -38,7 +43,7 @@ from ferrolb.decisions.config.communities import (
     resolve_community,
 )
 from ferrolb.decisions.config.diagnosis import explain_address, intended_prefixes
-from ferrolb.decisions.config.durations import SECOND, format_duration, parse_duration
+from ferrolb.decisions.config.durations import SECOND, format_duration, parse_duration, read_seconds
 from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, Issue
 from ferrolb.decisions.config.facts import (
     MAX_FACTS,
@@ -56,7 +61,7 @@ from ferrolb.decisions.config.facts import (
     facts_condition,
     read_facts,
 )
-from ferrolb.decisions.config.failback import read_failback
+from ferrolb.decisions.config.failback import FAILBACK, read_failback
 from ferrolb.decisions.config.freed_addresses import Freed, freed_condition, read_freed
 from ferrolb.decisions.config.frr_neighbors import frr_endpoints, frr_prefixes
 from ferrolb.decisions.config.gossip_reports import GossipGaps, gossip_gaps
@@ -112,12 +117,14 @@ from ferrolb.decisions.config.used_addresses import read_used_addresses, used_ad
 from ferrolb.model import Community
 
 __all__ = [
+    "ANNOTATED_KINDS",
     "BFD_PROFILE_KIND",
     "BGP_ADVERTISEMENT_KIND",
     "BGP_CONDITION",
     "COMMUNITY_KIND",
     "CONFIG_MAP_NAME",
     "EXTRAS_NAME",
+    "FAILBACK",
     "FIELD_CONDITION",
     "L2_ADVERTISEMENT_KIND",
     "LEGACY_POOL_KIND",
@@ -178,6 +185,7 @@ __all__ = [
     "conflicting_peer",
     "definitions_condition",
     "explain_address",
+    "explain_annotation",
     "explain_name",
     "facts_condition",
     "field_condition",
@@ -216,6 +224,7 @@ __all__ = [
     "read_path_annotations",
     "read_peer",
     "read_placement",
+    "read_seconds",
     "read_used_addresses",
     "remark_condition",
     "reports_error",
@@ -225,6 +234,7 @@ __all__ = [
     "rule_path",
     "speaker_condition",
     "speakers_without",
+    "stray_annotations",
     "unknown_condition",
     "unreadable_object",
     "used_addresses_condition",

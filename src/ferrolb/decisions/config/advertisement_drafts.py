@@ -29,6 +29,8 @@ class AdvertisementDraft:
     preferred: tuple[tuple[int, LabelSelector], ...] = ()
     """(weight, selector of nodes)."""
     failback_s: float = 0.0
+    asks_for_failback: bool = False
+    """`failback_s` is written and finite. Only then does it even out a spread."""
     is_spread: bool = False
     is_in_subnet: bool = False
 

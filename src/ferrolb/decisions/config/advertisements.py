@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.advertisement_drafts import AdvertisementDraft, read_l2_advertisement
 from ferrolb.decisions.config.errors import ConfigError, errors_of
-from ferrolb.decisions.config.failback import read_failback
+from ferrolb.decisions.config.failback import asks_for_failback, read_failback
 from ferrolb.decisions.config.placement import read_placement
 from ferrolb.decisions.config.reading import label_map, object_name
 from ferrolb.decisions.config.references import LabelIndex
@@ -149,6 +149,9 @@ def _annotated(
     return replace(
         draft,
         failback_s=before.failback_s if failback_s is None else failback_s,
+        asks_for_failback=before.asks_for_failback
+        if failback_s is None
+        else asks_for_failback(raw),
         is_spread=before.is_spread if is_spread is None else is_spread,
         is_in_subnet=before.is_in_subnet if is_in_subnet is None else is_in_subnet,
     )
@@ -231,6 +234,7 @@ class _Resolver:
                 preferred=self._preferred(draft, nodes),
                 failback_s=draft.failback_s,
                 is_spread=draft.is_spread,
+                evens_out=draft.is_spread and draft.asks_for_failback,
                 is_in_subnet=draft.is_in_subnet,
             )
         return self._advertisements[id(draft)]

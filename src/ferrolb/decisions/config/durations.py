@@ -1,10 +1,12 @@
-"""Durations as Go writes them: `90s`, `1m30s`, `1.5h`."""
+"""Durations as Go writes them (`1m30s`) for MetalLB's fields, and as people do for ours."""
 
 from __future__ import annotations
 
 import re
 from decimal import Decimal
 from typing import Final
+
+from ferrolb.decisions.config.slips import plain
 
 _UNITS: Final = {
     "ns": 1,
@@ -22,6 +24,37 @@ _LIMIT: Final = 2**63
 _MAX_CHARS: Final = 100
 
 SECOND: Final = 10**9
+
+_TYPED_UNITS: Final = _UNITS | {
+    word: nanoseconds
+    for words, nanoseconds in {
+        "msec millisecond milliseconds": _UNITS["ms"],
+        "sec secs second seconds": SECOND,
+        "min mins minute minutes": _UNITS["m"],
+        "hr hrs hour hours": _UNITS["h"],
+        "d day days": 24 * _UNITS["h"],
+        "w week weeks": 168 * _UNITS["h"],
+    }.items()
+    for word in words.split()
+}
+_TYPED_PART: Final = re.compile(r"(\d+\.?\d*|\.\d+)([a-zμ]+)", re.ASCII)
+
+
+def read_seconds(text: str, *, needs_unit: bool = True) -> float | None:
+    """Return the seconds of a time like `1d`, `10 min` or `1h 30m`; None if invalid or negative.
+
+    Without `needs_unit`, a number at the end means seconds.
+    """
+    text = "".join(plain(text).lower().split()).removeprefix("+")
+    if text == "0" or (not needs_unit and text[-1:].isdigit()):
+        text += "s"
+    if not text or len(text) > _MAX_CHARS or _TYPED_PART.sub("", text):
+        return None
+    parts = _TYPED_PART.findall(text)
+    if any(unit not in _TYPED_UNITS for _, unit in parts):
+        return None
+    total = sum(int(Decimal(number) * _TYPED_UNITS[unit]) for number, unit in parts)
+    return total / SECOND if total < _LIMIT else None
 
 
 def parse_duration(text: str) -> int | None:

@@ -25,10 +25,12 @@ MAX_FACTS: Final = 64
 _LISTS: Final = (
     "interfaces",
     "lost_interfaces",
+    "filtering_interfaces",
     "unreached",
     "stand_ins",
     "claimants",
     "kept",
+    "contested",
     "sessions",
     "questions",
 )
@@ -79,6 +81,10 @@ class GossipFacts(_Fact, frozen=True, kw_only=True):
     is_fast: bool = True
     mark: str = ""
     """Its report about its node, in the words of `election.reports`."""
+    nodes_without_echo: tuple[str, ...] = ()
+    """Watched nodes whose speakers answer, while their kernels have answered no ICMP echo."""
+    hears_other_key: bool = False
+    """It has lately received gossip that its key, or its lack of one, does not fit."""
 
 
 class UnreachedFacts(_Fact, frozen=True, kw_only=True):
@@ -119,6 +125,12 @@ class SessionFacts(_Fact, frozen=True, kw_only=True):
     """A `SessionFailure`; empty while the session is up, and during the first attempt."""
     message: str = ""
     """The last error, with the router's words. It stays when the session comes up."""
+    source: str = ""
+    """While the session is down, the node's address in the last attempt to connect."""
+    flapping: str = ""
+    """If sessions keep ending soon after they begin, why the last one did."""
+    loses_echo: bool = False
+    """The router has ended one of those sessions because its BFD echo packets did not return."""
     has_rival: bool = False
     """Another program on the node has a BGP connection with this router."""
     bfd: str = ""
@@ -159,6 +171,10 @@ class ConnectionFacts(_Fact, frozen=True, kw_only=True):
     """Nodes whose speakers keep none."""
     nodes_elsewhere: tuple[str, ...] = ()
     """Nodes that keep them, and share no subnet with this one."""
+    nodes_filtered: tuple[str, ...] = ()
+    """Nodes that are not on the clients' segment, so strict `rp_filter` may drop what they pass."""
+    has_seen_traffic: bool = False
+    """The rules are in place, and have seen a Service's connection that conntrack translates."""
 
 
 class NodeFacts(_Fact, frozen=True, kw_only=True):
@@ -184,6 +200,8 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     interfaces: tuple[InterfaceFacts, ...] = ()
     lost_interfaces: tuple[str, ...] = ()
     """Interfaces that L2Advertisements name and that are unusable here."""
+    filtering_interfaces: tuple[str, ...] = ()
+    """Usable interfaces with `rp_filter` and no IPv4 address, which makes loose mode strict."""
     awaited: str = ""
     """What the starting speaker waits for while others are preferred: "node" or "proxy"."""
     unreached: tuple[UnreachedFacts, ...] = ()
@@ -191,6 +209,8 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     claimants: tuple[ClaimantFacts, ...] = ()
     kept: tuple[KeptFacts, ...] = ()
     """Without those of kube-proxy, which `lacks_strict_arp` stands for."""
+    contested: tuple[str, ...] = ()
+    """Addresses that this speaker and another one keep announcing."""
     sessions: tuple[SessionFacts, ...] = ()
     questions: tuple[QuestionFacts, ...] = ()
     """Addresses that were asked for. Only the first request and the first answer cause a write."""

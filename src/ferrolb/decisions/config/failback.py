@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from difflib import get_close_matches
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.config.durations import SECOND, parse_duration
+from ferrolb.decisions.config.durations import read_seconds
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.path_annotations import own_annotations
 from ferrolb.decisions.config.slips import plain
-from ferrolb.model import quote, quote_short
+from ferrolb.model import quote_short, read_boolean
 
 if TYPE_CHECKING:
     from ferrolb.model import Json
@@ -22,25 +21,19 @@ _WORDS: Final = {"immediate": 0.0, "never": inf}
 
 def read_failback(raw: Json) -> tuple[float | None, list[Issue]]:
     """Return the seconds after which an address returns, None if unreadable; and the remarks."""
-    annotations, name = own_annotations(raw), FAILBACK.partition("/")[2]
-    remarks = [
-        _issue(key, f"annotation {quote_short(key)} is unknown; did you mean {quote(FAILBACK)}?")
-        for key in annotations
-        if key != FAILBACK and get_close_matches(key.partition("/")[2].lower(), [name])
-    ]
-    value = str(annotations.get(FAILBACK, "immediate"))
+    value = str(own_annotations(raw).get(FAILBACK, "immediate"))
     text = "".join(plain(value).lower().split())
-    if text in _WORDS:
-        return _WORDS[text], remarks
-    nanoseconds = parse_duration(text)
-    if nanoseconds is not None and nanoseconds >= 0:
-        return nanoseconds / SECOND, remarks
+    if (seconds := _WORDS.get(text, read_seconds(text))) is not None:
+        return seconds, []
+    if not text.isdigit() and (returns := read_boolean(text)) is not None:
+        return 0.0 if returns else inf, []
     message = (
         f"annotation {FAILBACK} has no effect: {quote_short(value)} is not immediate, never, "
         "or a time such as 90s, 10m or 24h"
     )
-    return None, [*remarks, _issue(FAILBACK, message)]
+    return None, [Issue(f"metadata.annotations[{FAILBACK}]", message)]
 
 
-def _issue(key: str, message: str) -> Issue:
-    return Issue(f"metadata.annotations[{key}]", message)
+def asks_for_failback(raw: Json) -> bool:
+    """Return whether the annotation is written, with a valid value other than `never`."""
+    return FAILBACK in own_annotations(raw) and read_failback(raw)[0] not in (None, inf)

@@ -7,6 +7,7 @@ from itertools import islice
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.config.annotations import stray_annotations
 from ferrolb.decisions.config.communities import (
     CommunityDraft,
     CommunityLedger,
@@ -15,7 +16,8 @@ from ferrolb.decisions.config.communities import (
 from ferrolb.decisions.config.conflicts import Candidate, DraftT, Resolution, resolve_conflicts
 from ferrolb.decisions.config.diagnosis import explain_line, intended_prefixes
 from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, errors_of, remarks_of
-from ferrolb.decisions.config.pool_rules import idle_exclusions, misspelt_rules, read_pool_rules
+from ferrolb.decisions.config.path_annotations import own_annotations
+from ferrolb.decisions.config.pool_rules import exclusion_remarks, read_pool_rules
 from ferrolb.decisions.config.pools import (
     LEGACY_POOL_KIND,
     POOL_KIND,
@@ -162,10 +164,16 @@ def _remarks(
 ) -> Iterator[ConfigRemark]:
     for one in candidates:
         yield from remarks_of(one.ref, pool_remarks(one.draft))
-    for raw in sorted(objects.pools, key=_sort_key):
-        yield from remarks_of(ObjectRef(POOL_KIND, *object_name(raw)), misspelt_rules(raw))
+    for kind, raws in (
+        (POOL_KIND, objects.pools),
+        (LEGACY_POOL_KIND, objects.legacy_pools),
+        (COMMUNITY_KIND, objects.communities),
+    ):
+        for raw in sorted(raws, key=_sort_key):
+            strays = stray_annotations(kind, own_annotations(raw))
+            yield from remarks_of(ObjectRef(kind, *object_name(raw)), strays)
     for ref, draft in in_force.items():
-        yield from remarks_of(ref, idle_exclusions(draft))
+        yield from remarks_of(ref, list(exclusion_remarks(draft)))
     for raw in objects.config_maps:
         yield from remarks_of(
             ObjectRef(CONFIG_MAP_KIND, *object_name(raw)), config_map_remarks(raw)

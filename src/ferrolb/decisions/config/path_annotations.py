@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from difflib import get_close_matches
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.slips import plain
-from ferrolb.model import object_at, quote, quote_short
+from ferrolb.model import object_at, quote_short
 
 if TYPE_CHECKING:
     from ferrolb.model import Json, JsonObject
@@ -21,7 +20,6 @@ _LIMITS: Final = {MED: 2**32 - 1, PREPEND: 10}
 """Ten repetitions are FRR's limit for `last-as`; many networks filter much longer paths."""
 
 _MEANINGS: Final = {MED: "the metric", PREPEND: "how often to repeat the own AS number"}
-_BY_NAME: Final = {key.partition("/")[2]: key for key in _LIMITS}
 _PREFIXES: Final = ("ferrolb.", "metallb.")
 
 
@@ -32,19 +30,15 @@ class PathAnnotations:
     med: int | None
     prepend: int
     invalid: tuple[Issue, ...]
-    misspelt: tuple[Issue, ...]
 
 
 def read_path_annotations(raw: Json) -> PathAnnotations:
     """Parse the annotations of one BGPAdvertisement."""
     values: dict[str, int] = {}
-    invalid, misspelt = [], []
+    invalid = []
     for key, value in own_annotations(raw).items():
         path = f"metadata.annotations[{key}]"
         if key not in _LIMITS:
-            for name in get_close_matches(key.partition("/")[2].lower(), _BY_NAME, n=1):
-                advice = f"did you mean {quote(_BY_NAME[name])}?"
-                misspelt.append(Issue(path, f"annotation {quote_short(key)} is unknown; {advice}"))
             continue
         text = plain(str(value)).strip()
         if re.fullmatch(r"[0-9]{1,20}", text) and int(text) <= _LIMITS[key]:
@@ -59,7 +53,6 @@ def read_path_annotations(raw: Json) -> PathAnnotations:
         med=values.get(MED),
         prepend=values.get(PREPEND, 0),
         invalid=tuple(invalid),
-        misspelt=tuple(misspelt),
     )
 
 

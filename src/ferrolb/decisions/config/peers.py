@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, replace
 from ipaddress import IPv4Address
 from typing import TYPE_CHECKING, Final
@@ -34,6 +35,8 @@ _MAX_ASN: Final = 2**32 - 1
 _MAX_PORT: Final = 2**16 - 1
 _MIN_HOLD_S: Final = 3
 """RFC 4271 section 4.2: a hold time is 0 or at least this."""
+
+_LINK_LOCAL: Final = re.compile(r"\W*fe80:[^%]*(?:%(?P<interface>[\w.-]{1,15}))?", re.IGNORECASE)
 
 
 def read_peer(raw: Json) -> tuple[BgpPeer, list[Issue]]:
@@ -172,7 +175,10 @@ def _interface(spec: JsonObject, reader: Reader) -> str:
     if not written and not interface:
         reader.report("spec.peerAddress", "peer has no Address or Interface specified")
     if written and interface:
-        reader.report("spec.interface", "peer has both Address and Interface specified")
+        cause = "remove peerAddress: the speaker finds it" if _LINK_LOCAL.match(written) else ""
+        reader.report(
+            "spec.interface", "peer has both Address and Interface specified", cause=cause
+        )
     return interface
 
 
@@ -182,9 +188,20 @@ def _address(spec: JsonObject, key: str, complaint: str, reader: Reader) -> IPAd
         return None
     address = parse_address(text)
     if isinstance(address, BadAddress):
-        reader.report(f"spec.{key}", f"{complaint} {quote(text)}", cause=explain_address(text))
+        reader.report(f"spec.{key}", f"{complaint} {quote(text)}", cause=_advice_for(key, text))
         return None
     return address
+
+
+def _advice_for(key: str, text: str) -> str:
+    """Return what to write for an unreadable address; no link-local one would give a session."""
+    link_local = _LINK_LOCAL.match(text)
+    if link_local is None or key == "routerID":
+        return explain_address(text)
+    return (
+        f'for a link-local session, write "interface: {link_local["interface"] or "NAME"}" and '
+        "neither peerAddress nor sourceAddress"
+    )
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import re
-from difflib import get_close_matches
-from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.errors import Issue
-from ferrolb.decisions.config.failback import FAILBACK, read_failback
 from ferrolb.decisions.config.path_annotations import own_annotations
 from ferrolb.decisions.config.slips import plain
-from ferrolb.model import quote, quote_short
+from ferrolb.model import quote_short
 
 if TYPE_CHECKING:
     from ferrolb.model import Json
@@ -22,18 +19,11 @@ NODES: Final = "ferrolb.io/nodes"
 _WORDS: Final = {PLACEMENT: ("hash", "spread"), NODES: ("all", "in-subnet")}
 """The default of each annotation, and its other value."""
 
-_BY_NAME: Final = {key.partition("/")[2]: key for key in _WORDS}
-
 
 def read_placement(raw: Json) -> tuple[bool | None, bool | None, list[Issue]]:
     """Return whether it says `spread` and `in-subnet`, None if unreadable; and the remarks."""
     annotations = own_annotations(raw)
-    remarks = [
-        _issue(key, f"{quote_short(key)} is unknown; did you mean {quote(_BY_NAME[name])}?")
-        for key in annotations
-        if key not in _WORDS
-        for name in get_close_matches(key.partition("/")[2].lower(), _BY_NAME, n=1)
-    ]
+    remarks = []
     values: dict[str, bool] = {}
     for key, (default, other) in _WORDS.items():
         value = str(annotations.get(key, default))
@@ -42,9 +32,6 @@ def read_placement(raw: Json) -> tuple[bool | None, bool | None, list[Issue]]:
         else:
             cause = f"{key} has no effect: {quote_short(value)} is unknown"
             remarks.append(_issue(key, f"{cause}; write {other}, or {default} for the default"))
-    if values.get(PLACEMENT) and FAILBACK in annotations and read_failback(raw)[0] != inf:
-        cause = f"{FAILBACK} has no effect: {PLACEMENT}=spread implies never"
-        remarks.append(_issue(FAILBACK, f"{cause}; remove one of the two"))
     return values.get(PLACEMENT), values.get(NODES), remarks
 
 

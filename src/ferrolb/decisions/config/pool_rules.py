@@ -7,13 +7,12 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, replace
-from difflib import get_close_matches
 from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.addresses import BadEntry, parse_entry
 from ferrolb.decisions.config.diagnosis import explain_address, explain_line
-from ferrolb.decisions.config.durations import SECOND, parse_duration
+from ferrolb.decisions.config.durations import read_seconds
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.overlap import PrefixIndex
 from ferrolb.decisions.config.path_annotations import own_annotations
@@ -29,10 +28,11 @@ from ferrolb.model import (
     quote,
     quote_short,
     quote_some,
+    read_boolean,
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from ferrolb.decisions.config.pools import PoolDraft
     from ferrolb.model import IPNetwork, Json
@@ -41,7 +41,6 @@ MAX_EXCLUDED_PREFIXES: Final = 65_536
 """As many as the pool itself may have: an odd IPv6 range means up to 254 prefixes."""
 
 _CLASS: Final = re.compile(r"([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?", re.ASCII)
-_BY_NAME: Final = {rule.partition("/")[2]: rule for rule in PoolRule}
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,34 +67,27 @@ def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules
     return rules, issues
 
 
-def misspelt_rules(raw: Json) -> list[Issue]:
-    """Return a remark for each annotation that resembles a rule."""
-    return [
-        Issue(
-            rule_path(key),
-            f"annotation {quote_short(key)} is unknown; did you mean {quote(_BY_NAME[name])}?",
-        )
-        for key in own_annotations(raw)
-        if key not in _READERS
-        for name in get_close_matches(key.partition("/")[2].lower(), _BY_NAME, n=1)
-    ]
-
-
-def idle_exclusions(draft: PoolDraft) -> list[Issue]:
-    """Return a remark if exclusions lie outside the pool, which suggests a typing error."""
-    if not draft.rules.excluded:
-        return []
+def exclusion_remarks(draft: PoolDraft) -> Iterator[Issue]:
+    """Yield remarks on exclusions that cover nothing or everything, as typing errors do."""
+    excluded, path = draft.rules.excluded, rule_path(PoolRule.EXCLUDE)
+    if not excluded:
+        return
     own = PrefixIndex()
     for index, prefix in draft.prefixes():
         own.add(prefix, (0, index))
-    outside = [prefix for prefix in draft.rules.excluded if own.first(prefix) is None]
-    if not outside:
-        return []
-    message = (
-        f"annotation {PoolRule.EXCLUDE} has no effect for {quote_some(outside)}, which this pool "
-        "does not contain; correct or remove that part"
-    )
-    return [Issue(rule_path(PoolRule.EXCLUDE), message)]
+    if outside := [prefix for prefix in excluded if own.first(prefix) is None]:
+        yield Issue(
+            path,
+            f"annotation {PoolRule.EXCLUDE} has no effect for {quote_some(outside)}, which this "
+            "pool does not contain; correct or remove that part",
+        )
+    for version in draft.rules.covered_versions(prefix for _, prefix in draft.prefixes()):
+        yield Issue(
+            path,
+            f"annotation {PoolRule.EXCLUDE} means {quote_some(excluded)}, which leaves the pool no "
+            f"IPv{version} address; write a single address without a prefix length, or use "
+            f"{PoolRule.RETIRED} to close the pool",
+        )
 
 
 def rule_path(name: str) -> str:
@@ -122,10 +114,10 @@ def _excluded(text: str) -> tuple[IPNetwork, ...] | _Unreadable:
 
 
 def _seconds(text: str) -> float | _Unreadable:
-    nanoseconds = parse_duration("".join(text.lower().split()))
-    if nanoseconds is None or nanoseconds < 0:
+    seconds = 0.0 if read_boolean(text) is False else read_seconds(text)
+    if seconds is None:
         return _Unreadable(f"{quote_short(text)} is not a time; write one such as 90s, 10m or 24h")
-    return nanoseconds / SECOND
+    return seconds
 
 
 def _limit(text: str) -> int | _Unreadable:
@@ -136,8 +128,8 @@ def _limit(text: str) -> int | _Unreadable:
 
 def _word(yes: str, no: str) -> Callable[[str], bool | _Unreadable]:
     def read(text: str) -> bool | _Unreadable:
-        if text.lower() in (yes, no):
-            return text.lower() == yes
+        if (value := {yes: True, no: False}.get(text.lower(), read_boolean(text))) is not None:
+            return value
         return _Unreadable(f"{quote_short(text)} is unknown; write {quote(yes)} or {quote(no)}")
 
     return read

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.advertisement_drafts import read_l2_advertisement
 from ferrolb.decisions.config.advertisements import L2_ADVERTISEMENT_KIND
+from ferrolb.decisions.config.annotations import stray_annotations
 from ferrolb.decisions.config.bfd_profiles import BFD_PROFILE_KIND, read_bfd_profile
 from ferrolb.decisions.config.bgp_advertisements import (
     BGP_ADVERTISEMENT_KIND,
@@ -19,7 +20,7 @@ from ferrolb.decisions.config.bgp_advertisements import (
 )
 from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, Issue, errors_of, remarks_of
 from ferrolb.decisions.config.failback import read_failback
-from ferrolb.decisions.config.path_annotations import read_path_annotations
+from ferrolb.decisions.config.path_annotations import own_annotations, read_path_annotations
 from ferrolb.decisions.config.peers import PEER_KIND, conflicting_peer, missing_profile, read_peer
 from ferrolb.decisions.config.placement import read_placement
 from ferrolb.decisions.config.pools import POOL_KIND
@@ -128,6 +129,7 @@ class _Reviewer:
         self._errors += errors_of(ref, errors)
         if not errors:  # an invalid object is read only in part
             self._remarks += remarks_of(ref, remarks)
+        self._remarks += remarks_of(ref, stray_annotations(kind, own_annotations(raw)))
 
     def _pool_remarks(self, one: AdvertisementDraft | BgpAdvertisement) -> list[Issue]:
         missing = missing_names(one.pools, self._pool_names, kind=POOL_KIND, path=_POOLS_PATH)
@@ -173,8 +175,7 @@ class _Reviewer:
                 continue
             valid.append((one, nodes))
             reach, remarks = self._reach(one, nodes)
-            annotated = read_path_annotations(raw)
-            remarks += [*self._pool_remarks(one), *annotated.invalid, *annotated.misspelt]
+            remarks += [*self._pool_remarks(one), *read_path_annotations(raw).invalid]
             self._add(BGP_ADVERTISEMENT_KIND, raw, errors=[], remarks=remarks)
             yield reach
 

@@ -17,7 +17,14 @@ from ferrolb.decisions.connections.offers import (
     own_ports,
     with_offer,
 )
-from ferrolb.decisions.connections.passing import LEASE_S, Hop, Passing, passing_for, unreachable
+from ferrolb.decisions.connections.passing import (
+    LEASE_S,
+    Hop,
+    Passing,
+    filtered,
+    passing_for,
+    unreachable,
+)
 from ferrolb.decisions.connections.peers import Peers
 
 __all__ = [
@@ -32,6 +39,7 @@ __all__ = [
     "Peers",
     "Port",
     "buckets_of",
+    "filtered",
     "offer_word",
     "own_ports",
     "passing_for",

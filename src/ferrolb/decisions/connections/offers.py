@@ -1,7 +1,8 @@
-"""What a speaker that keeps connections tells the others, as one word of its mark in the gossip.
+"""What a speaker that keeps connections tells the others, as words of its mark in the gossip.
 
-The word is `>BUCKETS;MAC,ADDRESS,ADDRESS;…`, with one entry for each port. It is `>starting` until
-the speaker has read its node's connections.
+The word is `>BUCKETS;MAC,ADDRESS,ADDRESS;…`, with an entry for each of the first ports. Each
+further port is a word `<MAC,ADDRESS,ADDRESS`. It is `>starting` until the speaker has read its
+node's connections.
 """
 
 from __future__ import annotations
@@ -22,10 +23,11 @@ if TYPE_CHECKING:
 
 STARTING: Final = "starting"
 
-MAX_PORTS: Final = 3
-"""Each takes up to 69 of the mark's 512 bytes."""
+_FIRST_PORTS: Final = 3
+"""Speakers up to 0.5 read so many, and only from a word that fits into the gossip's 512 bytes."""
 
 _SIGN: Final = b">"
+_FURTHER: Final = "<"
 _BUCKET_BYTES: Final = 32
 _CACHED: Final = 1024
 
@@ -68,18 +70,18 @@ def own_ports(ports: Iterable[Port], *, main: IPAddress | None) -> tuple[Port, .
     def is_other(port: Port) -> bool:
         return main is None or not any(main in subnet for subnet in port.subnets)
 
-    return tuple(sorted((one for one in ports if one.subnets), key=is_other))[:MAX_PORTS]
+    return tuple(sorted((one for one in ports if one.subnets), key=is_other))
 
 
 def offer_word(offer: Offer) -> str:
-    """Return an offer as a word for `with_offer`."""
+    """Return an offer as text for `with_offer`."""
     buckets = b64encode(offer.buckets.to_bytes(_BUCKET_BYTES)).decode()
-    ports = (",".join([one.mac.hex(), *map(str, one.ips)]) for one in offer.ports)
-    return ";".join([buckets, *ports])
+    ports = [",".join([port.mac.hex(), *map(str, port.ips)]) for port in offer.ports]
+    return f" {_FURTHER}".join([";".join([buckets, *ports[:_FIRST_PORTS]]), *ports[_FIRST_PORTS:]])
 
 
 def with_offer(mark: bytes, word: str) -> bytes:
-    """Return the mark with this word, if there is one and it fits."""
+    """Return the mark with this word, if there is one."""
     return with_words(mark, _SIGN, [word] if word else [])
 
 
@@ -92,9 +94,10 @@ def is_starting(mark: bytes) -> bool:
 def read_offer(mark: bytes) -> Offer | None:
     """Return the offer in a mark; None if there is none, or it is malformed."""
     buckets, *ports = min(words(mark, _SIGN), default="").split(";")
+    ports += sorted(words(mark, _FURTHER.encode()))
     try:
         bits = b64decode(buckets, validate=True)
-        offer = Offer(buckets=int.from_bytes(bits), ports=tuple(map(_read_port, ports[:MAX_PORTS])))
+        offer = Offer(buckets=int.from_bytes(bits), ports=tuple(map(_read_port, ports)))
     except ValueError:
         return None
     return offer if len(bits) == _BUCKET_BYTES else None

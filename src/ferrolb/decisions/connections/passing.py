@@ -4,18 +4,21 @@ The packet visits the carriers of its address in the order of their names, until
 node that gets it from a client sends it to the first carrier. A node that gets it from a node sends
 it to the next carrier after itself, or resets the connection if there is none. So a packet is never
 copied, and it cannot circle even while the nodes disagree about the carriers.
+
+It stays on the clients' segment if the carrier is there too: a reverse path filter drops a client's
+packet on any other. That is the subnet of the address, or else the segment where it has arrived.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.connections.offers import bucket_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ferrolb.decisions.connections.offers import Offer, Port
     from ferrolb.model import IPAddress, MacAddress, NodeName
@@ -43,6 +46,9 @@ class Passing:
     """For packets from clients. Without a hop, the service proxy gets them."""
     onward: Mapping[IPAddress, Hop] = field(default_factory=dict)
     """For packets from `senders`. Without a hop, the client gets a reset."""
+    first_beside: Mapping[int, Mapping[IPAddress, Hop]] = field(default_factory=dict)
+    onward_beside: Mapping[int, Mapping[IPAddress, Hop]] = field(default_factory=dict)
+    """By the interface on which a packet has arrived: other hops to the same carriers."""
 
 
 def passing_for(
@@ -53,40 +59,80 @@ def passing_for(
     offers: Mapping[NodeName, Offer],
 ) -> Passing:
     """Return the passing of `node` for the Services' addresses; `offers` are the other nodes'."""
-    neighbours = [(name, offers[name], _hops(ports, offers[name])) for name in sorted(offers)]
+    own = tuple(ports)
+    neighbours = [(name, offers[name], _hops(own, offers[name].ports)) for name in sorted(offers)]
 
     @cache
-    def carriers(version: int, bucket: int) -> tuple[Hop | None, Hop | None]:
+    def carriers(version: int, bucket: int) -> tuple[Sequence[Hop], Sequence[Hop]]:
         found = [
             (name, hops[version])
             for name, offer, hops in neighbours
             if version in hops and offer.buckets >> bucket & 1
         ]
-        later = (hop for name, hop in found if name > node)
-        return found[0][1] if found else None, next(later, None)
+        later = (hops for name, hops in found if name > node)
+        return found[0][1] if found else (), next(later, ())
 
-    hops = {ip: carriers(ip.version, bucket_of(ip)) for ip in addresses}
+    ways = {ip: carriers(ip.version, bucket_of(ip)) for ip in addresses}
+    first, first_beside = _choose({ip: hops for ip, (hops, _) in ways.items() if hops}, own)
+    onward, onward_beside = _choose({ip: hops for ip, (_, hops) in ways.items() if hops}, own)
     return Passing(
-        addresses=frozenset(hops),
+        addresses=frozenset(ways),
         senders=frozenset(port.mac for offer in offers.values() for port in offer.ports),
-        first={ip: hop for ip, (hop, _) in hops.items() if hop is not None},
-        onward={ip: hop for ip, (_, hop) in hops.items() if hop is not None},
+        first=first,
+        onward=onward,
+        first_beside=first_beside,
+        onward_beside=onward_beside,
     )
+
+
+def _choose(
+    ways: Mapping[IPAddress, Sequence[Hop]], ports: Sequence[Port]
+) -> tuple[dict[IPAddress, Hop], dict[int, dict[IPAddress, Hop]]]:
+    """Return the usual hop for each address, and the others by their interface."""
+    subnets = {port.index: port.subnets for port in ports}
+    usual: dict[IPAddress, Hop] = {}
+    beside: dict[int, dict[IPAddress, Hop]] = {}
+    for ip, hops in ways.items():
+        near = (hop for hop in hops if any(ip in subnet for subnet in subnets[hop.interface]))
+        usual[ip], *others = hops if len(hops) == 1 else [*near] or hops
+        for hop in others:
+            beside.setdefault(hop.interface, {})[ip] = hop
+    return usual, beside
 
 
 def unreachable(ports: Sequence[Port], offers: Mapping[NodeName, Offer]) -> frozenset[NodeName]:
     """Return the nodes that share no subnet with this one."""
-    return frozenset(name for name, offer in offers.items() if not _hops(ports, offer))
+    return frozenset(name for name, offer in offers.items() if not _hops(tuple(ports), offer.ports))
 
 
-def _hops(ports: Sequence[Port], offer: Offer) -> dict[int, Hop]:
-    """Return the way to a node by IP version. A router would send the packet back to its owner."""
-    hops: dict[int, Hop] = {}
+def filtered(
+    ports: Sequence[Port],
+    offers: Mapping[NodeName, Offer],
+    *,
+    strict: Collection[int],
+    to_clients: Collection[int],
+) -> frozenset[NodeName]:
+    """Return the nodes whose packets may arrive on a `strict` interface that drops them.
+
+    They are not on all segments that lead to clients. Interfaces are given by index.
+    """
+    ways = ((name, _hops(tuple(ports), offer.ports).get(4)) for name, offer in offers.items())
+    return frozenset(
+        name
+        for name, hops in ways
+        if hops and hops[0].interface in strict and {*to_clients} - {hop.interface for hop in hops}
+    )
+
+
+@lru_cache(maxsize=1024)
+def _hops(ports: tuple[Port, ...], others: tuple[Port, ...]) -> Mapping[int, Sequence[Hop]]:
+    """Return the ways to a node by IP version. A router would send the packet back to its owner."""
+    hops: dict[int, dict[int, Hop]] = {}
     for own in ports:
-        for other in offer.ports:
+        for other in others:
             near = [ip for ip in other.ips if any(ip in subnet for subnet in own.subnets)]
             if near and set(near).isdisjoint(own.ips):  # each node may have the same local bridge
                 for ip in other.ips:
                     if ip in near or (ip.version == 6 and ip.is_link_local):
-                        hops.setdefault(ip.version, Hop(ip, own.index))
-    return hops
+                        hops.setdefault(ip.version, {}).setdefault(own.index, Hop(ip, own.index))
+    return {version: tuple(some.values()) for version, some in hops.items()}

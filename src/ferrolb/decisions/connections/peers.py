@@ -16,14 +16,15 @@ if TYPE_CHECKING:
 ABSENCE_S: Final = 180.0
 """How long an offer outlives its speaker. It must end before that node's own rules expire."""
 
-MAX_SILENCES: Final = 3
-"""Unanswered probes in a row after which a node is dead. Until then it swallows what it is sent."""
+SILENCE_S: Final = 10.0
+"""A node that answers no probe for so long is dead. Until then it swallows what it is sent, so its
+connections outlast a shorter interruption: clients repeat their packets, and get no reset."""
 
 
 @dataclass(slots=True)
 class _Absence:
     since: float
-    silences: int = 0
+    answered_at: float
 
 
 class Peers:
@@ -51,14 +52,15 @@ class Peers:
             if offer is not None:
                 self.offers[name] = offer
         for name in self.offers.keys() - current.keys():
-            if now - self._absences.setdefault(name, _Absence(now)).since >= self._absence_s:
+            if now - self._absences.setdefault(name, _Absence(now, now)).since >= self._absence_s:
                 self._forget(name)
 
-    def on_probe(self, name: NodeName, *, is_answered: bool) -> None:
+    def on_probe(self, name: NodeName, *, is_answered: bool, now: float) -> None:
         """Take the result of a probe. A node that returns from the dead has lost its rules."""
         if (absence := self._absences.get(name)) is not None:
-            absence.silences = 0 if is_answered else absence.silences + 1
-            if absence.silences >= MAX_SILENCES:
+            if is_answered:
+                absence.answered_at = now
+            elif now - absence.answered_at >= SILENCE_S:
                 self._forget(name)
 
     def _forget(self, name: NodeName) -> None:

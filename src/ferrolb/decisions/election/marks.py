@@ -8,6 +8,7 @@ an address has two owners or none.
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -19,17 +20,25 @@ A later version with further rules counts up, and knows these too. MetalLB's spe
 whatever their version; neither does FerroLB before this mark."""
 
 MARK_WATCHING: Final = b"ferrolb/2"
-"""The same of speakers that watch others many times a second, and take over from silent ones."""
+"""The same of speakers up to 0.5 that ping each other many times a second."""
 
 DRAINS: Final = b" +drain"
 """Follows the mark of a speaker that passes over nodes with terminating endpoints, and that lists
 its BGP sessions. Earlier releases ignore words that they do not know."""
 
-LIFELINES: Final = b" +fin"
-"""Follows the mark of a speaker that keeps idle connections to detect crashes."""
+PROTOCOL: Final = 1
+"""What a speaker can do, as one number. Its word in the mark is `#1`.
+
+| number | adds |
+|---|---|
+| 0 | MetalLB's speakers, FerroLB's up to 0.5, and those with `--failover-profile=metallb` |
+| 1 | records of ownership, echoes, lifelines, standing in, failback, `spread`, long marks |
+"""
 
 MAX_BYTES: Final = 512
 """The gossip's limit on what a speaker publishes about itself."""
+
+_MORE: Final = b" +more"
 
 _MARK: Final = re.compile(rb"ferrolb/([1-9][0-9]{0,8})(?: [^ ]+)*")
 
@@ -54,6 +63,11 @@ def without_interfaces(mark: bytes, names: Iterable[str]) -> bytes:
 
     No interface has a space in its name. Those that find no room are left out.
     """
+    return shortened(with_lost(mark, names)).removesuffix(_MORE)
+
+
+def with_lost(mark: bytes, names: Iterable[str]) -> bytes:
+    """As `without_interfaces`, however long the mark becomes."""
     return with_words(mark, b"-", names)
 
 
@@ -63,7 +77,7 @@ def lost_interfaces(mark: bytes) -> frozenset[str]:
 
 
 def with_sessions(mark: bytes, sessions: Iterable[str]) -> bytes:
-    """Return the mark with the working BGP sessions added, as many as fit: about 45."""
+    """Return the mark with the working BGP sessions added."""
     return with_words(mark, b"=", sessions)
 
 
@@ -77,19 +91,43 @@ def knows_draining(mark: bytes) -> bool:
     return DRAINS + b" " in mark + b" " and knows_preferences(mark)
 
 
+@lru_cache(maxsize=8192)  # more than a speaker knows members
+def protocol_of(mark: bytes) -> int:
+    """Return the `PROTOCOL` of the speaker with this mark."""
+    return max((int(n) for n in words(mark, b"#") if n.isdecimal() and len(n) < 10), default=0)
+
+
 def keeps_lifelines(mark: bytes) -> bool:
-    """Return whether the mark contains `LIFELINES`."""
-    return LIFELINES + b" " in mark + b" " and is_watching(mark)
+    """Return whether the speaker with this mark keeps idle connections to detect crashes."""
+    return protocol_of(mark) > 0
+
+
+def shortened(mark: bytes) -> bytes:
+    """Return as many words of a mark as the gossip has room for, then `+more` if others remain."""
+    if len(mark) <= MAX_BYTES:
+        return mark
+    return mark[: MAX_BYTES - len(_MORE) + 1].rpartition(b" ")[0] + _MORE
+
+
+def is_shortened(mark: bytes) -> bool:
+    """Return whether `shortened` has left out words of this mark."""
+    return mark.endswith(_MORE)
+
+
+def completed(short: bytes, whole: bytes) -> bytes:
+    """Return a mark from its two copies, of which either may be the newer one.
+
+    The `+` words tell whether a speaker has started, so they are those of the gossip's copy.
+    """
+    if not whole or not is_shortened(short):
+        return short
+    rest = b" ".join(word for word in whole.split(b" ") if not word.startswith(b"+"))
+    return with_words(rest, b"+", words(short, b"+"))
 
 
 def with_words(mark: bytes, sign: bytes, added: Iterable[str]) -> bytes:
-    """Return the mark with as many of these words as fit, each after the sign."""
-    for word in sorted(added):
-        longer = mark + b" " + sign + word.encode(errors="replace")
-        if len(longer) > MAX_BYTES:
-            break
-        mark = longer
-    return mark
+    """Return the mark with these words, each after the sign."""
+    return b" ".join([mark, *(sign + word.encode(errors="replace") for word in sorted(added))])
 
 
 def words(mark: bytes, sign: bytes) -> frozenset[str]:

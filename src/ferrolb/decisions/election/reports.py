@@ -3,14 +3,14 @@
 | word | meaning |
 |---|---|
 | `+report` | this speaker knows the words below, and elects by them |
-| `+starting` | its Node or service proxy has not been ready since the speaker started |
+| `+starting` | its Node, service proxy or Pod network has not been ready since its start |
 | `+proxy` | a service proxy has its health port open on the node |
-| `+standin` | this speaker answers in the name of nodes whose speakers are absent |
-| `+failback` | this speaker follows `ferrolb.io/failback` |
+| `+noproxy` | it has waited in vain for that port |
+| `~NODE` | the absent speaker of another node had said `+noproxy` |
+| `+pods` | for all it knows, other nodes' Pods have routes besides the default one |
+| `#NUMBER` | its `marks.PROTOCOL`, unless that is 0 |
 | `+place` | it elects each address of a Service, and follows the annotations about placement |
-| `+withholding` | another host has an address that this speaker is elected for |
 | `+kubelet` | the kubelet has its port open on the node |
-| `&SEGMENT,MAC,ADDRESS` | an interface in whose name others may answer, and its own address |
 | `!NAME:SEGMENTS:NETWORKS` | the interface NAME has failed; lists are separated by commas |
 | `@SEGMENT` | a working interface is attached to that segment |
 | `?NODE:NAME:SEGMENTS:NETWORKS` | a failure that the absent speaker of another node had reported |
@@ -21,11 +21,17 @@ from __future__ import annotations
 import zlib
 from dataclasses import dataclass
 from functools import lru_cache
-from ipaddress import ip_address, ip_network
+from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.election.marks import knows_preferences, with_sessions, with_words, words
-from ferrolb.model import Attachment, FailedInterface, Fitness, MacAddress
+from ferrolb.decisions.election.marks import (
+    knows_preferences,
+    protocol_of,
+    with_sessions,
+    with_words,
+    words,
+)
+from ferrolb.model import FailedInterface, Fitness
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -46,12 +52,12 @@ class Report:
     segments: frozenset[str] = frozenset()
     remembered: frozenset[tuple[str, FailedInterface]] = frozenset()
     """Failed interfaces of other nodes, each with the `node_id` of its node."""
-    stands_in: bool = False
-    is_withholding: bool = False
-    knows_failback: bool = False
-    knows_placement: bool = False
+    protocol: int = 0
     has_kubelet: bool = False
-    attachments: tuple[Attachment, ...] = ()
+    has_pod_routes: bool = False
+    forgoes_proxy: bool = False
+    without_proxy: frozenset[str] = frozenset()
+    """The `node_id` of other nodes whose last speaker has said `forgoes_proxy`."""
 
 
 def node_id(name: NodeName) -> str:
@@ -60,15 +66,15 @@ def node_id(name: NodeName) -> str:
 
 
 def with_report(mark: bytes, report: Report, *, sessions: Iterable[str] = ()) -> bytes:
-    """Return the mark with a report and BGP sessions; what matters least is left out first."""
+    """Return the mark with a report and BGP sessions; what matters most comes first."""
     flags = {"report": True, "starting": report.is_starting, "proxy": report.has_proxy}
-    flags |= {"standin": report.stands_in, "kubelet": report.has_kubelet}
-    flags |= {"failback": report.knows_failback, "withholding": report.is_withholding}
-    flags |= {"place": report.knows_placement}
+    flags |= {"place": True, "kubelet": report.has_kubelet}
+    flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
+    mark = with_words(mark, b"#", [str(report.protocol)] if report.protocol else [])
     mark = with_words(mark, b"+", (word for word, is_true in flags.items() if is_true))
     mark = with_sessions(with_words(mark, b"!", map(failure_text, report.failed)), sessions)
     mark = with_words(mark, b"@", report.segments)
-    mark = with_words(mark, b"&", (f"{s},{mac.hex()},{ip}" for s, mac, ip in report.attachments))
+    mark = with_words(mark, b"~", report.without_proxy)
     return with_words(mark, b"?", (f"{n}:{failure_text(one)}" for n, one in report.remembered))
 
 
@@ -85,12 +91,11 @@ def read_report(mark: bytes) -> Report | None:
         failed=tuple(filter(None, map(read_failure, sorted(words(mark, b"!"))))),
         segments=words(mark, b"@"),
         remembered=frozenset((n, one) for n, _, text in others if (one := read_failure(text))),
-        stands_in="standin" in flags,
-        is_withholding="withholding" in flags,
-        knows_failback="failback" in flags,
-        knows_placement="place" in flags,
+        protocol=protocol_of(mark),
         has_kubelet="kubelet" in flags,
-        attachments=tuple(filter(None, map(_read_attachment, sorted(words(mark, b"&"))))),
+        has_pod_routes="pods" in flags,
+        forgoes_proxy="noproxy" in flags,
+        without_proxy=words(mark, b"~"),
     )
 
 
@@ -107,15 +112,19 @@ def fitness_of(marks: Mapping[NodeName, bytes]) -> Fitness:
     would withdraw theirs for a node that is starting.
     """
     reports = reports_of(marks)
-    older = frozenset(marks).difference(n for n, one in reports.items() if one.knows_placement)
+    older = frozenset(name for name, mark in marks.items() if b" +place" not in mark)
     if any(knows_preferences(mark) for name, mark in marks.items() if name not in reports):
         return Fitness(has_earlier_release=True, without_placement=older)
+    # `+failback` is the word of 0.5; the commands meet clusters that run only that release
+    knows_failback = all(b" +failback" in mark for mark in marks.values()) or all(
+        name in reports and reports[name].protocol for name in marks
+    )
     starting = (name for name, one in reports.items() if one.is_starting)
     return Fitness.of(
         starting=starting if len(reports) == len(marks) else (),
         failed={name: one.failed for name, one in reports.items()},
         segments={name: one.segments for name, one in reports.items()},
-        knows_failback=0 < sum(one.knows_failback for one in reports.values()) == len(marks),
+        knows_failback=knows_failback and bool(marks),
         without_placement=older,
     )
 
@@ -137,12 +146,3 @@ def read_failure(text: str) -> FailedInterface | None:
         )
     except ValueError:
         return None
-
-
-def _read_attachment(text: str) -> Attachment | None:
-    try:
-        segment, mac, ip = text.split(",")
-        found = Attachment(segment, MacAddress(bytes.fromhex(mac)), ip_address(ip))
-    except ValueError:
-        return None
-    return found if len(found.mac) == 6 and not found.mac[0] & 1 else None

@@ -1,4 +1,4 @@
-"""Layer-2 failover as one state machine: read `takeover` first.
+"""Decides whether this node answers for a layer-2 address. Read `machine` first.
 
 Pure: events and the time come in; decisions and actions go out. The election is `announce`'s.
 """
@@ -7,49 +7,37 @@ from __future__ import annotations
 
 from ferrolb.decisions.failover.actions import (
     Action,
-    AnswerFor,
-    CheckNode,
+    AnnounceAgain,
+    CheckApi,
     Decide,
-    Listen,
-    Ping,
-    ProbeHeld,
-    ProbeNode,
-    ProbeUnheld,
-    ProbeUnicast,
-    Recover,
-    Repeat,
-    SendTest,
-    TakeBack,
-    Watch,
+    Echo,
+    Mute,
+    NodeSilent,
+    Probe,
+    ReadMarks,
+    Send,
     Withdraw,
 )
-from ferrolb.decisions.failover.placement import settle
-from ferrolb.decisions.failover.split_brain import Rival
-from ferrolb.decisions.failover.standing_in import StandIn
-from ferrolb.decisions.failover.takeover import TRANSITIONS, Event, State, Takeover
+from ferrolb.decisions.failover.machine import Ownership
+from ferrolb.decisions.failover.parts import ForeignHost, StandIn
+from ferrolb.decisions.failover.plan import settle
+from ferrolb.decisions.failover.speakers import Speaker
 
 __all__ = [
-    "TRANSITIONS",
     "Action",
-    "AnswerFor",
-    "CheckNode",
+    "AnnounceAgain",
+    "CheckApi",
     "Decide",
-    "Event",
-    "Listen",
-    "Ping",
-    "ProbeHeld",
-    "ProbeNode",
-    "ProbeUnheld",
-    "ProbeUnicast",
-    "Recover",
-    "Repeat",
-    "Rival",
-    "SendTest",
+    "Echo",
+    "ForeignHost",
+    "Mute",
+    "NodeSilent",
+    "Ownership",
+    "Probe",
+    "ReadMarks",
+    "Send",
+    "Speaker",
     "StandIn",
-    "State",
-    "TakeBack",
-    "Takeover",
-    "Watch",
     "Withdraw",
     "settle",
 ]

@@ -1,4 +1,4 @@
-"""What `Takeover` asks the speaker to do."""
+"""What the machine asks its caller to do."""
 
 from __future__ import annotations
 
@@ -6,139 +6,86 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
-
-    from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName, ServiceKey
-    from ferrolb.protocols.arp_ndp import Path
+    from ferrolb.model import IPAddress, MacAddress, NodeName, ServiceKey
 
 
 @dataclass(frozen=True, slots=True)
 class Decide:
-    """Call `Takeover.decide` for these Services soon; None: for all."""
+    """Call `decide` again for these keys, before any others; None: for all."""
 
-    keys: Collection[ServiceKey] | None
-
-
-@dataclass(frozen=True, slots=True)
-class Listen:
-    """Report the frames of hosts that have these addresses; replaces the earlier ones."""
-
-    addresses: Mapping[IPAddress, InterfaceRule]
-
-
-@dataclass(frozen=True, slots=True)
-class ProbeUnheld:
-    """Probe the segment for an address of `Listen`."""
-
-    ip: IPAddress
-
-
-@dataclass(frozen=True, slots=True)
-class ProbeHeld:
-    """Probe the segment for other hosts with an address that is announced here."""
-
-    ip: IPAddress
-
-
-@dataclass(frozen=True, slots=True)
-class ProbeUnicast:
-    """Probe one host for an address, with a frame that no switch answers in its place."""
-
-    ip: IPAddress
-    mac: MacAddress
-
-
-@dataclass(frozen=True, slots=True)
-class Watch:
-    """Let the failure detector ping these speakers too; replaces the earlier ones."""
-
-    names: frozenset[NodeName]
-
-
-@dataclass(frozen=True, slots=True)
-class Ping:
-    """Ping a speaker of `Watch` at once."""
-
-    name: NodeName
+    keys: tuple[ServiceKey, ...] | None
 
 
 @dataclass(frozen=True, slots=True)
 class Withdraw:
-    """Stop announcing these Services before the next frame is read, and decide them again."""
-
-    keys: Collection[ServiceKey]
-
-
-@dataclass(frozen=True, slots=True)
-class Repeat:
-    """Announce a Service's addresses once more, so that a rival hears of this node."""
+    """Stop answering for a key now, since its next decision may have to wait for thousands."""
 
     key: ServiceKey
-    ips: tuple[IPAddress, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class TakeBack:
-    """Answer for an address no more for a moment, then claim it from its successor."""
+class Mute:
+    """Neither answer nor announce through exactly these interfaces."""
 
+    interfaces: frozenset[str]
+
+
+@dataclass(frozen=True, slots=True)
+class CheckApi:
+    """Speakers disagree, so a view may be old: try the API server, and call `set_api`."""
+
+
+@dataclass(frozen=True, slots=True)
+class ReadMarks:
+    """A speaker has published another mark with its facts."""
+
+
+@dataclass(frozen=True, slots=True)
+class NodeSilent:
+    """For logs and metrics: a node has been silent for the failover time."""
+
+    node: NodeName
+    since: float
+
+
+@dataclass(frozen=True, slots=True)
+class Send:
+    """Send a datagram to a node's speaker, as a user message of the gossip."""
+
+    node: NodeName
+    data: bytes
+
+
+@dataclass(frozen=True, slots=True)
+class Echo:
+    """Send an ICMP echo request to a node."""
+
+    node: NodeName
+    address: IPAddress | None
+    """None: the address of its speaker in the gossip, or else that of its Node."""
+    with_ping: bool
+    """The node has never answered one, so send the gossip's ping as well."""
+
+
+@dataclass(frozen=True, slots=True)
+class Probe:
+    """Ask through an interface who has an address, by ARP or NDP, without claiming it."""
+
+    interface: str
     ip: IPAddress
+    mac: MacAddress | None
+    """The only host to ask, so that no switch answers in its place; None: all."""
+    is_ordinary: bool = False
+    """Ask as a client would, with this node's own address: not every router answers a probe."""
 
 
 @dataclass(frozen=True, slots=True)
-class Recover:
-    """Two nodes have announced the same addresses: tell clients and users which one does now."""
+class AnnounceAgain:
+    """Repeat the gratuitous frames of these addresses: clients may have learned another node."""
 
-    was_replaced: bool
-    """Whether it was this node that the others took for dead."""
-
-
-@dataclass(frozen=True, slots=True)
-class AnswerFor:
-    """Answer for exactly these addresses of a Service in the name of another node."""
-
-    key: ServiceKey
-    ips: tuple[IPAddress, ...]
-    paths: tuple[Path, ...]
-
-
-@dataclass(frozen=True, slots=True)
-class ProbeNode:
-    """Probe another node for its own address, which is one of `Listen`."""
-
-    path: Path
-
-
-@dataclass(frozen=True, slots=True)
-class CheckNode:
-    """Look for reasons to call `Takeover.on_going_down` or `Takeover.on_ended` for a node."""
-
-    name: NodeName
-    has_kubelet: bool
-    has_ended: bool
-    """It is known already that the speaker's process has ended."""
-
-
-@dataclass(frozen=True, slots=True)
-class SendTest:
-    """Send test answers to another speaker."""
-
-    path: Path
+    addresses: tuple[IPAddress, ...]
 
 
 Action: TypeAlias = (
-    AnswerFor
-    | ProbeNode
-    | CheckNode
-    | SendTest
-    | Decide
-    | Listen
-    | ProbeUnheld
-    | ProbeHeld
-    | ProbeUnicast
-    | Watch
-    | Ping
-    | Withdraw
-    | Repeat
-    | TakeBack
-    | Recover
+    Decide | Withdraw | Mute | CheckApi | ReadMarks | NodeSilent | Send | Probe | AnnounceAgain
 )

@@ -6,19 +6,20 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.ipam.allocation import Allocation, Assigned
-from ferrolb.decisions.ipam.choice import choose, pick, why_none, why_not, why_skipped
+from ferrolb.decisions.ipam.choice import choose, pick, why_not, why_skipped
 from ferrolb.decisions.ipam.occupancy import Occupancy
-from ferrolb.decisions.ipam.pools import PoolTable, is_compatible, why_reserved
+from ferrolb.decisions.ipam.pools import Candidates, PoolTable, is_compatible, why_reserved
 from ferrolb.decisions.ipam.refusal import (
     Refused,
     closed_to,
-    family_missing,
+    none_available,
     not_in_config,
-    pool_exhausted,
     refuse,
 )
-from ferrolb.decisions.ipam.rules import Breach, breaches_of, limit_reached, rule_against
+from ferrolb.decisions.ipam.rules import Breach, breaches_of, rule_against
+from ferrolb.decisions.ipam.shortage import with_cause
 from ferrolb.model import (
+    Family,
     IPFamilyPolicy,
     PoolSet,
     PoolVerdict,
@@ -37,6 +38,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.ipam.foreign import ForeignUse, Owner
     from ferrolb.decisions.ipam.occupancy import AddressChange
     from ferrolb.decisions.ipam.pools import PoolUsage
+    from ferrolb.decisions.ipam.space import Avoids
     from ferrolb.model import IPAddress, Pool, PoolName
 
 
@@ -225,9 +227,9 @@ class Allocator:
         )
 
     def adopt_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
-        """As `hold_in_doubt`, unless a Service that does not mean to share holds one of them."""
-        if not any(self._occupancy.is_contested(claim, ip) for ip in ips):
-            self.hold_in_doubt(claim, ips)
+        """As `hold_in_doubt`, without what a Service holds that does not mean to share."""
+        if uncontested := [ip for ip in ips if not self._occupancy.is_contested(claim, ip)]:
+            self.hold_in_doubt(claim, uncontested)
 
     def doubtful(self, ips: Sequence[IPAddress]) -> frozenset[ServiceKey]:
         """Return the Services that hold one of the addresses in doubt."""
@@ -261,6 +263,7 @@ class Allocator:
                 if found is not None:
                     self._record(claim, found.ips, found.pool)
                     return Assigned(ips=found.ips, pool=found.pool, pools=tuple(verdicts))
+        verdicts = [self._with_cause(verdict, claim) for verdict in verdicts]
         verdicts.extend(self._ruled_out(claim))
         return Refused(Reason.NO_SUITABLE_POOL, "no available IPs", tuple(verdicts))
 
@@ -282,13 +285,10 @@ class Allocator:
             return closed
         found = state.find(claim, at_last=True)
         ips = pick(claim, state.find(claim)) or pick(claim, found)
-        if not ips and why_not(claim, state, found).reason is Reason.NAMESPACE_LIMIT:
-            return limit_reached(state.pool, claim)
-        if found.ipv4 is None and found.ipv6 is None:
-            return pool_exhausted(name)
-        if not ips:
-            return family_missing(name, claim.family, why_not(claim, state, found).reason)
-        return self.assign(claim, ips)
+        if ips:
+            return self.assign(claim, ips)
+        verdict = self._with_cause(why_not(claim, state, found), claim)
+        return none_available(verdict, claim.family if any(found) else None)
 
     def allocate_additional(self, claim: Claim) -> Assigned | Refused:
         """Give a Service that holds addresses of one family one of the other."""
@@ -296,17 +296,34 @@ class Allocator:
         return self.allocate_another(claim, other_family(version))
 
     def allocate_another(
-        self, claim: Claim, version: int, *, besides: Sequence[IPAddress] = ()
+        self,
+        claim: Claim,
+        version: int,
+        *,
+        besides: Sequence[IPAddress] = (),
+        avoids: Avoids = lambda _: False,
     ) -> Assigned | Refused:
-        """Give one more address, none of `besides`, from the pool of those that it holds."""
+        """Give one more address from the same pool, skipping `besides` and what it `avoids`."""
         held = self._allocations[claim.key]
         state = self._table.pool_of(held.ips)
         if state is None:
             return not_in_config(held.ips, self._not_holding())
-        extra = state.first(claim, version, at_last=True, besides=(*held.ips, *besides))
-        if extra is None:
-            return why_none(claim, state, version)
-        return self.assign(claim, (*held.ips, extra))
+        skipped = {*held.ips, *besides}
+        extra = state.first(
+            claim, version, at_last=True, avoids=lambda ip: ip in skipped or avoids(ip)
+        )
+        if extra is not None:
+            return self.assign(claim, (*held.ips, extra))
+        if version in state.spaces and (closed := closed_to(state.pool, claim.load_balancer_class)):
+            return closed
+        single = replace(claim, family=Family.IPV4 if version == 4 else Family.IPV6)
+        verdict = self._with_cause(why_not(single, state, Candidates(None, None)), single)
+        return none_available(verdict, single.family)
+
+    def has_other_family(self, claim: Claim, ip: IPAddress) -> bool:
+        """Return whether the pool of this address has one of the other family for the claim."""
+        state = self._table.covering(ip)
+        return bool(state and state.first(claim, other_family(ip.version), at_last=True))
 
     def exchange(self, claim: Claim, ip: IPAddress, *, keeps_pool: bool) -> Assigned | None:
         """Replace one address of a Service by a free one; None if there is none.
@@ -321,7 +338,9 @@ class Allocator:
         held = self._allocations[claim.key]
         self._count(claim.key, held, -1, ips=[ip])  # the new address takes its place in the limit
         found = [
-            one.first(claim, ip.version, besides=held.ips) for one in states if one is not None
+            state.first(claim, ip.version, avoids=held.ips.__contains__)
+            for state in states
+            if state is not None
         ]
         self._count(claim.key, held, +1, ips=[ip])
         given = (self.assign(claim, (*others, free)) for free in found if free is not None)
@@ -387,6 +406,10 @@ class Allocator:
         del self._allocations[key]
         for ip in held.ips:
             self._occupancy.remove(key, ip)
+
+    def _with_cause(self, verdict: PoolVerdict, claim: Claim) -> PoolVerdict:
+        state = self._table.states[verdict.pool]
+        return with_cause(verdict, claim, state=state, occupancy=self._occupancy)
 
     def _not_holding(self) -> tuple[PoolVerdict, ...]:
         held = tuple(

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.ipam.pools import is_compatible
-from ferrolb.decisions.ipam.refusal import Refused, closed_to, family_missing
+from ferrolb.decisions.ipam.refusal import closed_to
 from ferrolb.decisions.ipam.rules import limit_reached
 from ferrolb.model import Family, IPFamilyPolicy, PoolVerdict, Reason
 
@@ -108,18 +108,6 @@ def why_skipped(pool: Pool, claim: Claim) -> PoolVerdict | None:
         return PoolVerdict(pool.name, Reason.NOT_AUTO_ASSIGN, "not for automatic assignment")
     closed = closed_to(pool, claim.load_balancer_class)
     return None if closed is None else closed.pools[0]
-
-
-def why_none(claim: Claim, state: PoolState, version: int) -> Refused:
-    """Return why a pool has no further address of this IP version for the claim."""
-    family = Family.IPV4 if version == 4 else Family.IPV6
-    if version not in state.spaces:
-        return family_missing(state.name, family, Reason.NO_ADDRESS_OF_FAMILY)
-    if (closed := closed_to(state.pool, claim.load_balancer_class)) is not None:
-        return closed
-    if state.at_limit(claim, version) is not None:
-        return limit_reached(state.pool, claim)
-    return family_missing(state.name, family, Reason.NO_FREE_ADDRESS)
 
 
 def _named(families: Iterable[Family]) -> str:

@@ -50,6 +50,11 @@ class Claim:
     takes_several: bool = False
     """It may hold more than one address of a family."""
 
+    @property
+    def versions(self) -> tuple[int, ...]:
+        """The IP versions of its families."""
+        return {Family.IPV4: (4,), Family.IPV6: (6,)}.get(self.family, (4, 6))
+
 
 def claim_of(service: Service) -> Claim:
     """Return what a Service claims."""

@@ -339,7 +339,7 @@ class Occupancy:
 
 
 def _count(holder: _Holder, ip: IPAddress, change: int) -> None:
-    """Count the address as assigned if it is held, or announced for another class."""
+    """Count the address as assigned (held, or announced for another class) or used elsewhere."""
     if holder.place is None or not (holder.is_held or holder.foreign):
         return
     state, space, position = holder.place
@@ -351,6 +351,10 @@ def _count(holder: _Holder, ip: IPAddress, change: int) -> None:
         state.assigned[ip.version] += change
         if space.is_excluded(position):
             state.assigned_excluded[ip.version] += change
+    elif change < 0:
+        state.used_elsewhere.pop(ip, None)
+    elif not space.is_excluded(position):
+        state.used_elsewhere.update((ip, use) for use in holder.foreign if not use.is_last_resort)
 
 
 def _offer(holder: _Holder) -> None:

@@ -8,13 +8,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from ferrolb.decisions.ipam.refusal import closed_to
-from ferrolb.decisions.ipam.space import SATURATED, AddressSpace
-from ferrolb.model import Family, quote, quote_some
+from ferrolb.decisions.ipam.space import SATURATED, AddressSpace, Avoids
+from ferrolb.model import quote, quote_some
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
     from ferrolb.decisions.ipam.claim import Claim
+    from ferrolb.decisions.ipam.foreign import ForeignUse
     from ferrolb.model import IPAddress, Pool, PoolName, PoolSet
 
 
@@ -67,6 +68,8 @@ class PoolState:
         """Distinct addresses in use, by IP version."""
         self.assigned_excluded = {4: 0, 6: 0}
         """Those of them that are excluded."""
+        self.used_elsewhere: dict[IPAddress, ForeignUse] = {}
+        """Addresses that would be free but for a use that we did not assign."""
         self.services = 0
         # with a limit: how many Services hold each address, by namespace and IP version
         self._by_namespace: dict[tuple[str, int], Counter[IPAddress]] = {}
@@ -129,7 +132,7 @@ class PoolState:
         free = {4: usage.available_ipv4, 6: usage.available_ipv6}
         return all(
             min(free[version], self._quota(claim.key.namespace, version)) >= count
-            for version in {Family.IPV4: (4,), Family.IPV6: (6,)}.get(claim.family, (4, 6))
+            for version in claim.versions
         )
 
     def find(self, claim: Claim, *, at_last: bool = False) -> Candidates:
@@ -144,20 +147,20 @@ class PoolState:
         version: int,
         *,
         at_last: bool = False,
-        besides: Iterable[IPAddress] = (),
+        avoids: Avoids | None = None,
     ) -> IPAddress | None:
-        """Return the first address of a family that the claim may be given, other than `besides`.
+        """Return the first address of a family that the claim may be given and is not avoided.
 
         With `at_last` a reserved address, where no other is free.
         """
         space = self.spaces.get(version)
         if space is None or closed_to(self.pool, claim.load_balancer_class) is not None:
             return None
-        skipped = self._positions(besides, version) if besides else ()
         held = self.at_limit(claim, version)
         if held is None:
-            return space.find(claim.terms, at_last=at_last, besides=skipped)
-        return space.find_shared(claim.terms, self._positions(held, version).difference(skipped))
+            return space.find(claim.terms, at_last=at_last, avoids=avoids)
+        suitable = (ip for ip in held if avoids is None or not avoids(ip))
+        return space.find_shared(claim.terms, self._positions(suitable, version))
 
     def _positions(self, ips: Iterable[IPAddress], version: int) -> set[int]:
         positions = (self.position_of(ip) for ip in ips if ip.version == version)

@@ -31,7 +31,7 @@ class Refused:
 
 def refuse(reason: Reason, text: str, pool: PoolName | None = None, *, cause: str = "") -> Refused:
     """Refuse for a reason that lies in one pool, or in none."""
-    verdicts = () if pool is None else (PoolVerdict(pool, reason, text),)
+    verdicts = () if pool is None else (PoolVerdict(pool, reason, text, cause),)
     return Refused(reason, text, verdicts, cause)
 
 
@@ -43,26 +43,24 @@ def not_in_config(
     return Refused(Reason.NOT_IN_POOL, f"{named} is not allowed in config", pools, cause)
 
 
-def pool_exhausted(pool: PoolName) -> Refused:
-    """Refuse because a named pool has no address of any family left."""
-    return refuse(Reason.NO_FREE_ADDRESS, f"no available IPs in pool {pool}", pool)
-
-
-def family_missing(pool: PoolName, family: Family, reason: Reason) -> Refused:
-    """Refuse because a named pool cannot serve this family now."""
-    cause = ""
-    if reason is Reason.NO_ADDRESS_OF_FAMILY:
+def none_available(verdict: PoolVerdict, family: Family | None) -> Refused:
+    """Refuse because one pool has no address of this family, or with None of any family."""
+    if verdict.reason is Reason.NAMESPACE_LIMIT:
+        return Refused(verdict.reason, verdict.text, (verdict,), verdict.cause)
+    cause = verdict.cause
+    if verdict.reason is Reason.NO_ADDRESS_OF_FAMILY:
         cause = "the pool needs a range for each of the Service's ipFamilies; add the missing one"
-    text = f"no available IPs in pool {pool} for {family} IPFamily"
-    return refuse(reason, text, pool, cause=cause)
+    text = f"no available IPs in pool {verdict.pool}"
+    text += "" if family is None else f" for {family} IPFamily"
+    return refuse(verdict.reason, text, verdict.pool, cause=cause)
 
 
 def closed_to(pool: Pool, load_balancer_class: str) -> Refused | None:
     """Return why the pool gives nothing at all to a Service of this class."""
     rules, name = pool.rules, pool.name
-    if rules.unreadable:
+    if rules.unreadable_bans:
         text = f"pool {name} assigns nothing while an annotation cannot be read"
-        cause = f"correct {' and '.join(sorted(rules.unreadable))}; the pool's events say how"
+        cause = f"correct {' and '.join(sorted(rules.unreadable_bans))}; the pool's events say how"
         return refuse(Reason.RULE_UNREADABLE, text, name, cause=cause)
     if rules.is_retired:
         cause = f"use another pool, or remove its annotation {PoolRule.RETIRED}"

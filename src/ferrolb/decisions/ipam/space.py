@@ -6,15 +6,18 @@ import ipaddress
 from bisect import bisect_left, bisect_right, insort
 from itertools import accumulate
 from math import inf
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ferrolb.decisions.ipam.runs import Runs
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
     from ferrolb.decisions.ipam.claim import Terms
     from ferrolb.model import IPAddress, IPNetwork, Port
+
+Avoids: TypeAlias = "Callable[[IPAddress], bool]"
+"""Says which addresses a search must skip."""
 
 SATURATED: Final = 2**63 - 1
 """What a counter shows that would not fit a signed 64-bit number."""
@@ -79,21 +82,41 @@ class AddressSpace:
         return position in self._excluded
 
     def find(
-        self, terms: Terms, *, at_last: bool = False, besides: Collection[int] = ()
+        self, terms: Terms, *, at_last: bool = False, avoids: Avoids | None = None
     ) -> IPAddress | None:
         """Return the first address that is free, or that is shared on the same terms.
 
-        With `at_last` a reserved one where there is none. The positions `besides` are skipped.
+        With `at_last` a reserved one where there is none. What it `avoids` is skipped.
         """
+
+        def suits(position: int) -> bool:
+            return avoids is None or not avoids(self._address_at(position))
+
         best = self._taken.first_gap()
-        while best in besides:
+        while best < self._size and not suits(best):
             best = self._taken.first_gap(best + 1)
         if terms.sharing:
             for positions in self._joinable(terms):
-                best = min(best, next((one for one in positions if one not in besides), best))
+                best = min(best, next(filter(suits, positions), best))
         if best >= self._size and at_last:
-            best = next((one for _, one in self._reserved if one not in besides), best)
+            best = next((position for _, position in self._reserved if suits(position)), best)
         return self._address_at(best) if best < self._size else None
+
+    @property
+    def has_exclusions(self) -> bool:
+        """Whether any of its addresses is excluded."""
+        return bool(self._excluded)
+
+    def meant_for_sharing(self, key: str) -> Iterator[IPAddress]:
+        """Yield addresses that a Service with this sharing key probably expects to share.
+
+        They have the same key, or are the only address and one side has a key.
+        """
+        if self.capacity == 1 and (key or self._shared):
+            yield self._address_at(self._excluded.first_gap())
+        elif key:
+            for group in sorted(group for group in self._shared if group[0] == key):
+                yield self._address_at(min(some[0] for some in self._shared[group].values()))
 
     def find_shared(self, terms: Terms, among: Collection[int]) -> IPAddress | None:
         """Return the first of these positions that is shared on the same terms."""

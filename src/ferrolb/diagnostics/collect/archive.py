@@ -63,6 +63,8 @@ class Index(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     objects: list[str]
     logs: list[str]
     missing_logs: list[str]
+    last_errors: dict[str, str] = {}
+    """By Pod, the error that an answer would have quoted from its log at that time."""
 
 
 class _Format(msgspec.Struct):

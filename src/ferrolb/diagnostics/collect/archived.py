@@ -45,6 +45,7 @@ class ArchiveSource:
 
     def __init__(self, archive: Archive) -> None:
         self.time: Final = archive.index.time
+        self.last_errors: Final = archive.index.last_errors
         self._lists = archive.index.lists
         self._objects: dict[str, list[_Stored]] = {}
         self._damage: dict[str, str] = {}

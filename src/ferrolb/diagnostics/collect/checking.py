@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.collect import resources
+from ferrolb.diagnostics.collect.connecting import connect_to_each
 from ferrolb.diagnostics.collect.last_errors import read_last_errors
 from ferrolb.diagnostics.collect.source import Query
 from ferrolb.diagnostics.explain import (
+    Census,
     Finding,
     Kind,
     cluster_preflight,
@@ -20,10 +22,13 @@ from ferrolb.diagnostics.snapshot import Decisions
 from ferrolb.platform import kube
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Callable, Collection, Iterable
 
     from ferrolb.diagnostics.collect.reading import Survey
     from ferrolb.diagnostics.report import Answer
+
+_MAX_LOGS: Final = 3
+"""Logs that one answer reads; more Pods usually have the same error."""
 
 
 async def ask_preflight(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
@@ -60,13 +65,21 @@ async def read_missing_causes(survey: Survey, findings: Iterable[Finding] = ()) 
         pods[:0] = [
             pod for node, pod in installation.speakers.items() if node in found.names(Kind.NODE)
         ]
-    errors = await read_last_errors(survey.client, pods) if survey.client else {}
+    first = list({pod.name: pod for pod in pods}.values())[:_MAX_LOGS]
+    known = await read_last_errors(survey.client, first) if survey.client else survey.saved_errors
+    errors = {pod.name: known[pod.name] for pod in first if pod.name in known}
     survey.add_logged(errors)
     return bool(errors)
 
 
-async def ask_status(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
-    """Summarize the installation."""
+async def ask_status(
+    survey: Survey,
+    *,
+    ignore: Collection[str] = (),
+    connects: bool = False,
+    progress: Callable[[int, int], None] = lambda *_: None,
+) -> Answer:
+    """Summarize the installation. If it `connects`, `progress` gets attempts finished and all."""
     await _read_services(survey)
     if explains := needs_explanations(Decisions(survey.snapshot())):
         await survey.read_endpoints()
@@ -75,7 +88,9 @@ async def ask_status(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
     decisions = Decisions(replace(survey.snapshot(), has_all_services=False))
     if explains or decisions.view.pools.pools.keys() - decisions.assigner.counters.keys():
         decisions = Decisions(survey.snapshot())
-    return cluster_status(decisions, ignore=ignore)
+    census = Census(decisions)
+    connections = await connect_to_each(census.reachable(), progress) if connects else None
+    return cluster_status(decisions, ignore=ignore, census=census, connections=connections)
 
 
 async def read_everything(survey: Survey) -> Decisions:

@@ -12,15 +12,45 @@ from ferrolb.decisions.announce import addresses_of
 from ferrolb.diagnostics.explain import Connection
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
 
-    from ferrolb.model import IPAddress, Service
+    from ferrolb.model import IPAddress, Service, ServiceKey
 
 _TIMEOUT_S: Final = 3.0
 """Enough for one lost SYN."""
 
 _MAX_CONNECTIONS: Final = 16
 """A Service may have thousands of ports; trying all would be a port scan."""
+
+AT_ONCE: Final = 64
+"""Connections that `status` has open together; macOS allows a process 256 files."""
+
+
+async def connect_to_each(
+    services: Iterable[Service], progress: Callable[[int, int], None]
+) -> dict[ServiceKey, Connection]:
+    """Try the first TCP port of each Service, at the first address to which there is a route.
+
+    `progress` gets the number of finished attempts and of all, at the start and after each.
+    """
+    targets = {
+        service.key: (ips, ports[0])
+        for service in services
+        if (ips := addresses_of(service))
+        and (ports := [port.port for port in service.ports if port.protocol == "TCP"])
+    }
+    waiting = iter(targets.items())
+    results: dict[ServiceKey, Connection] = {}
+
+    async def work() -> None:
+        for key, (ips, port) in waiting:
+            routed = next((ip for ip in ips if _source_for(ip, port)), ips[0])
+            results[key] = await _connect(routed, port)
+            progress(len(results), len(targets))
+
+    progress(0, len(targets))
+    await asyncio.gather(*(work() for _ in range(AT_ONCE)))
+    return {key: results[key] for key in targets}
 
 
 async def connect_to(services: Iterable[Service]) -> list[Connection]:

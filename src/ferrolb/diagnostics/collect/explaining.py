@@ -25,6 +25,7 @@ from ferrolb.diagnostics.collect.spelling import did_you_mean
 from ferrolb.diagnostics.explain import (
     Connection,
     Examination,
+    depends_on_summary,
     diagnose,
     explain_address,
     explain_node,
@@ -202,4 +203,8 @@ class Explainer:
                 )
             ),
         )
+        if any(depends_on_summary(self._decisions(), service) for service in services):
+            await survey.read_services()
+            if survey.snapshot().has_all_services:
+                await survey.read_endpoints()
         return await connect_to(services) if self._connects else []

@@ -18,11 +18,11 @@ from ferrolb.diagnostics.collect import resources
 from ferrolb.diagnostics.collect.api import ApiSource
 from ferrolb.diagnostics.collect.archive import INDEX, MAX_LOG_BYTES, Index, Listed
 from ferrolb.diagnostics.collect.archived import file_of
+from ferrolb.diagnostics.collect.last_errors import read_last_errors
 from ferrolb.diagnostics.collect.pod_logs import AT_ONCE, describe_failures, read_log
 from ferrolb.diagnostics.collect.reading import Survey
-from ferrolb.diagnostics.collect.redaction import redact, redact_line
+from ferrolb.diagnostics.collect.redaction import Redactor, program_in, redact_line
 from ferrolb.diagnostics.collect.source import Query, SurveyError
-from ferrolb.diagnostics.snapshot import read_program_pod
 from ferrolb.model import object_at, text_at
 from ferrolb.platform import kube
 
@@ -83,6 +83,7 @@ async def gather(
         objects=objects.files,
         logs=sorted(logs.files),
         missing_logs=describe_failures(logs.failures),
+        last_errors=logs.last_errors,
     )
     packed.writestr(INDEX, msgspec.json.format(msgspec.json.encode(index), indent=1))
     return Gathered(
@@ -111,6 +112,7 @@ class _Objects:
         self._packed = packed
         self._namespace = namespace
         self._selectors: dict[str, list[JsonObject]] = {}
+        self._redactor = Redactor()
         self.lists: list[Listed] = []
         self.files: list[str] = []
         self.count = 0
@@ -119,8 +121,8 @@ class _Objects:
         own = Query(namespace=self._namespace)
         await self._add(kube.SERVICES, _ALL, keep=self._note_selector)
         tenants = [Query(namespace=one) for one in sorted(self._selectors)]
-        await self._add(kube.PODS, *resources.PROGRAMS, *tenants, keep=self._is_relevant_pod)
         await self._add(resources.NETWORK_POLICIES, *tenants)
+        await self._add(kube.PODS, *resources.PROGRAMS, *tenants, keep=self._is_relevant_pod)
         for resource in resources.OF_CLUSTER:
             await self._add(resource, _ALL)
         for resource in resources.OF_INSTALLATION:
@@ -147,9 +149,7 @@ class _Objects:
     def _is_relevant_pod(self, pod: JsonObject) -> bool:
         labels = object_at(pod, "metadata", "labels").items()
         selectors = self._selectors.get(text_at(pod, "metadata", "namespace"), ())
-        return any(one.items() <= labels for one in selectors) or bool(
-            read_program_pod(pod, is_running=True)
-        )
+        return any(one.items() <= labels for one in selectors) or bool(program_in(pod))
 
     async def _add(
         self,
@@ -163,11 +163,11 @@ class _Objects:
         with self._packed.open(file_of(resource), "w", force_zip64=True) as file:
             for query in queries:
                 for item in await self._read(resource, query):
-                    obj = head | kube.decode_raw(item).content
+                    obj = head | object_at(msgspec.json.decode(item))
                     key = text_at(obj, "metadata", "namespace"), text_at(obj, "metadata", "name")
                     if key not in seen and keep(obj):
                         seen.add(key)
-                        file.write(msgspec.json.encode(redact(obj)) + b"\n")
+                        file.write(msgspec.json.encode(self._redactor.redact(obj)) + b"\n")
         self.count += len(seen)
 
     async def _read(self, resource: kube.Resource, query: Query) -> list[msgspec.Raw]:
@@ -205,12 +205,15 @@ class _Logs:
         self._turn = asyncio.Semaphore(AT_ONCE)
         self.files: list[str] = []
         self.failures: dict[str, str] = {}
+        self.last_errors: dict[str, str] = {}
 
     async def add(self, pod: ProgramPod) -> None:
         async with self._turn:
             await self._copy(pod, f"logs/{pod.name}.log")
             if pod.restarts:
                 await self._copy(pod, f"logs/{pod.name}.previous.log", previous="true")
+            for name, error in (await read_last_errors(self._client, [pod])).items():
+                self.last_errors[name] = redact_line(error)
 
     async def _copy(self, pod: ProgramPod, name: str, **params: str) -> None:
         with tempfile.TemporaryFile(dir=self._scratch) as file:

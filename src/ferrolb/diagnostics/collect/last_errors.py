@@ -16,9 +16,6 @@ if TYPE_CHECKING:
 
     from ferrolb.diagnostics.snapshot import ProgramPod
 
-_MAX_PODS: Final = 3
-"""Logs that one answer reads; more Pods usually have the same error."""
-
 _PATIENCE_S: Final = 1.5
 """For all logs together. The API server would wait 30 s for a dead node."""
 
@@ -50,10 +47,9 @@ async def read_last_errors(client: ApiClient, pods: Iterable[ProgramPod]) -> dic
                     if error := error_in(line, has_ended=not pod.is_running):
                         found[pod.name] = error
 
-    some = list({pod.name: pod for pod in pods}.values())[:_MAX_PODS]
     with suppress(TimeoutError):
         async with asyncio.timeout(_PATIENCE_S):
-            await asyncio.gather(*map(read, some))
+            await asyncio.gather(*map(read, pods))
     return found
 
 

@@ -14,6 +14,7 @@ import msgspec
 from typing_extensions import override
 
 from ferrolb.diagnostics.collect.api import ApiSource, selector_of
+from ferrolb.diagnostics.collect.resources import DAEMON_SETS
 from ferrolb.diagnostics.collect.source import Listing, SurveyError
 from ferrolb.platform.kube import LEASES, ApiError, ForbiddenError, WatchOptions
 
@@ -28,7 +29,7 @@ _PAUSE_S: Final = 1.0
 """Before a watch is resumed, in case a proxy ends each one at once."""
 
 _ABSENT_S: Final = 60.0
-"""How long a kind counts as undefined or forbidden; there is nothing to watch then."""
+"""How long a list is used that cannot be watched, as when its kind is undefined or forbidden."""
 
 
 class _Meta(msgspec.Struct):
@@ -87,7 +88,7 @@ class LiveSource(ApiSource):
     def _keep(
         self, resource: Resource, query: Query, listing: Listing
     ) -> tuple[_Objects | Listing, asyncio.Task[None]]:
-        if not listing.version:
+        if not listing.version or resource == DAEMON_SETS:  # the role for people only lists those
             return listing, asyncio.create_task(asyncio.sleep(_ABSENT_S))
         objects: _Objects = {}
         for item in listing.items:

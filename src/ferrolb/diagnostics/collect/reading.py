@@ -63,6 +63,8 @@ class Survey:
         self._undefined: set[str] = set()
         self.client = source.client if isinstance(source, ApiSource) else None
         self._gathered = source.time if isinstance(source, ArchiveSource) else None
+        self.saved_errors = source.last_errors if isinstance(source, ArchiveSource) else {}
+        """By Pod, the last error in its log when the archive was written."""
         self._is_whole = not isinstance(source, FileSource)
         if isinstance(source, FileSource) and source.skipped:
             self._unread["files"] = source.skipped[0].removesuffix(".")
@@ -129,6 +131,19 @@ class Survey:
             namespaces={
                 Namespace(one.metadata.name): one.metadata.labels or {} for one in namespaces
             },
+        )
+        lacks_speakers = await self._lacks_speaker_workload()
+        self._snapshot = replace(self._snapshot, lacks_speaker_workload=lacks_speakers)
+
+    async def _lacks_speaker_workload(self) -> bool:
+        installation = self._snapshot.installation
+        if installation.speakers or not installation.controllers:
+            return False
+        own = Query(namespace=installation.namespace)
+        listing = await self._source.read(resources.DAEMON_SETS, own)
+        return not listing.failure and not any(
+            read_program_pod(object_at(daemon_set, "spec", "template"), is_running=False)
+            for daemon_set in self._decode(resources.DAEMON_SETS, listing, _decode_object)
         )
 
     async def read_programs(self) -> list[ProgramPod]:

@@ -1,157 +1,130 @@
-"""Takes secrets out of objects and log lines before they leave the cluster.
-
-Where a value is free text of another product, it is kept only if it is known to be harmless.
-"""
+"""Reduces objects to their `kept_fields`, and takes passwords out of log lines."""
 
 from __future__ import annotations
 
 import json
 import re
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import array_at, object_at, text_at
+from ferrolb.decisions.assign import meant_annotation
+from ferrolb.diagnostics.collect import kept_fields
+from ferrolb.diagnostics.collect.intent import PLANNED
+from ferrolb.diagnostics.collect.kept_fields import REMOVED, only, own_message
+from ferrolb.diagnostics.snapshot import read_program_pod
+from ferrolb.model import (
+    ANNOTATION_PREFIXES,
+    SOURCE_RANGES_ANNOTATION,
+    array_at,
+    object_at,
+    text_at,
+)
+from ferrolb.platform.kube import LIKE_OUR_ANNOTATIONS
 
 if TYPE_CHECKING:
-    from ferrolb.model import Json, JsonObject
-
-REMOVED: Final = "(removed)"
+    from ferrolb.diagnostics.snapshot import ProgramPod
+    from ferrolb.model import JsonObject
 
 _LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 
-_OURS: Final = re.compile("metallb|ferrolb", re.IGNORECASE)
-
-_SECRET_NAME: Final = re.compile(
-    r"passw|token|credential|(?:secret|key|pass|auth)(?:$|[-_.]?data)", re.IGNORECASE
-)
-"""Of a variable, flag or annotation. `ML_SECRET_KEY_PATH` and `secret-name` only refer to one."""
-
-_SECRET_TEXT: Final = re.compile(r"token|passw|secret|key-data|private key", re.IGNORECASE)
-
-_LOGIN: Final = re.compile(r"://[^/@\s]*@")
-
-_PASSWORD: Final = re.compile(
-    r"""(?:password|secret-?key)[\\"']*\s*[:=]|neighbor \S+ password """, re.IGNORECASE
-)
-"""What comes before a password in JSON, YAML, a dump of a Go value, or FRR's configuration."""
-
 _OWN_LINE: Final = re.compile(r'"caller": ?"\w+\.py:')
 
-_KNOWN_ANNOTATION: Final = re.compile(
-    r"(?:metallb\.io|metallb\.universe\.tf|ferrolb\.io|deployment\.kubernetes\.io|meta\.helm\.sh)/"
-)
+_OWN_SOURCES: Final = frozenset({"metallb-controller", "metallb-speaker"})
 
-_PLAIN_VALUE: Final = re.compile(r"[\w .,:/-]{0,128}")
-"""Names and addresses. Tools that copy a whole object into an annotation need more."""
-
-_HARMLESS_VARIABLE: Final = re.compile(r"(?:METALLB|FERROLB)_\w+|\w+_IMAGE")
-
-_FLAG: Final = re.compile(r"--?[a-zA-Z][a-z0-9-]*")
-
-_FOREIGN_FLAG: Final = re.compile(r"--[a-z][a-z0-9-]*|-bird-ready")
-"""After a single dash the value may follow, as in `-pabc`. `preflight` looks for Calico's."""
-
-_SWITCHES: Final = frozenset({"", "true", "false"})
-
-_SECRET_FIELDS: Final = frozenset({"password", "rawConfig", "httpHeaders"})
+_SELECTABLE: Final = frozenset({"Service", "Node", "Namespace", *kept_fields.OWN_KINDS})
+"""Kinds that keep all labels: a file for `plan` may select by any of them."""
 
 
-def redact(obj: JsonObject) -> JsonObject:
-    """Return a copy without secrets. The object must name its kind."""
-    kind = text_at(obj, "kind")
-    clean = object_at(_redacted(obj, kind=kind))
-    if kind != "Service":  # there they tell who wrote the status
-        object_at(clean, "metadata").pop("managedFields", None)
-    if kind == "ConfigMap":
-        clean.pop("binaryData", None)
-        clean["data"] = {
-            name: REMOVED if _is_secret_file(name, text_at(text)) else text
-            for name, text in object_at(obj, "data").items()
-        }
-    for hook in array_at(clean, "webhooks"):
-        if url := text_at(hook, "clientConfig", "url"):
-            object_at(hook, "clientConfig")["url"] = _LOGIN.sub("://", url).partition("?")[0]
-    return clean
+class Redactor:
+    """Reduces the objects of one cluster.
+
+    Give it Services and NetworkPolicies before Pods, which keep the labels that those select by.
+    Give it events last: they keep their message if they are about controller or speakers.
+    """
+
+    def __init__(self) -> None:
+        self._labels = {"kubernetes.io/service-name", "olm.owner"}
+        self._containers: dict[tuple[str, ...], str] = {}  # by own Pod or workload
+
+    def redact(self, obj: JsonObject) -> JsonObject:
+        """Return what the commands read of an object, which must name its kind."""
+        kind, program = text_at(obj, "kind"), program_in(obj)
+        self._note_selectors(obj)
+        if program:
+            self._containers[_identity(kind, object_at(obj, "metadata"))] = program.container
+            keep = kept_fields.of_program(program.container)
+        else:
+            keep = kept_fields.BY_KIND.get(kind, only())
+        kept = object_at(only("apiVersion kind")(obj))
+        kept["metadata"] = self._metadata(obj, is_program=program is not None)
+        kept |= object_at(keep(obj))
+        if kind == "Event" and self._is_own_event(obj):
+            kept["message"] = own_message(obj.get("message"))
+        return kept
+
+    def _note_selectors(self, obj: JsonObject) -> None:
+        if obj.get("kind") == "Service":
+            self._labels.update(object_at(obj, "spec", "selector"))
+        selector = object_at(obj, "spec", "podSelector")
+        self._labels.update(object_at(selector, "matchLabels"))
+        self._labels.update(text_at(term, "key") for term in array_at(selector, "matchExpressions"))
+
+    def _metadata(self, obj: JsonObject, *, is_program: bool) -> JsonObject:
+        kind, metadata = text_at(obj, "kind"), object_at(obj, "metadata")
+        kept, written = object_at(kept_fields.METADATA(metadata)), metadata.get("annotations")
+        if "labels" in metadata:
+            kept["labels"] = {
+                name: value
+                for name, value in object_at(metadata, "labels").items()
+                if is_program or kind in _SELECTABLE or name in self._labels
+            }
+        annotations = _annotations_for_us(obj)
+        if is_program:
+            annotations |= object_at(kept_fields.WORKLOAD_ANNOTATIONS(written))
+        if kind in PLANNED:  # `plan` merges with it, as kubectl does
+            with suppress(ValueError, RecursionError):
+                applied = object_at(json.loads(text_at(written, _LAST_APPLIED)))
+                annotations[_LAST_APPLIED] = json.dumps(self.redact(applied | {"kind": kind}))
+        if annotations:
+            kept["annotations"] = annotations
+        if kind == "Service" and "managedFields" in metadata:
+            kept["managedFields"] = kept_fields.STATUS_WRITERS(metadata["managedFields"])
+        return kept
+
+    def _is_own_event(self, event: JsonObject) -> bool:
+        """Return whether controller or speaker sent an event, or are what it is about."""
+        source = text_at(event, "source", "component") or text_at(event, "reportingComponent")
+        about = object_at(event, "involvedObject")
+        container = self._containers.get(_identity(text_at(about, "kind"), about))
+        if text_at(about, "kind") == "DaemonSet" and text_at(about, "name").endswith("speaker"):
+            return True  # as `preflight` recognizes it, also without the right to list DaemonSets
+        return source in _OWN_SOURCES or (
+            container is not None
+            and text_at(about, "fieldPath") in {"", f"spec.containers{{{container}}}"}
+        )
 
 
 def redact_line(line: str) -> str:
     """Return a line of a log. FerroLB's own have no secrets; other programs dump their input."""
-    return line if _OWN_LINE.search(line) else _cut(line)
+    return line if _OWN_LINE.search(line) else own_message(line)
 
 
-def _cut(text: str) -> str:
-    found = _PASSWORD.search(text)
-    return text[: found.end()] + REMOVED if found else text
+def program_in(obj: JsonObject) -> ProgramPod | None:
+    """Return the controller or speaker that a Pod runs, or a workload or one of its revisions."""
+    template = object_at(obj.get("data", obj), "spec", "template")
+    return read_program_pod(obj if obj.get("kind") == "Pod" else template, is_running=True)
 
 
-def _is_secret_file(name: str, text: str) -> bool:
-    return bool(_SECRET_TEXT.search(text) or (name == "extras" and text.strip()))
+def _identity(kind: str, names: JsonObject) -> tuple[str, ...]:
+    return kind, text_at(names, "namespace"), text_at(names, "name")
 
 
-def _redacted(value: Json, *, kind: str) -> Json:
-    if isinstance(value, list):
-        return [_redacted(one, kind=kind) for one in value]
-    if not isinstance(value, dict):
-        return value
-    is_ours = bool(_OURS.search(text_at(value, "image")))
-    return {name: _field(name, one, kind=kind, is_ours=is_ours) for name, one in value.items()}
-
-
-def _field(name: str, value: Json, *, kind: str, is_ours: bool) -> Json:
-    """Return one field, at any depth. `is_ours` is true in a container of the load balancer."""
-    match name, value:
-        case _ if value and name in _SECRET_FIELDS:
-            value = [] if isinstance(value, list) else REMOVED
-        case "annotations", dict():
-            value = {key: _annotation(key, text_at(one), kind) for key, one in value.items()}
-        case "env", list():
-            value = [_variable(object_at(one)) for one in value]
-        case (("command" | "args"), list()):
-            words = [text_at(one) for one in value]
-            value = _own_words(words) if is_ours else [*map(_foreign_word, words)]
-        case "message", str() if kind in {"Event", "Pod"}:
-            value = _cut(value)
-        case _:
-            value = _redacted(value, kind=kind)
-    return value
-
-
-def _annotation(key: str, text: str, kind: str) -> str:
-    if key == _LAST_APPLIED:  # `plan` merges with it, as kubectl does
-        try:
-            return json.dumps(redact({**object_at(json.loads(text)), "kind": kind}))
-        except (ValueError, RecursionError):
-            return REMOVED
-    # on a Service, a misspelt annotation or that of another load balancer may be the cause
-    is_plain = kind == "Service" and _PLAIN_VALUE.fullmatch(text) and not _SECRET_NAME.search(key)
-    return text if is_plain or _KNOWN_ANNOTATION.match(key) else REMOVED
-
-
-def _variable(variable: JsonObject) -> JsonObject:
-    name, text = text_at(variable, "name"), text_at(variable, "value")
-    is_harmless = text in _SWITCHES or (
-        _HARMLESS_VARIABLE.fullmatch(name)
-        and not (_SECRET_NAME.search(name) or _LOGIN.search(text))
-    )
-    return variable if is_harmless else {**variable, "value": REMOVED}
-
-
-def _own_words(words: list[str]) -> list[Json]:
-    """Keep all but the values of flags such as `--ml-secret-key`, and scripts."""
-    clean: list[Json] = []
-    for before, word in zip(["", *words], words, strict=False):
-        name, equals, _ = word.partition("=")
-        if _FLAG.fullmatch(before) and _SECRET_NAME.search(before):
-            clean.append(REMOVED)
-        elif (equals and _SECRET_NAME.search(name)) or _LOGIN.search(word) or " " in word:
-            clean.append(f"{name}={REMOVED}" if _FLAG.fullmatch(name) else REMOVED)
-        else:
-            clean.append(word)
-    return clean
-
-
-def _foreign_word(word: str) -> str:
-    """Keep only the names of flags, and whether they are switched on."""
-    name, _, text = word.partition("=")
-    if not _FOREIGN_FLAG.fullmatch(name):
-        return REMOVED
-    return word if text in _SWITCHES else f"{name}={REMOVED}"
+def _annotations_for_us(obj: JsonObject) -> JsonObject:
+    """Return our annotations and their misspellings; of others that mention us, only the name."""
+    kept: JsonObject = {}
+    for name, value in object_at(obj, "metadata", "annotations").items():
+        if name.lower().startswith((*ANNOTATION_PREFIXES, "ferrolb.io/", SOURCE_RANGES_ANNOTATION)):
+            kept[name] = value
+        elif LIKE_OUR_ANNOTATIONS.search(name):
+            kept[name] = value if meant_annotation(name) else REMOVED
+    return kept

@@ -22,6 +22,7 @@ from ferrolb.model import (
     array_at,
     family_of,
     object_at,
+    parse_address,
 )
 
 if TYPE_CHECKING:
@@ -55,7 +56,23 @@ def find_rule(
     """Return the rule by which MetalLB gives `theirs` to the Service, and FerroLB does not."""
     if _has_own_annotation(state, service, pools=(ours.pool, pool_of(state, theirs))):
         return Rule.OWN_ANNOTATION
-    return _metallb_rule(state, service, ours=ours, theirs=theirs)
+    return _metallb_rule(state, service, ours=ours, theirs=theirs) or _dual_stack_rule(
+        service, ours=ours, theirs=theirs
+    )
+
+
+def _dual_stack_rule(
+    service: Service, *, ours: Verdict, theirs: frozenset[IPAddress]
+) -> Rule | None:
+    held, given = addresses_shown(service), frozenset(ours.addresses)
+    named = service.load_balancer_ip or service.annotation(Annotation.LOAD_BALANCER_IPS)
+    is_dual = len(service.cluster_ips) == 2
+    if not theirs and is_dual and parse_address(named.strip()) in given:
+        prefers = service.ip_family_policy is IPFamilyPolicy.PREFER_DUAL_STACK
+        if prefers or held & given:
+            return Rule.ONE_REQUESTED if prefers else Rule.KEPT_IN_PART
+    is_partial = held != given or ours.shortfall is not None
+    return Rule.KEPT_IN_PART if is_partial and (held & given) - theirs else None
 
 
 def _has_own_annotation(

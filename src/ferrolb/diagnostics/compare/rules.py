@@ -22,6 +22,8 @@ class Rule(Enum):
     NO_NAMESPACE = _ADDRESSES, "`namespaceSelectors` that match nothing admit every namespace"
     SINGLE_STACK = _ADDRESSES, "a Service that becomes single-stack is assigned anew"
     SECOND_FAMILY = _ADDRESSES, "`PreferDualStack` with one cluster IP can get two addresses"
+    ONE_REQUESTED = _ADDRESSES, "`PreferDualStack` with one requested address stays pending"
+    KEPT_IN_PART = _ADDRESSES, "a Service whose addresses no longer fit as a whole loses all"
     BAD_REQUEST = _ADDRESSES, "a Service that requests another pool and an invalid address"
     OWN_ANNOTATION = _ADDRESSES, "the annotations `ferrolb.io/…` of Services and pools are ignored"
     INVALID_OBJECT = "configuration", "one invalid object stops the whole configuration"

@@ -30,6 +30,7 @@ from ferrolb.diagnostics.explain.status import (
     current_findings,
     needs_explanations,
 )
+from ferrolb.diagnostics.explain.summaries import depends_on_summary
 
 __all__ = [
     "CATALOGUE",
@@ -49,6 +50,7 @@ __all__ = [
     "cluster_status",
     "controller_problem",
     "current_findings",
+    "depends_on_summary",
     "diagnose",
     "explain_address",
     "explain_node",

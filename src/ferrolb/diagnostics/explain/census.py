@@ -52,6 +52,7 @@ class Census:
 
     def __init__(self, decisions: Decisions) -> None:
         self.examination = Examination(decisions)
+        self._only_assigns = decisions.only_assigns
         self._snapshot = snapshot = decisions.snapshot
         nodes = {
             node
@@ -68,7 +69,8 @@ class Census:
         handled = [
             one
             for one in snapshot.services.values()
-            if one.is_load_balancer and decisions.view.announces(one)
+            if one.is_load_balancer
+            and (decisions.view.announces(one) or one.key in decisions.refused_guests)
         ]
         self.other_class = sum(one.is_load_balancer for one in snapshot.services.values()) - len(
             handled
@@ -83,10 +85,11 @@ class Census:
     def suspects(self) -> list[Service]:
         """Return the Services that need an explanation."""
         services, is_small = self._snapshot.services, len(self.states) <= MAX_EXPLAINED
+        expected = State.UNKNOWN if self._only_assigns else State.SERVED
         keys = (
             key
             for key, state in self.states.items()
-            if is_small or state is not State.SERVED or self._is_claimed(services[key])
+            if is_small or state is not expected or self._is_claimed(services[key])
         )
         return [services[key] for key in sorted(keys)]
 
@@ -116,6 +119,12 @@ class Census:
         if left_out:
             findings.append(of_answers.NOT_EXAMINED(services=count_of(left_out, "more Service")))
         return findings
+
+    def reachable(self) -> list[Service]:
+        """Return the Services that should answer: they are announced, or that is not known."""
+        self.examine()
+        keys = (key for key, state in self.states.items() if state in {State.SERVED, State.UNKNOWN})
+        return [self._snapshot.services[key] for key in sorted(keys)]
 
     def counts(self) -> Counter[State]:
         """Return the number of Services in each state."""
@@ -159,7 +168,7 @@ class Census:
         has_reports = {"ServiceL2Status", "ServiceBGPStatus"}.isdisjoint(
             (*snapshot.unread, *snapshot.undefined)
         )
-        return State.SILENT if has_reports else State.UNKNOWN
+        return State.SILENT if has_reports and not self._only_assigns else State.UNKNOWN
 
     def _explained_state(self, service: Service, found: Diagnosis) -> State:
         problem = found.problem

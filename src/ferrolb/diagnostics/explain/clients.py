@@ -50,6 +50,12 @@ def about_clients(
     yield from _about_sources(service, next((one for one in connections if one.error), None))
 
 
+def why_not_connected(service: Service, failed: Connection) -> Finding:
+    """Return that the Service's source ranges leave out this machine, or else the failure."""
+    *_, found = _about_sources(service, failed)
+    return found
+
+
 def _about_sources(service: Service, failed: Connection | None) -> Iterator[Finding]:
     """The field wins over the annotation. Ranges limit only the clients of their IP family."""
     written = service.source_ranges or service.annotated_source_ranges

@@ -37,6 +37,7 @@ _RECOMPUTED: Final = frozenset(
         "StatusOverwritten",
         "announceFailed",
         "notAnnounced",
+        "severalAnnouncers",
     }
 )
 """Warnings whose cause an explanation works out anew, so that it ends when the cause does."""

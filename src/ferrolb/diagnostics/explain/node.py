@@ -97,3 +97,4 @@ def _problems(decisions: Decisions, name: NodeName) -> Iterator[Finding | None]:
         failed = decisions.view.fitness.failed.get(name, ())
         yield from (segment.failed_interface(name, one) for one in failed)
         yield segment.starting(decisions, name)
+    yield segment.dropped_echo(decisions, [name])

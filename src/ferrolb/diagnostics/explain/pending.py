@@ -7,11 +7,18 @@ from difflib import SequenceMatcher
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.assign import Outcome, address_request_of, reason_of, refusal_text
-from ferrolb.decisions.config import POOL_KIND, ConditionReason, nearest_name
+from ferrolb.decisions.assign import (
+    POOL_REASONS,
+    Outcome,
+    address_request_of,
+    reason_of,
+    refusal_text,
+)
+from ferrolb.decisions.config import POOL_KIND, ConditionReason, nearest_name, rule_path
 from ferrolb.decisions.ipam import claim_of, why_reserved
 from ferrolb.diagnostics.explain import kubectl, requests
 from ferrolb.diagnostics.explain.catalogue import (
+    DECIDED,
     REPORTED,
     Entry,
     Finding,
@@ -43,6 +50,7 @@ from ferrolb.diagnostics.report import Cause, Severity
 from ferrolb.model import (
     IPFamilyPolicy,
     Json,
+    Pool,
     PoolVerdict,
     Reason,
     Service,
@@ -52,42 +60,19 @@ from ferrolb.model import (
 if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
 
-_POOL_REASONS: Final = (
-    Reason.NO_FREE_ADDRESS,
-    Reason.NAMESPACE_LIMIT,
-    Reason.POOL_INVALID,
-    Reason.RULE_UNREADABLE,
-    Reason.POOL_RETIRED,
-    Reason.NO_ADDRESS_OF_FAMILY,
-    Reason.CLASS_NOT_ADMITTED,
-    Reason.PINNED_ELSEWHERE,
-    Reason.NOT_AUTO_ASSIGN,
-    Reason.FAMILY_MISMATCH,
-)
-"""Why a search passes over a pool; the earlier, the more likely that pool was meant."""
-
-_MAY_FOLLOW_FROM_IGNORING: Final = frozenset(_POOL_REASONS) - {
-    Reason.NO_FREE_ADDRESS,
-    Reason.NAMESPACE_LIMIT,
-    Reason.POOL_INVALID,
-    Reason.RULE_UNREADABLE,
-}
+_MAY_FOLLOW_FROM_IGNORING: Final = frozenset(
+    POOL_REASONS[POOL_REASONS.index(Reason.POOL_RETIRED) :]
+) - {Reason.POOL_INVALID}
 """Refusals that an ignored request explains better."""
 
+_SHARING: Final = (Reason.ADDRESS_IN_USE, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
 
-_OTHER_REFUSALS: Final = {
-    Reason.FAMILY_MISMATCH: of_services.FAMILY_MISMATCH,
-    Reason.NOT_REQUESTED: of_services.NOT_REQUESTED,
-    Reason.EXCLUDED: of_services.ADDRESS_EXCLUDED,
-    Reason.OLDER_SPEAKERS: of_services.OLDER_SPEAKERS,
+_SHORTAGES: Final = {
+    Reason.NO_FREE_ADDRESS: of_pools.NONE_LEFT,
+    Reason.EXCLUDED: of_pools.ALL_EXCLUDED,
+    **dict.fromkeys(_SHARING, of_pools.NOT_SHARED),
 }
-
-_BY_RULE: Final = {
-    Reason.POOL_RETIRED: of_pools.POOL_RETIRED,
-    Reason.NAMESPACE_LIMIT: of_pools.NAMESPACE_LIMIT,
-    Reason.CLASS_NOT_ADMITTED: of_pools.CLASS_NOT_ADMITTED,
-    Reason.RULE_UNREADABLE: of_pools.RULE_UNREADABLE,
-}
+"""For a pool that is open to the Service, where the decision says what rules out its addresses."""
 
 
 def needs_all_services(decisions: Decisions, service: Service) -> bool:
@@ -103,10 +88,20 @@ def needs_all_services(decisions: Decisions, service: Service) -> bool:
         return True
     if service.ingress or address_request_of(service, decisions.pools.pools).ips:
         return False
+    # nor why an address cannot be shared, or what else than assignments fills a pool
+    if claim_of(service).terms.sharing or any(rule.excluded for rule in rules):
+        return True
+    if _is_sharing_refused(snapshot, service):
+        return True
     pool = decisions.assigner.decide(service).pool
     if pool is None or controller_problem(decisions):
         return False
     return pool not in decisions.assigner.counters or service.key in snapshot.refusals
+
+
+def _is_sharing_refused(snapshot: Snapshot, service: Service) -> bool:
+    condition = snapshot.refusals.get(service.key)
+    return condition is not None and condition.reason in _SHARING
 
 
 def can_decide(snapshot: Snapshot) -> bool:
@@ -137,6 +132,9 @@ def why_pending(decisions: Decisions, service: Service) -> Finding:
         found = next(filter(None, stricter), None)
         return found.rated(Severity.ERROR) if found else _not_written(snapshot, service, outcome)
     found = refusal(decisions, service, outcome)
+    is_guess = found.code == Reason.NO_FREE_ADDRESS and not snapshot.has_all_services
+    if is_guess and _is_sharing_refused(snapshot, service):
+        return reported_refusal(snapshot, service)
     if ignored and found.code in _MAY_FOLLOW_FROM_IGNORING:
         return replace(ignored[0], severity=Severity.ERROR, causes=found.causes)
     return replace(found, causes=(*(one.as_cause() for one in ignored), *found.causes))
@@ -145,6 +143,8 @@ def why_pending(decisions: Decisions, service: Service) -> Finding:
 def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
     """Return the engine's refusal, in words and with a remedy."""
     reason = reason_of(outcome.verdict)
+    is_named = bool(address_request_of(service, decisions.pools.pools).ips)
+    pools = [verdict for verdict in outcome.verdict.pools if verdict.reason in POOL_REASONS]
     match reason:
         case Reason.NO_POOLS:
             return _no_pools(decisions)
@@ -152,18 +152,16 @@ def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding
             return requests.bad_request(decisions, service, outcome)
         case Reason.NOT_IN_POOL:
             return requests.not_in_pool(decisions, service, outcome)
-        case Reason.ADDRESS_IN_USE | Reason.SHARING_REFUSED | Reason.PORT_IN_USE:
+        case _ if is_named and reason in _SHARING:
             return requests.taken(decisions, service, outcome)
         case Reason.NO_CLUSTER_IP:
             return of_services.NO_CLUSTER_IP(service=service.key)
         case Reason.NOT_ENOUGH_CLUSTER_IPS:
             return of_services.ONE_CLUSTER_IP(service=service.key, fix=_prefer_dual(service))
-        case _ if pools := [one for one in outcome.verdict.pools if one.reason in _POOL_REASONS]:
+        case _ if pools and not (is_named and reason is Reason.EXCLUDED):
             return _no_suitable_pool(decisions, service, pools)
         case _:
-            return _OTHER_REFUSALS.get(
-                reason, of_services.NO_SUITABLE_POOL.under(_reported(reason))
-            )(
+            return DECIDED.get(reason, of_services.NO_SUITABLE_POOL)(
                 service=service.key,
                 why=outcome.verdict.explanation,
                 fix=requests.remedy(decisions, service),
@@ -228,22 +226,26 @@ def _no_suitable_pool(
     verdicts = sorted(verdicts, key=partial(_how_unlikely, decisions, service))
     first = verdicts[0]
     invalid = invalid_pool(decisions, first.pool)
-    if invalid and first.reason is not Reason.RULE_UNREADABLE:
+    if invalid and first.pool in decisions.pools.pools.invalid:
         return invalid
     pool, ref = pools[first.pool], kubectl.own_ref(snapshot, POOL_KIND, first.pool)
     missing = missing_namespaces(snapshot, first.pool)
     fix: str | tuple[str, ...] = requests.remedy(decisions, service)
-    if first.reason in _BY_RULE:
-        entry = _BY_RULE[first.reason]
+    why = first.text
+    if first.reason in _SHORTAGES and first.cause:
+        entry, why = _SHORTAGES[first.reason], first.cause
     elif first.reason is Reason.NO_FREE_ADDRESS:
         is_requested = address_request_of(service, decisions.pools.pools).pool == first.pool
         entry = of_pools.REQUESTED_POOL_FULL if is_requested else of_pools.NO_FREE_ADDRESS
     elif first.reason is Reason.NOT_AUTO_ASSIGN:
         entry = of_pools.NOT_AUTO_ASSIGN
-    elif first.reason is not Reason.PINNED_ELSEWHERE:
+    elif first.reason in (Reason.NO_ADDRESS_OF_FAMILY, Reason.FAMILY_MISMATCH):
         entry = of_pools.NO_ADDRESS_OF_FAMILY
         if service.ip_family_policy is IPFamilyPolicy.REQUIRE_DUAL_STACK:
             entry, fix = of_pools.NO_DUAL_STACK_POOL, _prefer_dual(service)
+    elif first.reason is not Reason.PINNED_ELSEWHERE:
+        entry = DECIDED[first.reason]
+        why += _unreadable_bans(decisions, pool)
     elif admits_namespace(pool, service):
         entry = of_pools.RESERVED_FOR_LABELS
     elif stray := misplaced_pool_for(snapshot, service):
@@ -256,7 +258,7 @@ def _no_suitable_pool(
         pool=first.pool,
         ref=ref,
         fix=fix,
-        why=f"{first.text}: {invalid.values['why']}" if invalid else first.text,
+        why=why,
         families=" and ".join(service.ip_families),
         namespace=service.key.namespace,
         missing=missing,
@@ -264,6 +266,16 @@ def _no_suitable_pool(
         causes=[
             Cause(one.pool, _pool_line(decisions, service, one), one.reason) for one in verdicts
         ],
+    )
+
+
+def _unreadable_bans(decisions: Decisions, pool: Pool) -> str:
+    """Return the errors of the annotations that close the pool, each after a colon."""
+    paths = set(map(rule_path, pool.rules.unreadable_bans))
+    return "".join(
+        f": {error.message}"
+        for error in decisions.pools.errors
+        if error.object.name == pool.name and error.path in paths
     )
 
 
@@ -280,7 +292,7 @@ def _how_unlikely(
         distance = 2 - SequenceMatcher(a=nearest, b=service.key.namespace).ratio()
     else:
         distance = 3
-    return distance, _POOL_REASONS.index(verdict.reason)
+    return distance, POOL_REASONS.index(verdict.reason)
 
 
 def _pool_line(decisions: Decisions, service: Service, verdict: PoolVerdict) -> str:
@@ -292,7 +304,7 @@ def _pool_line(decisions: Decisions, service: Service, verdict: PoolVerdict) -> 
         case Reason.NOT_AUTO_ASSIGN:
             return "autoAssign is false: only for Services that name it"
         case _:
-            return verdict.text
+            return verdict.explanation
 
 
 def _prefer_dual(service: Service) -> str:

@@ -56,7 +56,9 @@ def explain_pool(examination: Examination, name: PoolName) -> Answer:
         )
         if one
     ]
-    if versions := decisions.assigner.full_versions(name):
+    if versions := pools[name].excluded_versions:
+        problems.append(of_pools.NOTHING_TO_ASSIGN(pool=name, version=versions[0], ref=ref))
+    elif versions := decisions.assigner.full_versions(name):
         problems.append(of_pools.FAMILY_FULL(pool=name, version=versions[0], ref=ref))
     also = examination.remarks({Kind.POOL: [name], Kind.OBJECT: [*names_in(ref)]}, problems)
     if not problems:
@@ -69,7 +71,7 @@ def explain_pool(examination: Examination, name: PoolName) -> Answer:
 def _unannounced(decisions: Decisions, name: PoolName) -> Finding | None:
     view = decisions.view
     if not is_advertised(decisions, name):
-        return unadvertised(decisions, name)
+        return None if decisions.only_assigns else unadvertised(decisions, name)
     layer2 = view.advertisements_of_pool(name)
     standing = view.standing(layer2)
     reach = decisions.review.reach.get(name, ())

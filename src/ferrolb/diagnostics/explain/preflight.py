@@ -51,7 +51,7 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
         found = counted(findings)
         severity, code, verdict = findings[0].severity, findings[0].code, f"{found}; {tally}."
     else:
-        severity, code, verdict = Severity.OK, of_answers.WORKS.code, f"Nothing is wrong; {tally}."
+        severity, code, verdict = Severity.OK, of_answers.WORKS.code, f"No fault found; {tally}."
     return Answer(
         severity=severity,
         code=code,

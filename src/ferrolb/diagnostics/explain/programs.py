@@ -88,6 +88,8 @@ def speaker_problem(decisions: Decisions, node: NodeName) -> Finding | None:
             if node in decisions.gaps.silent
             else None
         )
+    if decisions.has_no_speakers:
+        return of_programs.SPEAKERS_NOT_INSTALLED(node=node)
     if "Pod" in snapshot.unread or (
         node in decisions.running_speakers and snapshot.state(f"speaker-{node}")
     ):

@@ -24,6 +24,7 @@ from ferrolb.diagnostics.explain.configuration import advertisements_for, invali
 from ferrolb.diagnostics.explain.events import newest_event
 from ferrolb.diagnostics.explain.finding import Announcement, by_nodes, group_by_nodes, on_nodes
 from ferrolb.diagnostics.explain.programs import not_reported
+from ferrolb.diagnostics.explain.segment import starting
 from ferrolb.diagnostics.explain.sessions import session_of, session_state, shortfalls
 from ferrolb.diagnostics.report import Severity, name_some
 from ferrolb.model import (
@@ -202,6 +203,8 @@ class Routing:
             case WithholdReason.NO_PEER:
                 first = next(one for one in own if one.selects(self._service.labels))
                 found = no_peer(decisions, node, advertisement=first)
+            case WithholdReason.NODE_STARTING:
+                found = starting(decisions, node) or of_nodes.STARTING(node=node)
             case WithholdReason.NODE_IN_MAINTENANCE:
                 found = of_nodes.IN_MAINTENANCE(node=node)
             case _:

@@ -41,6 +41,8 @@ def starting(decisions: Decisions, node: NodeName) -> Finding | None:
     facts = decisions.facts.get(node)
     if facts is None or not facts.awaited:
         return None
+    if facts.awaited == Awaited.PODS:
+        return of_nodes.PODS_STARTING(node=node)
     return (of_nodes.PROXY_STARTING if facts.awaited == Awaited.PROXY else of_nodes.STARTING)(
         node=node
     )
@@ -78,20 +80,47 @@ def blocked_gossip(decisions: Decisions, nodes: Collection[str]) -> Finding | No
     pairs = [pair for pair in decisions.gaps.blocked if pair[0] in nodes or pair[1] in nodes]
     if not pairs:
         return None
-    first, second = pairs[0]
+    with_other_key = [pair for pair in pairs if _keys_differ(decisions, *pair)]
+    first, second = (with_other_key or pairs)[0]
     gossip = decisions.facts[NodeName(second)].gossip
     port = f"port {gossip.port}" if gossip else "the gossip port"
     causes = tuple(
         Cause(node, f"does not reach {name_some(b for a, b in pairs if a == node)}")
         for node in dict(pairs)
     )
-    return of_layer2.GOSSIP_BLOCKED(
+    return (of_layer2.GOSSIP_KEYS_DIFFER if with_other_key else of_layer2.GOSSIP_BLOCKED)(
         node=[node for pair in pairs for node in pair],
         first=first,
         second=second,
         port=port,
         causes=causes,
     )
+
+
+def dropped_echo(decisions: Decisions, nodes: Collection[str]) -> Finding | None:
+    """Return that some of these nodes answer no ICMP echo of the speakers that watch them."""
+    pairs = [
+        (watcher, node)
+        for watcher, facts in decisions.facts.items()
+        for node in (facts.gossip.nodes_without_echo if facts.gossip else ())
+        if node in nodes
+    ]
+    if not pairs:
+        return None
+    return of_layer2.NO_ECHO(
+        watchers=sorted({watcher for watcher, _ in pairs}), node=sorted({node for _, node in pairs})
+    )
+
+
+def _keys_differ(decisions: Decisions, first: str, second: str) -> bool:
+    """Return whether only one of two speakers has a key, or both get gossip that they cannot read.
+
+    One speaker alone may have got it from a stranger.
+    """
+    own, other = (decisions.facts[NodeName(node)].gossip for node in (first, second))
+    if own is None or other is None:
+        return False
+    return own.is_encrypted != other.is_encrypted or (own.hears_other_key and other.hears_other_key)
 
 
 def no_strict_arp(decisions: Decisions, nodes: Collection[NodeName]) -> Finding | None:

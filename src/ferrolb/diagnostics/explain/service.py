@@ -22,6 +22,7 @@ from ferrolb.diagnostics.explain.catalogue import (
     of_events,
     of_layer2,
     of_nodes,
+    of_programs,
     of_services,
 )
 from ferrolb.diagnostics.explain.catalogue.entry import names_in
@@ -42,6 +43,7 @@ from ferrolb.diagnostics.explain.programs import (
     speaker_problem,
 )
 from ferrolb.diagnostics.explain.routing import Routing
+from ferrolb.diagnostics.explain.summaries import misleading_summary
 from ferrolb.diagnostics.report import Answer, Cause, Severity, name_some
 from ferrolb.model import (
     Annotation,
@@ -71,6 +73,8 @@ _HARMLESS_BESIDE_OTHER_PROTOCOL: Final = frozenset(
     one.code
     for one in (of_layer2.OUTSIDE_SUBNETS, of_answers.NOT_READABLE, of_nodes.NOT_ANNOUNCED_YET)
 )
+
+_SETTLED_BY_CONNECTION: Final = (of_layer2.OUTSIDE_SUBNETS.code, of_programs.ONLY_ASSIGNING.code)
 
 _REMARKS: Final = {
     one.code: one
@@ -128,6 +132,7 @@ def diagnose(
         own = [
             *_about_address(decisions, service),
             *_about_ways(ways, connections),
+            *filter(None, [misleading_summary(decisions, service)]),
             *about_backends(decisions.snapshot, service),
             *filter(None, about_clients(decisions, service, connections)),
         ]
@@ -173,7 +178,7 @@ def explain_service(
     else:
         works = of_answers.WORKS(
             addresses=_listed(found.addresses),
-            summary=f"announced {summary}" if connections else summary,
+            summary=f"announced {summary or 'by another program'}" if connections else summary,
         )
         opening = f"{key} works:" if connections else f"{key} is announced:"
         footer = _how_to_test(service, is_connected=bool(connections))
@@ -227,12 +232,17 @@ def _not_ours(decisions: Decisions, service: Service) -> Finding | None:
         return entry(service=key, fix=kubectl.patch_spec(ref, back))
     if decisions.view.announces(service):
         return None
+    if why := decisions.refused_guests.get(key):
+        return of_services.CLASS_NOT_ANNOUNCED(service=key, why=why)
     written = service.load_balancer_class
     has = f"the loadBalancerClass {quote(written)}" if written else "no loadBalancerClass"
     if not (installation.controllers or installation.speakers or decisions.facts):
         if key in decisions.snapshot.refusals:
             return reported_refusal(decisions.snapshot, service)
         return of_answers.CLASS_UNKNOWN(has=has)
+    if (ips := addresses_of(service)) and (pool := decisions.view.index.pool_of(ips)):
+        pool_ref = kubectl.own_ref(decisions.snapshot, POOL_KIND, pool)
+        return of_services.CLASS_NOT_LISTED(service=key, has=has, pool=pool, ref=pool_ref)
     if service.ingress:
         return of_services.SERVED_BY_OTHER(service=key, has=has)
     return of_services.OTHER_CLASS(
@@ -304,10 +314,12 @@ def _announcements(decisions: Decisions, service: Service) -> list[Announcement]
         )
     elif differs := class_differs(decisions, service):
         problem = differs
-    elif knows_rules and pool and not is_advertised(decisions, pool):
+    elif knows_rules and pool and not (is_advertised(decisions, pool) or decisions.only_assigns):
         problem = unadvertised(decisions, pool)
     elif not endpoints.has_usable:
         problem = exclusions.no_endpoint(service)
+    elif decisions.only_assigns:
+        problem = of_programs.ONLY_ASSIGNING(service=service.key)
     elif (
         not knows_rules
         or pool is None
@@ -373,7 +385,7 @@ def _about_ways(
     is_proven = bool(connections) and not any(one.error for one in connections)
     for way in sorted(ways, key=lambda one: one.is_ruled_out):
         found = way.problem
-        if found is None or (is_proven and found.code == of_layer2.OUTSIDE_SUBNETS.code):
+        if found is None or (is_proven and found.code in _SETTLED_BY_CONNECTION):
             continue
         if any(other.nodes for other in ways if other is not way):
             is_harmless = way.is_ruled_out or found.code in _HARMLESS_BESIDE_OTHER_PROTOCOL

@@ -12,10 +12,10 @@ from ferrolb.decisions.config import (
     without_bfd,
 )
 from ferrolb.diagnostics.explain import kubectl
-from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_bgp, of_nodes
+from ferrolb.diagnostics.explain.catalogue import Entry, Finding, of_answers, of_bgp, of_nodes
 from ferrolb.diagnostics.explain.finding import time_of
 from ferrolb.diagnostics.explain.programs import speaker_complaint, speaker_problem
-from ferrolb.diagnostics.report import Cause
+from ferrolb.diagnostics.report import Cause, Severity, name_some
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -47,6 +47,36 @@ def shortfalls(decisions: Decisions, node: NodeName, peer: str = "") -> Iterator
             yield of_bgp.BFD_DOWN(
                 node=node, peer=one.peer, router=one.address, why=without_bfd(one.bfd_fault)
             )
+        if one.flapping:
+            yield _flapping(node, one)
+
+
+def _flapping(node: NodeName, session: SessionFacts) -> Finding:
+    return (of_bgp.ECHO_LOST if session.loses_echo else of_bgp.FLAPPING)(
+        node=node, peer=session.peer, router=session.address, why=session.flapping
+    )
+
+
+def _failure_of(session: SessionFacts, peer: BgpPeer) -> Entry:
+    if peer.address and peer.address.version == 6 and peer.address.is_link_local:
+        return of_bgp.LINK_LOCAL_PEER
+    if session.has_rival:
+        return of_bgp.RIVAL_SESSION
+    entry = _FAILURES.get(session.failure, of_bgp.NO_SESSION)
+    if entry is of_bgp.NOT_REACHED and (peer.password or peer.password_secret):
+        return of_bgp.NOT_REACHED_WITH_PASSWORD
+    if entry is of_bgp.REJECTED and session.source and peer.address:
+        return of_bgp.REJECTED_FROM_SOURCE
+    return entry
+
+
+def _source(decisions: Decisions, node: NodeName, session: SessionFacts) -> Iterator[Cause]:
+    if session.source:
+        known = [str(ip) for ip in decisions.snapshot.node_addresses.get(node, ())]
+        others = (
+            f"; its Node has {name_some(known)}" if known and session.source not in known else ""
+        )
+        yield Cause("source", f"{node} connects from {session.source}{others}")
 
 
 def session_of(decisions: Decisions, node: NodeName, peer: str) -> SessionFacts | None:
@@ -67,13 +97,9 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
         return speaker_complaint(snapshot, node) or entry(node=node, peer=peer.name, router=router)
     if session.is_up:
         return of_answers.SESSION_UP(router=router, since=time_of(session.since))
-    entry = (
-        of_bgp.RIVAL_SESSION
-        if session.has_rival
-        else _FAILURES.get(session.failure, of_bgp.NO_SESSION)
-    )
-    if entry is of_bgp.NOT_REACHED and (peer.password or peer.password_secret):
-        entry = of_bgp.NOT_REACHED_WITH_PASSWORD
+    entry = _failure_of(session, peer)
+    if session.loses_echo or (session.flapping and entry is of_bgp.NO_SESSION):
+        return _flapping(node, session).rated(Severity.ERROR)
     ref = kubectl.own_ref(snapshot, PEER_KIND, peer.name)
     is_evident = session.router_asn and isinstance(peer.peer_asn, int)
     last = f"{session.message or 'none'}; down since {time_of(session.since)}"
@@ -83,9 +109,10 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
         ref=ref,
         router=router,
         port=session.port,
+        source=session.source,
         my_asn=session.my_asn,
         peer_asn=peer.peer_asn,
         message=session.message,
         fix=kubectl.patch_spec(ref, {"peerASN": session.router_asn}) if is_evident else "",
-        causes=[Cause("last message", last)],
+        causes=[Cause("last message", last), *_source(decisions, node, session)],
     )

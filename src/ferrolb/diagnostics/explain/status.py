@@ -2,9 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_programs
+from ferrolb.diagnostics.explain.catalogue import (
+    Finding,
+    Kind,
+    of_answers,
+    of_programs,
+    of_services,
+)
 from ferrolb.diagnostics.explain.census import Census, State
 from ferrolb.diagnostics.explain.checks.check import (
     ranked,
@@ -15,6 +22,8 @@ from ferrolb.diagnostics.explain.checks.examination import STATUS
 from ferrolb.diagnostics.explain.checks.health import POOL_USAGE
 from ferrolb.diagnostics.explain.checks.moves import recent_moves
 from ferrolb.diagnostics.explain.checks.network import NETWORK
+from ferrolb.diagnostics.explain.checks.spread import SPREAD
+from ferrolb.diagnostics.explain.clients import Connection, why_not_connected
 from ferrolb.diagnostics.explain.finding import as_sentence
 from ferrolb.diagnostics.explain.programs import lease_holder
 from ferrolb.diagnostics.explain.segment import carried
@@ -22,10 +31,10 @@ from ferrolb.diagnostics.explain.usage import fill_of, usage_of
 from ferrolb.diagnostics.report import Answer, Cause, Severity, command, count_of, name_some
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Collection, Iterable, Iterator, Mapping
 
     from ferrolb.diagnostics.snapshot import Decisions, ProgramPod
-    from ferrolb.model import JsonObject, PoolName
+    from ferrolb.model import JsonObject, PoolName, ServiceKey
 
 
 _LABELS: Final = {
@@ -41,21 +50,28 @@ def needs_explanations(decisions: Decisions) -> bool:
 
 
 def cluster_status(
-    decisions: Decisions, *, ignore: Collection[str] = (), census: Census | None = None
+    decisions: Decisions,
+    *,
+    ignore: Collection[str] = (),
+    census: Census | None = None,
+    connections: Mapping[ServiceKey, Connection] | None = None,
 ) -> Answer:
     """Return what is wrong now, and an overview of programs, Services and pools.
 
     A caller that needs the state of each Service passes its `census`, which is examined here.
+    `connections` has the results of `--connect`.
     """
     census = census or Census(decisions)
-    every = current_findings(census)
+    every = [*current_findings(census), *_failed_connections(decisions, connections or {})]
     findings = ranked(every, ignore)
     doubts = (one for one in census.examination.findings(NETWORK) if one.entry.is_doubt)
     programs = {"controller": _controllers(decisions), "speakers": _speakers(decisions)}
     services_line, services = _services(decisions, census)
+    traffic_line, traffic = _traffic(census, connections or {})
     overview = [
         *(Cause(name, line) for name, (line, _) in programs.items()),
         Cause("Services", services_line),
+        *([] if connections is None else [Cause("from here", traffic_line)]),
         *carried(decisions.facts[node] for node in sorted(decisions.facts)),
     ]
     pools = sorted(decisions.view.pools.pools, key=lambda name: -fill_of(decisions, name))
@@ -63,10 +79,12 @@ def cluster_status(
         Cause(_LABELS[one.severity], one.text, one.code, severity=one.severity)
         for one in findings[1:]
     ]
-    first = next(iter(findings), None) or of_answers.NOTHING_WRONG(
-        served=census.counts()[State.SERVED],
+    first = next(iter(findings), None) or (
+        of_answers.CONNECTED if connections else of_answers.NO_FAULT
+    )(
+        connected=traffic["connected"],
         services=count_of(len(census.states), "Service"),
-        ignored=f", {count_of(len(every), 'finding')} ignored" if every else "",
+        ignored=f"; {count_of(len(every), 'finding')} ignored" if every else "",
     )
     return Answer(
         severity=first.severity,
@@ -84,6 +102,7 @@ def cluster_status(
             "findings": [one.as_json() for one in findings],
             **{name: values for name, (_, values) in programs.items()},
             "services": services,
+            "traffic": traffic,
             "pools": [_pool(decisions, name) for name in pools],
         },
     )
@@ -104,7 +123,41 @@ def current_findings(census: Census) -> list[Finding]:
     known = {one.code for one in found if one.severity is not Severity.WARNING}
     known.update(one.code for one in impairing)
     effects = (one for one in census.examine() if one.code not in known)
-    return ranked([*found, *impairing, *effects, *examination.findings([POOL_USAGE])])
+    return ranked([*found, *impairing, *effects, *examination.findings([POOL_USAGE, SPREAD])])
+
+
+def _failed_connections(
+    decisions: Decisions, connections: Mapping[ServiceKey, Connection]
+) -> Iterator[Finding]:
+    """Yield a finding for each cause. It is an error unless the Service shuts this machine out."""
+    groups: dict[object, dict[ServiceKey, Finding]] = {}
+    for key, connection in connections.items():
+        if connection.error:
+            found = why_not_connected(decisions.snapshot.services[key], connection)
+            groups.setdefault(found.entry, {})[key] = found
+    for entry, failed in groups.items():
+        key, first = next(iter(failed.items()))
+        opening = f"{key} was not reached:"
+        if len(failed) > 1:
+            opening = f"{len(failed)} Services were not reached, such as {key}:"
+        is_intended = entry is of_services.OUTSIDE_SOURCE_RANGES
+        yield replace(
+            first.after(opening, is_name=True),
+            severity=Severity.WARNING if is_intended else Severity.ERROR,
+            do=(command("ferrolb", "explain", "service", key, "--connect"),),
+            objects=frozenset((Kind.SERVICE, str(name)) for name in failed),
+        )
+
+
+def _traffic(
+    census: Census, connections: Mapping[ServiceKey, Connection]
+) -> tuple[str, JsonObject]:
+    failed = sum(bool(connection.error) for connection in connections.values())
+    connected, untried = len(connections) - failed, len(census.states) - len(connections)
+    line = f"{connected} connected, {failed} failed"
+    if untried:
+        line += f", {untried} not tried (no TCP port, or not announced)"
+    return line, {"connected": connected, "failed": failed, "notTried": untried}
 
 
 def _pool(decisions: Decisions, name: PoolName) -> JsonObject:
@@ -141,7 +194,8 @@ def _speakers(decisions: Decisions) -> tuple[str, JsonObject]:
         node: one.version for node, one in decisions.facts.items()
     }
     ready = [pod.is_ready and node not in decisions.gaps.silent for node, pod in pods.items()]
-    return _programs(decisions, ready, versions.values())
+    line, values = _programs(decisions, ready, versions.values())
+    return "not installed" if decisions.has_no_speakers else line, values
 
 
 def _programs(

@@ -70,6 +70,7 @@ _ROUTE_FACTS: Final = {
     "nodeNetworkUnavailable": "networkUnavailable",
     "nodeLabeledExcludeBalancers": "excludedByLabel",
     "nodeInMaintenance": "maintenance",
+    "nodeStarting": "starting",
     "noLocalEndpoints": "noEndpoint",
     "localEndpointsTerminating": "terminating",
 }
@@ -163,8 +164,9 @@ def refusal_cause(record: Record, *, follows_because: bool = True) -> tuple[str,
     inputs, reason = record.inputs, record.reason
     requested = ", ".join(inputs.request.ips)
     full = [name for name, pool in inputs.pools.items() if pool.full]
-    if reason == "noFreeAddress" and full:
-        return reason, f"no address was free in pool {quote_some(full)}"
+    if reason in {"noFreeAddress", "sharingRefused", "portInUse"} and full:
+        sharing = "" if reason == "noFreeAddress" else ", and none could be shared"
+        return reason, f"no address was free in pool {quote_some(full)}{sharing}"
     if reason == "notInPool" and requested:
         return reason, f"no pool contained the requested address {requested}"
     if reason in {"addressInUse", "sharingRefused", "portInUse"} and inputs.holders:

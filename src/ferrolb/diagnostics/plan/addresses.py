@@ -58,9 +58,11 @@ class Assignments:
         self.outcomes: Final[dict[ServiceKey, Outcome]] = {}
         """Of the last pass over each Service that had one."""
         self.writes: Final[dict[ServiceKey, Write]] = {}
-        """The first write to each Service."""
+        """For each Service the first write that takes an address away, or else the last."""
         self.chosen: Final[set[ServiceKey]] = set()
         """Services that were assigned an address."""
+        self.applied: Final[set[ServiceKey]] = set()
+        """Services that the change itself writes."""
 
     def set_pools(self, pools: PoolSet) -> None:
         """Put a configuration in force."""
@@ -79,6 +81,7 @@ class Assignments:
             ingress = old.ingress if old and service.is_load_balancer else ()
             service = _with_status(service, ingress, old.allocated_from if old else None)
             self.services[key] = service
+            self.applied.add(key)
             if service.external_ips:
                 self._wake(engine.set_uses(service))
         self._work(engine, [key])
@@ -140,7 +143,8 @@ class Assignments:
         key, ingress = outcome.key, tuple(Ingress(ip=ip) for ip in outcome.addresses)
         has_more = len(ingress) > max(len(self.services[key].ingress), 1)
         self.services[key] = _with_status(self.services[key], ingress, outcome.pool)
-        self.writes.setdefault(key, Write(outcome, self._now >= TAKEAWAY_DELAY_S))
+        if key not in self.writes or not self.writes[key].outcome.verdict.loss:
+            self.writes[key] = Write(outcome, self._now >= TAKEAWAY_DELAY_S)
         if outcome.verdict.reason is Reason.CHOSEN or has_more:
             self.chosen.add(key)
         self._wake(engine.on_status_written(self.services[key]))
@@ -157,9 +161,10 @@ class Assignments:
     def _urgency(self, key: ServiceKey) -> Urgency:
         if (service := self.services.get(key)) is None:
             return Urgency.DELETED
+        if self._unstarted.has_open_request(key):
+            return Urgency.ASKS_FOR_ADDRESS
         return Urgency.of(
             address=service.load_balancer_ip
-            or "".join(map(str, service.external_ips))
             or service.annotation(Annotation.LOAD_BALANCER_IPS)
             or service.annotations.get(ADDRESSES_ANNOTATION),
             pool=service.annotation(Annotation.ADDRESS_POOL),

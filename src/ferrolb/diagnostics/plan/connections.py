@@ -46,10 +46,10 @@ def outlook(comparison: Comparison, effect: Effect) -> Outlook | None:
         return _broken(f"{name_some(sorted(removed))} would be removed")
     if comparison.before.snapshot.installation.is_metallb:
         return _broken("MetalLB does not keep them")
-    return _among(now | then, comparison.before)
+    return _among(now | then, comparison.before, announcing=now)
 
 
-def _among(nodes: Set[NodeName], state: Decisions) -> Outlook:
+def _among(nodes: Set[NodeName], state: Decisions, *, announcing: Set[NodeName]) -> Outlook:
     for node in sorted(nodes & state.facts.keys()):
         keeping = state.facts[node].connections
         if keeping is None:
@@ -59,8 +59,19 @@ def _among(nodes: Set[NodeName], state: Decisions) -> Outlook:
         if elsewhere := sorted(nodes & set(keeping.nodes_elsewhere)):
             return _broken(f"{node} has no subnet in common with {name_some(elsewhere)}")
     if silent := name_some(sorted(nodes - state.facts.keys())):
-        return Outlook(Fate.UNKNOWN, f"Open connections may break: no report from {silent}.")
+        return _unknown(f"no report from {silent}")
+    reports = {node: found for node in sorted(nodes) if (found := state.facts[node].connections)}
+    for node, keeping in reports.items():
+        if senders := name_some(sorted(nodes & set(keeping.nodes_filtered))):
+            return _unknown(f"strict rp_filter on {node} may drop what {senders} passes on")
+    # the next node has had no traffic to see
+    if not any(reports[node].has_seen_traffic for node in announcing):
+        return _unknown(f"the rules on {name_some(sorted(announcing))} have seen no connection yet")
     return Outlook(Fate.KEPT, "Open TCP connections are kept while their node and Pod run.")
+
+
+def _unknown(cause: str) -> Outlook:
+    return Outlook(Fate.UNKNOWN, f"Open connections may break: {cause}.")
 
 
 def _broken(cause: str) -> Outlook:

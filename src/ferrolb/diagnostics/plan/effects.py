@@ -14,7 +14,6 @@ from ferrolb.model import BadAddress, Reason, quote
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ferrolb.decisions.assign import Outcome
     from ferrolb.diagnostics.plan.change import Change
     from ferrolb.diagnostics.snapshot import Snapshot
     from ferrolb.model import IPAddress, NodeName, RequestedAddress, Service, ServiceKey
@@ -42,6 +41,7 @@ _NODE_TEXTS: Final = {
         "noEndpoint noEndpoints noLocalEndpoints": "{} would have no endpoint for it",
         "localEndpointsTerminating": "its endpoints on {} are terminating",
         "nodeInMaintenance": "{} would be in maintenance",
+        "nodeStarting": "{} is still starting",
         "noInterface": "{} has none of the named interfaces",
         "outsideSubnet": "{} is not in the subnet of its address",
         "noPeer": "{} would no longer send it to a BGPPeer",
@@ -140,28 +140,26 @@ class Comparison:
         self, key: ServiceKey, now: Placement, then: Placement
     ) -> tuple[EffectCode, str]:
         outcome = self.assignments.outcomes[key]
+        verdict, write = outcome.verdict, self.assignments.writes.get(key)
+        loss = write.outcome.verdict.loss if write else ""
         if not then.addresses:
             code = EffectCode.ADDRESS_LOST if now.addresses else EffectCode.NO_ADDRESS
-            if outcome.verdict.reason is Reason.NOT_IN_POOL:
+            if verdict.reason is Reason.NOT_IN_POOL and verdict.explanation == verdict.text:
                 return code, "it asks for an address that no pool would have"
-            return code, _cause(outcome, "AllocationFailed") or outcome.verdict.text
+            is_same = loss in verdict.explanation
+            return code, verdict.explanation if is_same else f"{loss}; {verdict.explanation}"
         if now.addresses < then.addresses and now.announced() <= then.announced():
             return EffectCode.ADDRESS_ASSIGNED, f"from pool {quote(outcome.pool)}"
         if now.addresses < then.addresses:
             return self._node_effect(self.after.snapshot.services[key], now, then)
-        if then.addresses < now.addresses and len(then.addresses) >= _families(now):
-            return EffectCode.ADDRESS_CHANGED, "it would ask for fewer addresses"
-        old = [ip for ip in now.addresses if not isinstance(ip, BadAddress)]
-        if not old or self.after.view.index.pool_of(old) is None:
-            return EffectCode.ADDRESS_CHANGED, "no pool would have the old one"
-        write = self.assignments.writes.get(key)
-        why = _cause(write.outcome, "ClearAssignment") if write else ""
-        return EffectCode.ADDRESS_CHANGED, why or "it asks for another address, pool or IP family"
+        return EffectCode.ADDRESS_CHANGED, loss
 
     def _node_effect(
         self, service: Service, now: Placement, then: Placement
     ) -> tuple[EffectCode, str]:
         is_lost = not now.announced() <= then.announced()
+        if is_lost and (refusal := self.after.refused_guests.get(service.key)):
+            return EffectCode.ANNOUNCEMENT_LOST, refusal
         left = sorted(now.layer2 - then.layer2, key=str)
         ip, node = left[0] if left else (None, _first_withdrawing(now.bgp, then.bgp))
         if node is None and is_lost:
@@ -182,19 +180,8 @@ def _place(service: Service | None, announcers: Announcers) -> Placement:
     return Placement(addresses, layer2, announcers.bgp(service))
 
 
-def _families(place: Placement) -> int:
-    return len({ip.version for ip in place.addresses if not isinstance(ip, BadAddress)})
-
-
 def _first_withdrawing(now: Routing, then: Routing) -> NodeName | None:
     later = dict(then.peers)
     return next(
         (node for node, peers in now.peers if set(peers).difference(later.get(node, ()))), None
-    )
-
-
-def _cause(outcome: Outcome, reason: str) -> str:
-    """Return the text of an event without its introduction."""
-    return next(
-        (one.message.partition(": ")[2] for one in outcome.events if one.reason == reason), ""
     )

@@ -9,7 +9,7 @@ from ferrolb.decisions.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KI
 from ferrolb.decisions.connections import DRAINED_CONDITION
 from ferrolb.diagnostics.plan.connections import Fate, Outlook, outlook
 from ferrolb.diagnostics.plan.effects import Comparison, Effect, EffectCode, Placement
-from ferrolb.diagnostics.plan.rules import breach_cause, breach_json, new_breaches, shortfalls
+from ferrolb.diagnostics.plan.rules import breach_cause, breach_json, new_breaches, unmet_requests
 from ferrolb.diagnostics.report import (
     MAX_LINES,
     Answer,
@@ -50,6 +50,9 @@ _PROBLEMS: Final = {
     "configurationRemark": "may not do what you expect",
     "ruleBroken": "would have a rule that Services break",
     "addressesMissing": "would have fewer addresses than it asks for",
+    "badRequest": "would have an invalid request",
+    "stillWaiting": "would still wait for an address",
+    "annotationIgnored": "would have an annotation without effect",
 }
 
 CODES: Final = (*(one.value for one in EffectCode), *_PROBLEMS)
@@ -69,9 +72,10 @@ def answer_plan(
     applied = {f"{step.target.kind}/{step.target.name}" for step in change.steps}
     known = {one for one in _problems(comparison.before) if one.subject not in applied}
     breaches = new_breaches(comparison)
-    remarks = (*map(breach_cause, breaches), *shortfalls(comparison))
+    remarks = (*map(breach_cause, breaches), *unmet_requests(comparison))
     found = dict.fromkeys((*change.problems, *_problems(comparison.after), *remarks))
     problems = [one for one in found if one not in known and one.code not in ignore]
+    problems.sort(key=lambda problem: problem.severity is Severity.WARNING)
     unread = _unread(comparison.after)
     severity, code, verdict = _verdict(comparison, effects, problems, unread)
     if every and code == "noChange":

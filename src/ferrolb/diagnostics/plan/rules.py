@@ -1,4 +1,4 @@
-"""Services that would break a rule of their pool, or hold fewer addresses than they ask for."""
+"""Services that would break a rule of their pool, or not get what they ask for."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config import POOL_KIND
 from ferrolb.diagnostics.report import Cause, Severity
+from ferrolb.model import Reason
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,12 +39,22 @@ def breach_json(breach: Breach) -> JsonObject:
     return {"pool": breach.pool, "rule": breach.rule.value, "services": [*services]}
 
 
-def shortfalls(comparison: Comparison) -> Iterator[Cause]:
-    """Yield the changed Services that would not get all their addresses."""
+def unmet_requests(comparison: Comparison) -> Iterator[Cause]:
+    """Yield what the controller would refuse or ignore of applied and changed Services."""
     before, after = comparison.before.snapshot.services, comparison.after.snapshot.services
     for key, outcome in sorted(comparison.assignments.outcomes.items()):
-        missing = outcome.verdict.shortfall
-        if missing and key in after and before.get(key) != after[key]:
-            yield Cause(
-                str(key), missing.explanation, "addressesMissing", severity=Severity.WARNING
-            )
+        if key not in after:
+            continue
+        name, verdict = str(key), outcome.verdict
+        if (missing := verdict.shortfall) and before.get(key) != after[key]:
+            yield Cause(name, missing.explanation, "addressesMissing", severity=Severity.WARNING)
+        if key not in comparison.assignments.applied:
+            continue
+        was_waiting = key in before and before[key].is_load_balancer and not before[key].ingress
+        if verdict.reason is Reason.BAD_REQUEST and (verdict.is_assigned or was_waiting):
+            yield Cause(name, verdict.explanation, "badRequest", severity=Severity.ERROR)
+        elif was_waiting and verdict.text and not verdict.is_assigned:
+            yield Cause(name, verdict.explanation, "stillWaiting", severity=Severity.WARNING)
+        for note in outcome.events:
+            if note.reason in ("AnnotationIgnored", "AddressPoolNotFound"):
+                yield Cause(name, note.message, "annotationIgnored", severity=Severity.WARNING)

@@ -41,6 +41,8 @@ class Snapshot:
     """The objects that a command asked for; all other fields are empty."""
 
     installation: Installation = field(default_factory=Installation)
+    lacks_speaker_workload: bool = False
+    """The controller has a Pod, and its namespace has neither Pod nor DaemonSet of speakers."""
     services: Mapping[ServiceKey, Service] = field(default_factory=dict)
     has_all_services: bool = False
     refusals: Mapping[ServiceKey, AddressCondition] = field(default_factory=dict)

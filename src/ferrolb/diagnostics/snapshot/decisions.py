@@ -25,7 +25,8 @@ from ferrolb.decisions.config import (
 )
 from ferrolb.decisions.election import MARK, fitness_of
 from ferrolb.diagnostics.snapshot.assigning import Assigner
-from ferrolb.model import NodeName, ObjectRef, text_at
+from ferrolb.diagnostics.snapshot.guests import refused_guests
+from ferrolb.model import NodeName, ObjectRef, ServiceKey, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -102,6 +103,19 @@ class Decisions:
             if one is not None and (not one.pod or one.pod in ready or "Pod" in snapshot.unread)
         }
 
+    @property
+    def has_no_speakers(self) -> bool:
+        """Whether none are installed, and none that runs outside a Pod has reported."""
+        return self.snapshot.lacks_speaker_workload and not self.facts
+
+    @cached_property
+    def only_assigns(self) -> bool:
+        """Whether announcing is left to another program: there is no speaker or advertisement."""
+        view = self.view
+        return self.has_no_speakers and not (
+            view.routed_pools or any(map(view.advertisements_of_pool, view.pools.pools))
+        )
+
     @cached_property
     def gaps(self) -> GossipGaps:
         """The speakers that do not reach each other."""
@@ -145,6 +159,11 @@ class Decisions:
             lb_class=installation.lb_class,
         )
         return replace(view, guests=guests_of(self.snapshot.services.values(), view))
+
+    @cached_property
+    def refused_guests(self) -> dict[ServiceKey, str]:
+        """Why Services are not announced although a pool is meant to announce their class."""
+        return refused_guests(self.snapshot.services.values(), self.view)
 
     def reporting(self, part: Service) -> list[NodeName]:
         """Return the nodes whose ServiceL2Status covers one of the `parts_of` a Service."""

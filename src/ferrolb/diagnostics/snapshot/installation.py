@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import POOL_KIND, read_conditions, read_facts
-from ferrolb.model import NodeName, array_at, is_served, object_at, text_at
+from ferrolb.model import NodeName, array_at, is_served, object_at, read_boolean, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -75,7 +75,7 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
     component = text_at(labels, "component") or text_at(labels, "app.kubernetes.io/component")
     containers = array_at(pod, "spec", "containers")
     container = min(containers, key=lambda one: text_at(one, "name") != component, default=None)
-    if not _OURS.search(f"{labels} {container}"):
+    if component not in {"controller", "speaker"} or not _is_ours(labels, container):
         return None
     statuses = array_at(pod, "status", "containerStatuses")
     # sidecars, such as FRR, keep running while the program crashes
@@ -110,6 +110,17 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
         account=text_at(pod, "spec", "serviceAccountName"),
         flags=_flags(container),
     )
+
+
+def _is_ours(labels: JsonObject, container: Json) -> bool:
+    """Return whether a Pod is FerroLB's or MetalLB's; another product's may well mention them."""
+    names = (
+        text_at(labels, "app"),
+        text_at(labels, "app.kubernetes.io/name"),
+        text_at(container, "image"),
+        *(text_at(variable, "name") for variable in array_at(container, "env")),
+    )
+    return any(map(_OURS.search, names))
 
 
 def _message(pod: JsonObject, statuses: Sequence[Json], failed: Sequence[Json]) -> str:
@@ -184,7 +195,7 @@ def _installation(
         is_found=bool(pods or states),
         is_metallb=not is_ours and any("metallb" in one.image for one in pods),
         lb_class=of_controller.get("lb-class", ""),
-        ignores_exclude_label=flags.get("ignore-exclude-lb", "0").lower() in {"", "1", "t", "true"},
+        ignores_exclude_label=bool(read_boolean(flags.get("ignore-exclude-lb", "no") or "yes")),
         has_gossip=of_speaker is None or bool(flags.get("ml-bindaddr")),
         bgp_type=flags.get("bgp-type", ""),
         controllers=controllers,

@@ -22,6 +22,7 @@ from ferrolb.platform.kube.api.rights import Rights, refused_right
 from ferrolb.platform.kube.decoding.convert import allocated_from, condition_from, service_from
 from ferrolb.platform.kube.decoding.frr_node_state import FrrNodeStateObject, decode_frr_node_state
 from ferrolb.platform.kube.decoding.objects import (
+    LIKE_OUR_ANNOTATIONS,
     Identity,
     NamespaceObject,
     ObjectMeta,
@@ -188,6 +189,7 @@ __all__ = [
     "IP_ADDRESS_POOLS",
     "L2_ADVERTISEMENTS",
     "LEASES",
+    "LIKE_OUR_ANNOTATIONS",
     "NAMESPACES",
     "NODES",
     "NODE_LABEL",

@@ -7,7 +7,7 @@ of `arp_ndp`, `gossip`, `bgp` and `bfd` decide that.
 from __future__ import annotations
 
 from ferrolb.platform.net.address import source_address
-from ferrolb.platform.net.answering import AnsweringLoop
+from ferrolb.platform.net.answering import AnsweringLoop, answering_loop
 from ferrolb.platform.net.bfd.messages import MAX_BFD_SESSIONS, BfdPath, BfdReport, BfdStatus
 from ferrolb.platform.net.bfd.process import BfdProcess
 from ferrolb.platform.net.bgp import BgpNews, BgpSession, ConnectFailed
@@ -15,6 +15,7 @@ from ferrolb.platform.net.bgp_listener import BgpListener
 from ferrolb.platform.net.bgp_socket import BgpEndpoint, BgpSocketError
 from ferrolb.platform.net.cipher import aes_gcm
 from ferrolb.platform.net.conntrack import count_connections
+from ferrolb.platform.net.echo import Echoes
 from ferrolb.platform.net.errors import (
     InterfaceGoneError,
     MissingCapabilityError,
@@ -25,9 +26,15 @@ from ferrolb.platform.net.errors import (
 from ferrolb.platform.net.frames import FrameDriver, FrameHealth, FrameObserver, SocketFailure
 from ferrolb.platform.net.gossip import GossipBindError, GossipDriver
 from ferrolb.platform.net.groups import GroupMemberships, GroupReport
-from ferrolb.platform.net.links import Link, interface_names, interfaces_down, interfaces_for
+from ferrolb.platform.net.links import (
+    Link,
+    interface_names,
+    interfaces_down,
+    interfaces_for,
+    node_macs,
+)
 from ferrolb.platform.net.monitor import LinkMonitor
-from ferrolb.platform.net.neighbours import addresses_of
+from ferrolb.platform.net.neighbours import addresses_of, default_gateways, without_own_route
 from ferrolb.platform.net.node_settings import forwards_ipv4, is_wireless, read_rp_filter
 from ferrolb.platform.net.own_addresses import (
     answered_by_kernel,
@@ -41,7 +48,7 @@ from ferrolb.platform.net.packet import (
     SendResult,
     require_packet_sockets,
 )
-from ferrolb.platform.net.passing_rules import write_passing
+from ferrolb.platform.net.passing_rules import PassingRules
 from ferrolb.platform.net.ports import KUBELET_PORT, is_listening
 from ferrolb.platform.net.rejoin import REJOIN_S, Rejoin
 from ferrolb.platform.net.router_discovery import DiscoverySocket
@@ -68,6 +75,7 @@ __all__ = [
     "BgpSocketError",
     "ConnectFailed",
     "DiscoverySocket",
+    "Echoes",
     "ForeignSocket",
     "FrameDriver",
     "FrameHealth",
@@ -87,14 +95,17 @@ __all__ = [
     "PacketSocket",
     "PacketSocketError",
     "PacketStatistics",
+    "PassingRules",
     "Rejoin",
     "SendResult",
     "SocketFailure",
     "addresses_of",
     "aes_gcm",
     "answered_by_kernel",
+    "answering_loop",
     "answers_for_other_links",
     "count_connections",
+    "default_gateways",
     "find_proxy",
     "foreign_sockets",
     "forwards_ipv4",
@@ -104,11 +115,12 @@ __all__ = [
     "is_listening",
     "is_proxy_healthy",
     "is_wireless",
+    "node_macs",
     "read_arp_ignore",
     "read_rp_filter",
     "read_status",
     "require_packet_sockets",
     "serve_status",
     "source_address",
-    "write_passing",
+    "without_own_route",
 ]

@@ -30,10 +30,10 @@ _MAX_EVENTS: Final = 64
 """Taken from the kernel at once; the others come at the next call."""
 
 
-STALL_S: Final = 0.25
-"""A program that stood still for less has lost no address: that takes others 0.3 s."""
+STALL_S: Final = 1.0
+"""A program that stood still for less has lost no address: the gossip suspects it no sooner."""
 
-BEAT_S: Final = 0.05
+BEAT_S: Final = 0.5
 """How often it is noted at least that the program runs, so that a stall shows."""
 
 

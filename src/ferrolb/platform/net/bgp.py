@@ -27,6 +27,7 @@ from ferrolb.protocols.bgp import (
 )
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ferrolb.model import IPAddress
@@ -85,6 +86,8 @@ class BgpSession:
         self._addresses: Sequence[IPAddress] = (endpoint.address,)
         self.remote = endpoint.address
         """The peer's address in the last session; before the first, the endpoint's."""
+        self.source: IPAddress | None = None
+        """The own address in the last attempt to connect; None if there was no route."""
         self._attempts = 0
         """Since the last session."""
         self._is_unnumbered = is_unnumbered
@@ -248,7 +251,7 @@ class BgpSession:
         try:
             tcp = open_bgp_socket(endpoint)
             try:
-                await loop.sock_connect(tcp, destination_of(endpoint))
+                await self._connect(tcp, endpoint)
                 stream = _Stream(self.wake)
                 await loop.create_connection(lambda: stream, sock=tcp)
             except BaseException:
@@ -264,6 +267,13 @@ class BgpSession:
             hops = self._next_hops(stream.local)
             self._carry_out(self.peer.on_connected(connection, hops, now=loop.time()))
         self.wake()
+
+    async def _connect(self, tcp: socket.socket, endpoint: BgpEndpoint) -> None:
+        try:
+            await asyncio.get_running_loop().sock_connect(tcp, destination_of(endpoint))
+        finally:
+            source = socket_address(tcp.getsockname()).ip
+            self.source = None if source.is_unspecified else source
 
     def _failure(self, error: OSError | BgpSocketError) -> ConnectFailed | Unanswered:
         """Return why there is no connection."""

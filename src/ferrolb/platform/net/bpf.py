@@ -38,6 +38,9 @@ ACCEPTED_BYTES: Final = 0x0000FFFF
 PACKET_TYPE_OFFSET: Final = 0xFFFFF004
 """SKF_AD_OFF + SKF_AD_PKTTYPE: a load from there yields the packet type."""
 
+INTERFACE_OFFSET: Final = 0xFFFFF008
+"""SKF_AD_OFF + SKF_AD_IFINDEX: the index of the interface that the frame is delivered to."""
+
 PACKET_OTHERHOST: Final = 3
 """A frame for another station or another VLAN, seen only because the interface is promiscuous
 or does not know the VLAN."""
@@ -191,6 +194,21 @@ ND_FILTER: Final = assemble(
 )
 """Neighbor solicitations and advertisements with hop limit 255 (RFC 4861 section 7.1), directly
 behind the IPv6 header: behind extension headers they are not valid here (RFC 6980)."""
+
+
+def only_for(index: int, program: Sequence[Instruction]) -> tuple[Instruction, ...]:
+    """Return a program that first refuses the frames of other interfaces than this one.
+
+    A socket on a card also gets the frames of the VLANs and macvlans above it, without their tag.
+    """
+    is_ours = (Load(Op.LOAD_WORD, INTERFACE_OFFSET), JumpIf(index, equal="program"))
+    return (*assemble((*is_ours, Return(0), Label("program"))), *program)
+
+
+def icmp_filter(at: int, kind: int, identifier: bytes) -> tuple[Instruction, ...]:
+    """Return the filter for an ICMP header at an offset, with this type and last four bytes."""
+    is_ours = _require(Op.LOAD_WORD, at + 4, int.from_bytes(identifier))
+    return assemble((*_require(Op.LOAD_BYTE, at, kind), *is_ours, *_END))
 
 
 def attach(sock: socket.socket, program: Sequence[Instruction]) -> None:

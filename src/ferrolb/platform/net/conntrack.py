@@ -12,6 +12,7 @@ from ferrolb.platform.net.nfnetlink import (
     MAX_DATAGRAM_BYTES,
     answers,
     attribute,
+    find_attribute,
     nested,
     open_netfilter,
     request,
@@ -60,11 +61,11 @@ async def count_connections(
             entries = list(answers(await loop.sock_recv(sock, MAX_DATAGRAM_BYTES)))
             deletions = []
             for entry in filter(None, entries):
-                ends = dict(decode_attributes(_find(entry, _ORIGINAL_ADDRESSES), 0))
+                ends = dict(decode_attributes(find_attribute(entry, _ORIGINAL_ADDRESSES), 0))
                 ip = wanted.get(ends.get(_V4_DESTINATION) or ends.get(_V6_DESTINATION, b""))
                 if ip is None or (ends.get(_V4_SOURCE) or ends.get(_V6_SOURCE)) in local:
                     continue
-                state = _find(entry, _TCP_STATE)
+                state = find_attribute(entry, _TCP_STATE)
                 if state in _OPEN:
                     counts[ip] += 1
                 elif forgets_ended and state in _ENDED:
@@ -86,10 +87,3 @@ def _deletion(entry: bytes, ip: IPAddress) -> bytes:
         nested(_ORIGINAL, fields[_ORIGINAL]),
         *(attribute(kind, fields[kind]) for kind in (_ID, _ZONE) if kind in fields),
     )
-
-
-def _find(data: bytes, path: Iterable[int]) -> bytes:
-    """Return the value of a nested attribute; empty if there is none."""
-    for wanted in path:
-        data = next((value for kind, value in decode_attributes(data, 0) if kind == wanted), b"")
-    return data

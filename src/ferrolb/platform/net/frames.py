@@ -24,7 +24,6 @@ from ferrolb.platform.net.packet import (
 )
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.protocols.arp_ndp import (
-    Acknowledgement,
     Announcer,
     Claimed,
     Drop,
@@ -41,7 +40,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from ferrolb.model import IPAddress, MacAddress
-    from ferrolb.protocols.arp_ndp import Path
 
 MAX_FRAMES: Final = 64
 """Taken from one socket at one wake-up: below 1 ms of work, so that a flood on one interface delays
@@ -215,17 +213,16 @@ class FrameDriver:
         """Probe for a new address; answers go to the observer."""
         self._send(self._announcer.probes(ip))
 
-    def probe_node(self, path: Path) -> None:
-        """Probe another node for its own address; answers go to the observer."""
-        self._send(self._announcer.stand_ins.node_probes(path))
+    def probe_through(
+        self, name: str, ip: IPAddress, mac: MacAddress | None, *, is_ordinary: bool
+    ) -> None:
+        """Send `Announcer.probes_through`; answers go to the announcer's listener."""
+        self._send(self._announcer.probes_through(name, ip, mac, is_ordinary=is_ordinary))
 
-    def send_test(self, path: Path) -> None:
-        """Send test answers to another speaker."""
-        self._send(self._announcer.stand_ins.tests(path))
-
-    def greet(self, indexes: Iterable[int]) -> None:
-        """Send a broadcast through these interfaces, to learn which of the others receive it."""
-        self._send(self._announcer.greetings(indexes))
+    def greet(self, *, now: float) -> None:
+        """Send the announcer's greetings that are due, and what follows from the earlier ones."""
+        self._send(self._announcer.greetings(now=now))
+        self.wake()
 
     def notice_stalls(self) -> None:
         """From now on, answer no question that waited while this program stood still."""
@@ -461,9 +458,7 @@ class _Reader:
         if isinstance(outcome, Found):
             self._observer.found(outcome)
             return True
-        if isinstance(outcome, Acknowledgement):
-            self._send(outcome.frame)
-        elif isinstance(outcome, Drop):
+        if isinstance(outcome, Drop):
             self._observer.dropped(outcome.reason)
         return False
 

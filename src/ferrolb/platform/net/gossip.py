@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform import clock
 from ferrolb.platform.net.address import destination, socket_address
-from ferrolb.platform.net.answering import AnsweringLoop
 from ferrolb.platform.net.errors import NetError
 from ferrolb.platform.net.streams import Streams
 from ferrolb.platform.telemetry import get_logger
@@ -116,10 +115,7 @@ class GossipDriver:
         try:
             await self._streams.listen(listener)
             self._membership.start(now=monotonic())
-            if isinstance(self._loop, AnsweringLoop):
-                self._loop.answer(self._udp, self._answer)
-            else:
-                self._loop.add_reader(self._udp, self._on_readable)
+            self._loop.add_reader(self._udp, self._on_readable)
             self._follow_up([])
             self.listening.set()
             get_logger().info(
@@ -128,6 +124,24 @@ class GossipDriver:
             await self._loop.create_future()
         finally:
             self._stop(self._loop)
+
+    async def move(self, address: SocketAddress) -> None:
+        """Gossip at another address of the same family; nothing happens unless it runs.
+
+        Raises:
+            GossipBindError: the address cannot be bound; nothing has changed then.
+        """
+        if self._loop is None or self._udp is None:
+            return
+        if self._bind is None or not self._bind.ip.is_unspecified:
+            former = self._udp
+            self._udp, listener = _bind(address)
+            self._loop.remove_reader(former)
+            former.close()
+            self._loop.add_reader(self._udp, self._on_readable)
+            await self._streams.move(listener, local=address)
+        self._membership.move(address)
+        self.wake()
 
     def wake(self) -> None:
         """Do soon what the machine wants; call it after changing the machine."""
@@ -175,29 +189,6 @@ class GossipDriver:
     def on_closed(self, stream: StreamId) -> None:
         """Notify the machine that a connection is gone."""
         self._follow_up(self._membership.on_stream_closed(stream, now=monotonic()))
-
-    def _answer(self) -> bool:
-        """Handle a routine datagram without a turn of the loop; return True for any other."""
-        if self._udp is None or self._loop is None:
-            return False
-        try:
-            size, source = self._udp.recvfrom_into(self._buffer)
-        except OSError:
-            return False
-        data = self._buffer[:size].tobytes()
-        if self._membership.on_routine_datagram(data, now=monotonic()):
-            self._send()
-            return False
-        self._loop.call_soon(self._on_datagram, data, socket_address(source))
-        return True
-
-    def _on_datagram(self, data: bytes, source: SocketAddress) -> None:
-        """Take in a datagram that `_answer` has read, and those that wait behind it."""
-        if self._loop is not None:
-            now = monotonic()
-            events = self._membership.on_datagram(data, source, now=now)
-            left_s = now + WAKE_UP_S - monotonic()
-            self._follow_up(events + self._take_in(DATAGRAMS_PER_WAKE_UP - 1, lasting_s=left_s))
 
     def _on_readable(self) -> None:
         self._follow_up(self._take_in(DATAGRAMS_PER_WAKE_UP, lasting_s=WAKE_UP_S))
@@ -254,21 +245,20 @@ class GossipDriver:
                 self.unsent += 1
 
     def _set_timer(self) -> None:
-        """Have the timer fire at the next deadline; an earlier timer does no harm."""
+        """Have the timer fire at the next deadline, and not for one that is cancelled."""
         deadline = self._membership.next_deadline()
-        if self._loop is not None and deadline is not None:
-            self._timer.set_no_later_than(max(deadline, monotonic() + TIMER_MIN_S))
+        if self._loop is None or deadline is None:
+            return
+        if deadline > self._timer.deadline:
+            self._timer.cancel()  # otherwise the time-out of each answered probe is a wake-up
+        self._timer.set_no_later_than(max(deadline, monotonic() + TIMER_MIN_S))
 
     def _stop(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = None
         self._timer.cancel()
         self._streams.close()
         if self._udp is not None:
-            if isinstance(loop, AnsweringLoop):
-                with suppress(KeyError):  # cancelled before it listened
-                    loop.ignore(self._udp)
-            else:
-                loop.remove_reader(self._udp)
+            loop.remove_reader(self._udp)
             self._udp.close()
             self._udp = None
 

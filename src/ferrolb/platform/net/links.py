@@ -10,6 +10,7 @@ from ipaddress import IPv4Address, IPv6Address, ip_interface, ip_network
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, Protocol
 
+from ferrolb.model import is_virtual_router
 from ferrolb.platform.net.netlink import (
     ARPHRD_ETHER,
     IFA_F_DADFAILED,
@@ -49,6 +50,12 @@ _NOT_PREFERRED: Final = {
 }
 """By IP version, the flags of addresses that do not work yet or will soon go."""
 
+_ON_SAME_SEGMENT: Final = frozenset({"macvlan", "macvtap", "ipvlan", "ipvtap"})
+"""Kinds of links that are on the segment of the link below them, which a VLAN is not."""
+
+MAX_MACS: Final = 256
+"""MAC addresses of one node that the other speakers are told; each keeps those of all nodes."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Link:
@@ -78,6 +85,10 @@ class Link:
     """Differs when an index was given up and taken again: sockets of the older one are dead."""
     assigned: tuple[AddressMessage, ...] = ()
     """All addresses as the kernel describes them, also unusable ones."""
+    kind: str = ""
+    """As `ip link add` names the type; empty for a card."""
+    base: tuple[int | None, int] | None = None
+    """As `Interface.base`."""
 
     def preferred(self) -> list[IPv4Interface | IPv6Interface]:
         """Return the addresses that are not deprecated, temporary or tentative, oldest first."""
@@ -150,7 +161,17 @@ class LinkTable:
             subnets=_subnets(known.values()),
             incarnation=self._incarnations[message.index],
             assigned=tuple(known.values()),
+            kind=message.kind,
+            base=_base(message),
         )
+
+
+def _base(link: LinkMessage) -> tuple[int | None, int] | None:
+    """Of a veth pair with both ends on this node, the older end counts as the base."""
+    is_paired = link.kind == "veth" and link.lower_namespace is None and link.lower < link.index
+    if link.lower and (is_paired or link.kind in _ON_SAME_SEGMENT):
+        return link.lower_namespace, link.lower
+    return None
 
 
 def _subnets(addresses: Iterable[AddressMessage]) -> frozenset[IPNetwork]:
@@ -190,6 +211,7 @@ def interfaces_for(
             has_ndp=link.link_local is not None,
             subnets=link.subnets,
             ipv4=next((ip for ip in link.addresses if isinstance(ip, IPv4Address)), None),
+            base=link.base,
         )
         for index, link in links.items()
         if link.is_up and link.has_carrier and _can_announce(link, excluded)
@@ -203,8 +225,24 @@ def interfaces_down(
     return {
         link.name: link.subnets
         for link in links.values()
-        if not (link.is_up and link.has_carrier) and _can_announce(link, excluded)
+        if not (link.is_up and link.has_carrier)
+        and _can_announce(link, excluded)
+        and not is_virtual_router(link.mac)
     }
+
+
+def node_macs(links: Mapping[int, Link], excluded: NamePattern | None) -> frozenset[MacAddress]:
+    """Return the MAC addresses with which this node's kernel may answer other nodes.
+
+    Excluded links count, but not those that evidently lead to Pods, which come and go.
+    """
+    found = [
+        link.mac
+        for link in sorted(links.values(), key=lambda link: link.kind == "veth")
+        if link.is_ethernet
+        and (link.kind != "veth" or link.subnets or _can_announce(link, excluded))
+    ]
+    return frozenset([*dict.fromkeys(found)][:MAX_MACS])
 
 
 def _can_announce(link: Link, excluded: NamePattern | None) -> bool:

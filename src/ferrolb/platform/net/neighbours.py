@@ -1,8 +1,10 @@
-"""The hosts that the kernel has talked to on the links of this node, by MAC address."""
+"""The hosts that the kernel has talked to on the links of this node, and its gateways."""
 
 from __future__ import annotations
 
 import socket
+from contextlib import suppress
+from ipaddress import IPv4Address, IPv6Address
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.net.errors import NetlinkError
@@ -10,17 +12,49 @@ from ferrolb.platform.net.netlink import (
     DumpDone,
     MessageType,
     NeighbourMessage,
+    RouteMessage,
     decode_messages,
+    decode_route,
     encode_dump_request,
+    encode_route_request,
 )
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from ferrolb.model import IPAddress, MacAddress
 
 MAX_DATAGRAMS: Final = 256
 """The kernel's table holds 1024 neighbours a family by default, some 400 a datagram."""
 
 MAX_DATAGRAM_BYTES: Final = 64 * 1024
+
+_FAR_AWAY: Final = (IPv6Address("100::1"), IPv4Address("192.0.0.8"))
+"""No host has these (RFC 6666, RFC 7600), so their routes are the default routes."""
+
+
+def default_gateways() -> dict[int, IPAddress]:
+    """Return the default gateways by the index of their interface; that of IPv4 if it has two."""
+    routes = filter(None, _routes_to(_FAR_AWAY).values())
+    return {route.index: route.gateway for route in routes if route.gateway is not None}
+
+
+def without_own_route(ips: Collection[IPAddress]) -> set[IPAddress]:
+    """Return the addresses that have no route, or only one that leads where the default does."""
+    routes = _routes_to((*_FAR_AWAY, *ips))
+    defaults = {ip.version: routes.pop(ip, None) for ip in _FAR_AWAY}
+    return {ip for ip, route in routes.items() if route in (None, defaults[ip.version])}
+
+
+def _routes_to(ips: Collection[IPAddress]) -> dict[IPAddress, RouteMessage | None]:
+    """Ask the kernel, which answers at once; nothing where it does not."""
+    found = {}
+    kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK
+    with suppress(OSError, NetlinkError), socket.socket(socket.AF_NETLINK, kind) as sock:
+        for ip in ips:
+            sock.send(encode_route_request(ip, source=type(ip)(0), index=0))
+            found[ip] = decode_route(sock.recv(MAX_DATAGRAM_BYTES))
+    return found
 
 
 def addresses_of(mac: MacAddress) -> frozenset[IPAddress]:

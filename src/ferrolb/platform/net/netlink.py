@@ -71,7 +71,11 @@ class MessageType(IntEnum):
 _IFLA_ADDRESS: Final = 1
 _IFLA_IFNAME: Final = 3
 _IFLA_MTU: Final = 4
+_IFLA_LINK: Final = 5
 _IFLA_MASTER: Final = 10
+_IFLA_LINKINFO: Final = 18
+_IFLA_LINK_NETNSID: Final = 37
+_IFLA_INFO_KIND: Final = 1
 _IFA_ADDRESS: Final = 1
 _IFA_LOCAL: Final = 2
 _IFA_CACHEINFO: Final = 6
@@ -108,6 +112,12 @@ class LinkMessage:
     mac: MacAddress = NO_MAC
     master: int = 0
     """Index of the bridge, bond, team or VRF it belongs to; 0: none."""
+    kind: str = ""
+    """As `ip link add` names the type; empty for a card."""
+    lower: int = 0
+    """Index of the link that it is stacked on or paired with; 0: none."""
+    lower_namespace: int | None = None
+    """The id of that link's network namespace, if it is another."""
     is_whole: bool = True
     """False for an event about the link: what it does not carry is not gone."""
     is_gone: bool = False
@@ -140,6 +150,8 @@ class RouteMessage:
 
     index: int
     has_gateway: bool
+    gateway: IPAddress | None = None
+    """Only one of the route's own family."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,7 +201,11 @@ def decode_route(data: bytes) -> RouteMessage | None:
         return None
     found = dict(decode_attributes(data[:size], _HEADER.size + _ROUTE.size))
     (index,) = struct.unpack("=I", found.get(_RTA_OIF, bytes(4)))
-    return RouteMessage(index=index, has_gateway=_RTA_GATEWAY in found or _RTA_VIA in found)
+    return RouteMessage(
+        index=index,
+        has_gateway=_RTA_GATEWAY in found or _RTA_VIA in found,
+        gateway=_decode_ip(data[_HEADER.size], found.get(_RTA_GATEWAY, b"")),
+    )
 
 
 def decode_messages(data: bytes) -> list[Message]:
@@ -245,26 +261,29 @@ def _decode_link(body: bytes, *, is_gone: bool) -> LinkMessage | None:
     family, device_type, index, flags, _ = _LINK.unpack_from(body)
     if family != 0:
         return None  # a bridge reports its ports in link messages of its own family
-    name, mac, master = "", b"", 0
-    is_whole = False
-    for kind, value in decode_attributes(body, _LINK.size):
-        is_whole |= kind in _WHOLE
-        if kind == _IFLA_IFNAME:
-            name = value.split(b"\0", 1)[0][:MAX_NAME_BYTES].decode("utf-8", "surrogateescape")
-        elif kind == _IFLA_ADDRESS:
-            mac = value
-        elif kind == _IFLA_MASTER and len(value) == 4:
-            (master,) = struct.unpack("=I", value)
+    found = dict(decode_attributes(body, _LINK.size))
+    info = dict(decode_attributes(found.get(_IFLA_LINKINFO, b""), 0))
     return LinkMessage(
         index=index,
         flags=flags,
         device_type=device_type,
-        name=name,
-        mac=MacAddress(mac),
-        master=master,
-        is_whole=is_whole,
+        name=_decode_name(found.get(_IFLA_IFNAME, b"")),
+        mac=MacAddress(found.get(_IFLA_ADDRESS, b"")),
+        master=_decode_number(found.get(_IFLA_MASTER, b"")) or 0,
+        kind=_decode_name(info.get(_IFLA_INFO_KIND, b"")),
+        lower=_decode_number(found.get(_IFLA_LINK, b"")) or 0,
+        lower_namespace=_decode_number(found.get(_IFLA_LINK_NETNSID, b"")),
+        is_whole=not found.keys().isdisjoint(_WHOLE),
         is_gone=is_gone,
     )
+
+
+def _decode_name(value: bytes) -> str:
+    return value.split(b"\0", 1)[0][:MAX_NAME_BYTES].decode("utf-8", "surrogateescape")
+
+
+def _decode_number(value: bytes) -> int | None:
+    return int(struct.unpack("=I", value)[0]) if len(value) == 4 else None
 
 
 def _decode_address(body: bytes, *, is_gone: bool) -> AddressMessage | None:

@@ -9,10 +9,10 @@ import sys
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.net.errors import NetlinkError
-from ferrolb.platform.net.netlink import NLM_F_REQUEST, MessageType
+from ferrolb.platform.net.netlink import NLM_F_REQUEST, MessageType, decode_attributes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
 MAX_DATAGRAM_BYTES: Final = 32 * 1024
 """The kernel fills no more than this in a dump."""
@@ -45,6 +45,13 @@ def attribute(kind: int, value: bytes | int | str) -> bytes:
 def nested(kind: int, *attributes: bytes) -> bytes:
     """Encode an attribute that consists of others."""
     return attribute(kind | _NLA_F_NESTED, b"".join(attributes))
+
+
+def find_attribute(data: bytes, path: Iterable[int]) -> bytes:
+    """Return the value of a nested attribute; empty if there is none."""
+    for wanted in path:
+        data = next((value for kind, value in decode_attributes(data, 0) if kind == wanted), b"")
+    return data
 
 
 def request(kind: int, family: int, *attributes: bytes, flags: int = 0, resource: int = 0) -> bytes:

@@ -11,10 +11,12 @@ from contextlib import suppress
 from enum import IntEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.platform.net.netlink import NLM_F_DUMP
 from ferrolb.platform.net.nfnetlink import (
     MAX_DATAGRAM_BYTES,
     answers,
     attribute,
+    find_attribute,
     nested,
     open_netfilter,
     request,
@@ -25,7 +27,7 @@ if TYPE_CHECKING:
 
 _SUBSYSTEM: Final = 10
 _BATCH_BEGIN, _BATCH_END = 16, 17
-_NEW_TABLE, _NEW_CHAIN, _NEW_RULE, _DELETE_RULE = 0, 3, 6, 8
+_NEW_TABLE, _NEW_CHAIN, _NEW_RULE, _GET_RULE, _DELETE_RULE = 0, 3, 6, 7, 8
 _NEW_SET, _NEW_ELEMENTS, _DELETE_ELEMENTS = 9, 12, 14
 _CREATE, _APPEND = 0x400, 0x800
 _SET_IS_MAP, _SET_HAS_TIMEOUT = 0x8, 0x10
@@ -62,6 +64,7 @@ class Header(IntEnum):
 class Meta(IntEnum):
     """What `meta` can load."""
 
+    INPUT = 4
     INPUT_TYPE = 8
     PROTOCOL = 16
     PACKET_TYPE = 19
@@ -99,6 +102,16 @@ def conntrack_state() -> bytes:
     return _expression("ct", attribute(1, 1), attribute(2, 0))
 
 
+def conntrack_status() -> bytes:
+    """Load the flags of the packet's connection: 32 bits in the host's byte order."""
+    return _expression("ct", attribute(1, 1), attribute(2, 2))
+
+
+def counter(packets: int) -> bytes:
+    """Count the packet, beginning at this number."""
+    return _expression("counter", attribute(2, packets.to_bytes(8)))
+
+
 def mask(bits: bytes) -> bytes:
     """Clear all other bits."""
     registers = attribute(1, 1) + attribute(2, 1) + attribute(3, len(bits))
@@ -123,6 +136,12 @@ def mapped(name: str, *, register: int) -> bytes:
 def duplicate() -> bytes:
     """Send a copy to the neighbour in register 1, through the interface in register 2."""
     return _expression("dup", attribute(1, 1), attribute(2, 2))
+
+
+def tee(neighbour: bytes, interface: str) -> bytes:
+    """As `duplicate`, by the target TEE of iptables (`xt_tee_tginfo`)."""
+    settings = struct.pack("16s16s8x", neighbour, interface.encode(errors="surrogateescape"))
+    return _expression("target", attribute(1, "TEE"), attribute(2, 1), attribute(3, settings))
 
 
 def reset() -> bytes:
@@ -150,6 +169,30 @@ def goto(chain: str) -> bytes:
     return _verdict(_GOTO, attribute(2, chain))
 
 
+def read_rules(family: int, table: str) -> list[bytes]:
+    """Return the rules of a table; none if it is missing. The kernel answers at once.
+
+    Raises:
+        OSError: the kernel refuses.
+        NetlinkError: its answer is malformed.
+    """
+    found: list[bytes | None] = []
+    with open_netfilter() as sock:
+        sock.send(
+            request(_SUBSYSTEM << 8 | _GET_RULE, family, attribute(1, table), flags=NLM_F_DUMP)
+        )
+        while None not in found:
+            found += answers(sock.recv(MAX_DATAGRAM_BYTES))
+    return [*filter(None, found)]
+
+
+def counted(rule: bytes) -> int:
+    """Return the packets of a rule that begins with a `counter`; 0 for any other."""
+    first = find_attribute(rule, (4, 1))
+    is_counter = find_attribute(first, (1,)) == b"counter\0"
+    return int.from_bytes(find_attribute(first, (2, 2))) if is_counter else 0
+
+
 class Transaction:
     """Creates one table if it is missing, and replaces its contents in one step.
 
@@ -160,6 +203,8 @@ class Transaction:
         self._family = family
         self._table = attribute(1, table)
         self._messages: list[bytes] = []
+        self.rules = 0
+        """How many the table will have."""
         self._add(_NEW_TABLE)
         self._add(_DELETE_RULE, flags=0)
 
@@ -175,6 +220,7 @@ class Transaction:
             hook += attribute(7, "filter")
         self._add(_NEW_CHAIN, attribute(3, name), hook)
         for rule in rules:
+            self.rules += 1
             self._add(_NEW_RULE, attribute(2, name), nested(4, rule), flags=_CREATE | _APPEND)
 
     def set(

@@ -16,6 +16,7 @@ from ferrolb.platform.net.bpf import (
     ND_FILTER,
     Instruction,
     attach,
+    only_for,
 )
 from ferrolb.platform.net.errors import (
     InterfaceGoneError,
@@ -112,7 +113,7 @@ class PacketSocket:
         except OSError as error:
             raise _open_error(error, index) from error
         try:
-            attach(sock, _FILTER[kind])
+            attach(sock, only_for(index, _FILTER[kind]))
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)
             sock.bind((name, _PROTOCOL[kind]))
         except OSError as error:

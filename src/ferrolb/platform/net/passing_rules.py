@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import socket
 import struct
 from pathlib import Path
@@ -13,9 +14,10 @@ from ferrolb.platform.net.netlink import ARPHRD_ETHER
 from ferrolb.platform.net.nftables import Header, Is, Meta
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator, Mapping
 
-    from ferrolb.decisions.connections import Passing
+    from ferrolb.decisions.connections import Hop, Passing
+    from ferrolb.model import IPAddress
 
 _TABLE: Final = "ferrolb"
 
@@ -26,6 +28,7 @@ _TCP_LOOSE: Final = Path("/proc/sys/net/netfilter/nf_conntrack_tcp_loose")
 
 _FIN, _SYN, _RST = 0x01, 0x02, 0x04
 _INVALID, _NEW = 0x1, 0x8
+_DESTINATION_NAT: Final = 0x20
 
 
 class _Family(NamedTuple):
@@ -44,54 +47,143 @@ _FAMILIES: Final = {
 }
 
 
-def write_passing(passing: Passing, versions: Iterable[int]) -> None:
-    """Put a passing in force for `LEASE_S`, for these IP versions. This may block.
+class _Means(NamedTuple):
+    """What the rules may use of a kernel."""
 
-    Raises:
-        OSError: the kernel refuses.
+    has_dup: bool
+    """Talos has TEE instead, which takes no map, and so needs a rule for each carrier."""
+    has_reset: bool
+    """Before Linux 5.9, `reject` is refused in prerouting."""
+
+
+_MEANS: Final = tuple(_Means(dup, reset) for dup in (True, False) for reset in (True, False))
+
+_UNSUPPORTED: Final = frozenset({errno.ENOENT, errno.EOPNOTSUPP, errno.EINVAL})
+
+
+class PassingRules:
+    """The tables of this node. One thread at a time may use it.
+
+    Its methods raise `OSError` if the kernel refuses, and `NetlinkError` at a malformed answer.
     """
-    for version in versions:
-        family = _FAMILIES[version]
-        table = nft.Transaction(family.number, _TABLE)
-        _fill_sets(table, passing, version)
-        is_from_node = (
-            nft.meta(Meta.INPUT_TYPE)
-            + nft.compare(Is.EQUAL, struct.pack("=H", ARPHRD_ETHER))
-            + nft.payload(Header.LINK, 6, 6)
-            + nft.member("senders")
-        )
-        # every node gets a flooded frame, and each would pass it on
-        is_flooded = nft.meta(Meta.PACKET_TYPE) + nft.compare(
-            Is.UNEQUAL, bytes([socket.PACKET_HOST])
-        )
-        refusal = [_protocol(socket.IPPROTO_TCP) + nft.reset(), nft.drop()]
-        table.chain("passed", [_pass_on(family, "onward"), *refusal])
-        table.chain(
-            "unknown",
-            [
-                is_flooded + nft.accept(),
-                is_from_node + nft.goto("passed"),
-                _pass_on(family, "first"),
-            ],
-        )
-        is_ours = _destination(family) + nft.member("addresses")
-        rules = [one + is_ours + nft.goto("unknown") for one in _unknown_packets(family)]
-        table.chain("prerouting", rules, prerouting=_PRIORITY)
-        table.commit()
+
+    def __init__(self) -> None:
+        self._means: dict[int, _Means] = {}
+        self._rules: dict[int, int] = {}  # how many were written, by IP version
+        self.has_seen_traffic = False
+        """Whether the rules have seen a packet of a Service whose connection conntrack translates.
+
+        With a proxy that bypasses netfilter, they never do. The tables keep this for the next
+        speaker.
+        """
+
+    def are_intact(self) -> bool:
+        """Return whether the kernel still has what was written."""
+        return all(self._read(version) == count for version, count in self._rules.items())
+
+    def write(self, passing: Passing, versions: Iterable[int]) -> None:
+        """Put a passing in force for `LEASE_S`, for these IP versions. This may block."""
+        self._rules = {}
+        for version in versions:
+            self._read(version)
+            choices = (self._means[version],) if version in self._means else _MEANS
+            for means in choices:
+                table = _table(passing, version, means, has_seen_traffic=self.has_seen_traffic)
+                try:
+                    table.commit()
+                except OSError as error:
+                    if error.errno not in _UNSUPPORTED or means == choices[-1]:
+                        raise
+                else:
+                    self._means[version], self._rules[version] = means, table.rules
+                    break
+
+    def _read(self, version: int) -> int:
+        rules = nft.read_rules(_FAMILIES[version].number, _TABLE)
+        self.has_seen_traffic = self.has_seen_traffic or any(map(nft.counted, rules))
+        return len(rules)
 
 
-def _fill_sets(table: nft.Transaction, passing: Passing, version: int) -> None:
-    key = _FAMILIES[version].address
+def _table(
+    passing: Passing, version: int, means: _Means, *, has_seen_traffic: bool
+) -> nft.Transaction:
+    family = _FAMILIES[version]
+    table = nft.Transaction(family.number, _TABLE)
     addresses = {ip.packed: b"" for ip in passing.addresses if ip.version == version}
-    table.set("addresses", addresses, key=key, timeout_s=LEASE_S)
+    table.set("addresses", addresses, key=family.address, timeout_s=LEASE_S)
     senders = {bytes(mac): b"" for mac in passing.senders}
     table.set("senders", senders, key=nft.MAC_ADDRESS, timeout_s=LEASE_S)
-    for name, every in (("first", passing.first), ("onward", passing.onward)):
-        hops = {ip.packed: hop for ip, hop in every.items() if ip.version == version}
-        nodes = {ip: hop.ip.packed for ip, hop in hops.items()}
-        table.set(f"{name}-node", nodes, key=key, value=key, timeout_s=LEASE_S)
-        links = {ip: struct.pack("=I", hop.interface) for ip, hop in hops.items()}
-        table.set(f"{name}-link", links, key=key, value=nft.INTERFACE_INDEX, timeout_s=LEASE_S)
+
+    def pass_on(
+        name: str, usual: Mapping[IPAddress, Hop], beside: Mapping[int, Mapping[IPAddress, Hop]]
+    ) -> Iterator[bytes]:
+        # the kernel lowers the hop limit of the copy, but does not check it
+        may_hop = nft.payload(Header.NETWORK, family.hop_limit_at, 1) + nft.compare(
+            Is.ABOVE, b"\x01"
+        )
+        ways = [(f"{name}{n}", _arrives_on(index), beside[index]) for n, index in enumerate(beside)]
+        for prefix, applies, every in (*ways, (name, b"", usual)):
+            hops = {ip.packed: hop for ip, hop in every.items() if ip.version == version}
+            for copy in (_by_dup if means.has_dup else _by_tee)(table, family, prefix, hops):
+                yield applies + may_hop + copy + nft.drop()
+
+    is_from_node = (
+        nft.meta(Meta.INPUT_TYPE)
+        + nft.compare(Is.EQUAL, struct.pack("=H", ARPHRD_ETHER))
+        + nft.payload(Header.LINK, 6, 6)
+        + nft.member("senders")
+    )
+    # every node gets a flooded frame, and each would pass it on
+    is_flooded = nft.meta(Meta.PACKET_TYPE) + nft.compare(Is.UNEQUAL, bytes([socket.PACKET_HOST]))
+    # without a reset, the proxy takes the packet to a Pod, which sends one
+    refusal = nft.reset() if means.has_reset else _state(_NEW) + nft.accept()
+    onward = pass_on("onward", passing.onward, passing.onward_beside)
+    table.chain("passed", [*onward, _protocol(socket.IPPROTO_TCP) + refusal, nft.drop()])
+    first = pass_on("first", passing.first, passing.first_beside)
+    table.chain("unknown", [is_flooded + nft.accept(), is_from_node + nft.goto("passed"), *first])
+    table.chain("seen", [nft.counter(int(has_seen_traffic))])
+    is_ours = _destination(family) + nft.member("addresses")
+    rules = [match + is_ours + nft.goto("unknown") for match in _unknown_packets(family)]
+    if not has_seen_traffic:
+        rules.append(nft.conntrack_status() + _has(_DESTINATION_NAT) + is_ours + nft.goto("seen"))
+    table.chain("prerouting", rules, prerouting=_PRIORITY)
+    return table
+
+
+def _by_dup(
+    table: nft.Transaction, family: _Family, name: str, hops: Mapping[bytes, Hop]
+) -> Iterator[bytes]:
+    """Add maps to the table, and yield what sends a copy of a packet to its hop."""
+    key = family.address
+    nodes = {ip: hop.ip.packed for ip, hop in hops.items()}
+    table.set(f"{name}-node", nodes, key=key, value=key, timeout_s=LEASE_S)
+    links = {ip: struct.pack("=I", hop.interface) for ip, hop in hops.items()}
+    table.set(f"{name}-link", links, key=key, value=nft.INTERFACE_INDEX, timeout_s=LEASE_S)
+    yield (
+        _destination(family)
+        + nft.mapped(f"{name}-node", register=1)
+        + _destination(family, register=2)
+        + nft.mapped(f"{name}-link", register=2)
+        + nft.duplicate()
+    )
+
+
+def _by_tee(
+    table: nft.Transaction, family: _Family, name: str, hops: Mapping[bytes, Hop]
+) -> Iterator[bytes]:
+    """As `_by_dup`, with a set and a rule for each hop."""
+    targets: dict[Hop, dict[bytes, bytes]] = {}
+    for ip, hop in hops.items():
+        targets.setdefault(hop, {})[ip] = b""
+    copies = {
+        nft.tee(hop.ip.packed, socket.if_indextoname(hop.interface)): ips
+        for hop, ips in targets.items()
+    }
+    # without a hop, a rule that matches nothing shows whether the kernel has TEE
+    copies = copies or {nft.tee(b"\xff", "lo"): {}}
+    for number, (copy, ips) in enumerate(copies.items()):
+        table.set(f"{name}-hop{number}", ips, key=family.address, timeout_s=LEASE_S)
+        yield _destination(family) + nft.member(f"{name}-hop{number}") + copy
 
 
 def _unknown_packets(family: _Family) -> list[bytes]:
@@ -123,18 +215,8 @@ def _adopts_connections() -> bool:
         return True
 
 
-def _pass_on(family: _Family, maps: str) -> bytes:
-    """The kernel lowers the hop limit of the copy, but does not check it."""
-    return (
-        nft.payload(Header.NETWORK, family.hop_limit_at, 1)
-        + nft.compare(Is.ABOVE, b"\x01")
-        + _destination(family)
-        + nft.mapped(f"{maps}-node", register=1)
-        + _destination(family, register=2)
-        + nft.mapped(f"{maps}-link", register=2)
-        + nft.duplicate()
-        + nft.drop()
-    )
+def _arrives_on(interface: int) -> bytes:
+    return nft.meta(Meta.INPUT) + nft.compare(Is.EQUAL, struct.pack("=I", interface))
 
 
 def _destination(family: _Family, *, register: int = 1) -> bytes:
@@ -147,9 +229,11 @@ def _protocol(number: int) -> bytes:
 
 
 def _state(bit: int) -> bytes:
-    return (
-        nft.conntrack_state() + nft.mask(struct.pack("=I", bit)) + nft.compare(Is.UNEQUAL, bytes(4))
-    )
+    return nft.conntrack_state() + _has(bit)
+
+
+def _has(bit: int) -> bytes:
+    return nft.mask(struct.pack("=I", bit)) + nft.compare(Is.UNEQUAL, bytes(4))
 
 
 def _tcp_flags(flags: int, to_zero: Is) -> bytes:

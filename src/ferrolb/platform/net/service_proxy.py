@@ -8,59 +8,92 @@ from __future__ import annotations
 
 import asyncio
 import re
-from contextlib import closing
+from contextlib import aclosing, closing
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import AsyncGenerator, Iterable, Set
 
 HEALTH_PORT: Final = 10256
 METRICS_PORT: Final = 10249
 
 TIMEOUT_S: Final = 0.5
-"""For one exchange: the program is on this node, but a firewall may drop the packets."""
+"""For a connection: the program is on this node, but a firewall may drop the packets."""
 
-MAX_BYTES: Final = 1024 * 1024
-"""Read of one answer; kube-proxy's metrics are a tenth of that."""
+ANSWER_S: Final = 10.0
+"""For both answers. k3s serves the metrics of all its components, and kube-proxy's come late."""
+
+MAX_BYTES: Final = 64 * 1024
+"""Of an answer, so much is read at a time, and so much of an unfinished line is kept."""
 
 _IS_OK: Final = re.compile(rb"HTTP/1\.[01] 200\b")
-_LAST_SYNC: Final = re.compile(
-    rb"^kubeproxy_sync_proxy_rules_last_timestamp_seconds\S* [1-9]", re.MULTILINE
-)
+_METRIC: Final = re.compile(rb"\nkubeproxy_(\w+)(\S*) (\S)")
+_FAMILY: Final = re.compile(rb'ip_family="IPv([46])"')
+_LAST_SYNC: Final = b"sync_proxy_rules_last_timestamp_seconds"
 
 
 async def find_proxy(hosts: Iterable[str]) -> str | None:
     """Return the first of these addresses of this node at which the health port is open."""
     for host in hosts:
-        if await _exchange(host, HEALTH_PORT, None) is not None:
+        if (streams := await _connect(host, HEALTH_PORT)) is not None:
+            streams[1].close()
             return host
     return None
 
 
-async def is_proxy_healthy(host: str) -> bool:
+async def is_proxy_healthy(
+    host: str, *, used: Set[int] = frozenset(), of_node: Set[int] = frozenset()
+) -> bool:
     """Return whether the proxy at this address has written its rules and keeps them current.
 
     kube-proxy calls itself healthy from its start, while it has no rules yet. Only its metrics
-    tell, so they count if they can be read.
+    tell, so they count if their port is open. It writes one IP version after the other. Those
+    count that are `used` by Services, unless neither the Node nor the proxy has them.
     """
-    if not _IS_OK.match(await _exchange(host, HEALTH_PORT, "/healthz") or b""):
+    try:
+        async with asyncio.timeout(ANSWER_S):
+            async with aclosing(_get(host, HEALTH_PORT, "/healthz")) as answer:
+                if not _IS_OK.match(await anext(answer, b"")):
+                    return False
+            return await _has_rules(host, used=used, of_node=of_node)
+    except OSError:  # includes the time-out
         return False
-    metrics = await _exchange(host, METRICS_PORT, "/metrics") or b""
-    return b"\nkubeproxy_" not in metrics or _LAST_SYNC.search(metrics) is not None
 
 
-async def _exchange(host: str, port: int, path: str | None) -> bytes | None:
-    """Return the whole answer to a GET, or None on failure; without a path, only connect."""
+async def _has_rules(host: str, *, used: Set[int], of_node: Set[int]) -> bool:
+    is_kube_proxy, offered, written = False, set(of_node), set[int]()
+    async with aclosing(_get(host, METRICS_PORT, "/metrics")) as answer:
+        async for lines in answer:
+            for name, labels, first_digit in _METRIC.findall(b"\n" + lines):
+                is_kube_proxy, versions = True, set(map(int, _FAMILY.findall(labels)))
+                offered |= versions
+                if name == _LAST_SYNC and first_digit != b"0":
+                    written |= versions or {4, 6}  # older releases have one line for both
+            if written and used <= written:
+                return True
+    return not is_kube_proxy or (bool(written) and used & offered <= written)
+
+
+async def _get(host: str, port: int, path: str) -> AsyncGenerator[bytes]:
+    """Yield the answer in pieces of whole lines; nothing if the port is closed."""
+    if (streams := await _connect(host, port)) is None:
+        return
+    reader, writer = streams
+    with closing(writer):
+        writer.write(f"GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n".encode())
+        rest = b""
+        while chunk := await reader.read(MAX_BYTES):
+            lines, _, rest = (rest[:MAX_BYTES] + chunk).rpartition(b"\n")
+            if lines:
+                yield lines
+        yield rest
+
+
+async def _connect(
+    host: str, port: int
+) -> tuple[asyncio.StreamReader, asyncio.StreamWriter] | None:
     try:
         async with asyncio.timeout(TIMEOUT_S):
-            reader, writer = await asyncio.open_connection(host, port)
-            with closing(writer):
-                if path is None:
-                    return b""
-                writer.write(f"GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n".encode())
-                answer = bytearray()
-                while chunk := await reader.read(MAX_BYTES - len(answer)):
-                    answer += chunk
-                return bytes(answer)
-    except OSError:  # includes the time-out
+            return await asyncio.open_connection(host, port)
+    except OSError:
         return None

@@ -110,6 +110,14 @@ class Streams:
         self._open.clear()
         self._lingering.clear()
 
+    async def move(self, listener: socket.socket, *, local: SocketAddress) -> None:
+        """Use another address from now on; the connections of the former one count as closed."""
+        streams, self._local = [*self._connecting, *self._open], local
+        self.close()
+        for stream in streams:
+            self._inputs.on_closed(stream)
+        await self.listen(listener)
+
     def accept(self, transport: asyncio.Transport) -> StreamId | None:
         """Take an incoming connection, or cut it."""
         peer: tuple[str, int] | None = transport.get_extra_info("peername")

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ferrolb.decisions.config import ConfigError
 from ferrolb.model import EventNote, EventType, object_at
+from ferrolb.platform.kube import RawObject
 from ferrolb.platform.reconcile import EventSubject
 
 if TYPE_CHECKING:
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.config import ConfigRemark
     from ferrolb.model import Json, ObjectRef
-    from ferrolb.platform.kube import Cache, EventRecorder, RawObject, Resource
+    from ferrolb.platform.kube import Cache, EventRecorder, Resource
 
 ERROR_REASON: Final = "ConfigurationError"
 REMARK_REASON: Final = "ConfigurationRemark"
@@ -27,7 +28,7 @@ class ObjectEvents:
     """Records an event for each new error or remark, and again if an edit does not fix it."""
 
     def __init__(
-        self, sources: Sequence[tuple[Resource, Cache[RawObject]]], recorder: EventRecorder
+        self, sources: Sequence[tuple[Resource, Cache[Any]]], recorder: EventRecorder
     ) -> None:
         """`sources` are the caches in which the objects are found; a kind may have several."""
         self._sources = sources
@@ -53,7 +54,7 @@ class ObjectEvents:
         key = (ref.namespace, ref.name)
         found = [(one, cache.get(key)) for one, cache in self._sources if one.kind == ref.kind]
         resource, obj = next((pair for pair in found if pair[1] is not None), found[0])
-        metadata = None if obj is None else obj.content.get("metadata")
+        metadata = obj.content.get("metadata") if isinstance(obj, RawObject) else None
         subject = EventSubject(
             api_version=resource.api_version,
             kind=resource.kind,

@@ -7,7 +7,6 @@ node owns an address is decided elsewhere (`announce`); sockets are the shell's 
 from __future__ import annotations
 
 from ferrolb.model import find_old_name
-from ferrolb.protocols.arp_ndp.address_probe import AddressProbe
 from ferrolb.protocols.arp_ndp.announcer import CLAIM_INTERVAL_S, Announcer
 from ferrolb.protocols.arp_ndp.arp import ArpPacket, decode_arp, encode_arp, gratuitous_arp
 from ferrolb.protocols.arp_ndp.budget import ArpBudget
@@ -21,13 +20,11 @@ from ferrolb.protocols.arp_ndp.conflicts import (
     ConflictEnded,
     ConflictWatch,
 )
-from ferrolb.protocols.arp_ndp.disputes import Disputes
 from ferrolb.protocols.arp_ndp.errors import FrameError
 from ferrolb.protocols.arp_ndp.gratuitous import ROUND_INTERVAL_S, ROUNDS, ROUNDS_PER_TICK, TICK_S
 from ferrolb.protocols.arp_ndp.interface import Interface
 from ferrolb.protocols.arp_ndp.ndp import NdMessage, decode_nd, encode_nd, solicited_node_group
 from ferrolb.protocols.arp_ndp.outcome import (
-    Acknowledgement,
     Claimed,
     Drop,
     DropReason,
@@ -38,7 +35,6 @@ from ferrolb.protocols.arp_ndp.outcome import (
     Reply,
 )
 from ferrolb.protocols.arp_ndp.reach import Reach, segment_of
-from ferrolb.protocols.arp_ndp.stand_in import Path, StandIns
 from ferrolb.protocols.arp_ndp.twins import Twins, TwinWatch
 
 __all__ = [
@@ -52,8 +48,6 @@ __all__ = [
     "ROUNDS_PER_TICK",
     "ROUND_INTERVAL_S",
     "TICK_S",
-    "Acknowledgement",
-    "AddressProbe",
     "Announcer",
     "ArpBudget",
     "ArpPacket",
@@ -61,7 +55,6 @@ __all__ = [
     "ConflictBegun",
     "ConflictEnded",
     "ConflictWatch",
-    "Disputes",
     "Drop",
     "DropReason",
     "Found",
@@ -71,10 +64,8 @@ __all__ = [
     "Interface",
     "NdMessage",
     "Outcome",
-    "Path",
     "Reach",
     "Reply",
-    "StandIns",
     "TwinWatch",
     "Twins",
     "decode_arp",

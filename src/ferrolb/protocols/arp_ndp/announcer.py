@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from ipaddress import IPv6Address, ip_address
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol
 
-from ferrolb.model import MacAddress
+from ferrolb.model import MacAddress, is_virtual_router
 from ferrolb.protocols.arp_ndp.gratuitous import GratuitousSchedule
 from ferrolb.protocols.arp_ndp.holdings import Holdings
 from ferrolb.protocols.arp_ndp.ndp import solicited_node_group
@@ -21,16 +22,16 @@ from ferrolb.protocols.arp_ndp.outcome import (
 )
 from ferrolb.protocols.arp_ndp.reach import Reach
 from ferrolb.protocols.arp_ndp.responder import DROPS, InterfaceResponder, greeter_of
-from ferrolb.protocols.arp_ndp.stand_in import StandIns
+from ferrolb.protocols.arp_ndp.stand_in import answer_for, read_request
+from ferrolb.protocols.arp_ndp.twins import ECHO_S, TwinWatch
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Set
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 
     from ferrolb.model import InterfaceRule, IPAddress, ServiceKey
     from ferrolb.protocols.arp_ndp.budget import ArpBudget
     from ferrolb.protocols.arp_ndp.gratuitous import Target
     from ferrolb.protocols.arp_ndp.interface import Interface
-    from ferrolb.protocols.arp_ndp.stand_in import Path
     from ferrolb.protocols.arp_ndp.twins import Twins
 
 CLAIM_INTERVAL_S: Final = 1.0
@@ -38,19 +39,37 @@ CLAIM_INTERVAL_S: Final = 1.0
 otherwise set the pace of what follows from a report. Bursts repeat after more than that."""
 
 RETURN_S: Final = 0.03
-"""An address that another speaker took over is claimed back after this time: by then that one has
-heard that this one lives, and withdraws at the claim. Answers resume only after the claim."""
+"""Wait before an announcement that follows a stall. News of a successor is read meanwhile."""
 
 _OWN_FRAME: Final = DROPS[DropReason.OWN_FRAME]
 _NOT_ANNOUNCED: Final = DROPS[DropReason.NOT_ANNOUNCED]
+_NOT_HERE: Final = DROPS[DropReason.NOT_MATCHING_INTERFACE]
 _NOT_A_QUESTION: Final = DROPS[DropReason.NOT_A_QUESTION]
+
+
+class Listener(Protocol):
+    """Hears what other hosts send about the addresses of Services, and all answers."""
+
+    def on_request(
+        self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
+    ) -> MacAddress | None:
+        """A client asks for an address; return the MAC address of another node to answer with.
+
+        Of the requests that this node answers for itself, only an interface's first one comes here.
+        """
+
+    def on_frame(
+        self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
+    ) -> None:
+        """A host says that it has an address. `is_answer` is as for `Claimed`."""
 
 
 class Announcer:
     """All addresses that this node answers for, on all interfaces. `now` is monotonic seconds.
 
-    Apart from the answers of `stand_ins`, no frame ever leaves for an address that is not held, or
-    through an interface that no rule of its holders admits.
+    Apart from probes and the listener's answers, no frame leaves for an address that is not held,
+    or through an interface that no rule of its holders admits. Of twins only one answers: one that
+    an advertisement names, else one in the address's subnet, else the first.
     """
 
     def __init__(self, *, refresh_s: float, budget: ArpBudget | None = None) -> None:
@@ -61,8 +80,13 @@ class Announcer:
         self._budget = budget
         self.reach: Final = Reach()
         """It learns here which addresses are asked for through which interface."""
-        self.stand_ins: Final = StandIns(self.reach)
-        """Answers in the name of other nodes; `stand_in` changes them."""
+        self._listener: Listener | None = None
+        self._with_client: set[int] = set()  # interfaces whose first request the listener has had
+        self._muted: Set[str] = frozenset()
+        # the solicited-node groups of other nodes' addresses, each with an interface's name
+        self._stand_ins: dict[ServiceKey, list[tuple[str, IPv6Address]]] = {}
+        self._stand_in_groups: Counter[tuple[str, IPv6Address]] = Counter()
+        self._indexes: dict[str, int] = {}
         self._holdings = Holdings()
         self._schedule = GratuitousSchedule(refresh_s=refresh_s, delay=self._delay)
         self._responders: dict[int, InterfaceResponder] = {}
@@ -80,9 +104,9 @@ class Announcer:
         self._new: dict[bytes, tuple[IPAddress, InterfaceRule]] = {}
         # addresses held that are not answered for until their next announcement, and its time
         self._returning: dict[IPAddress, float] = {}
-        # by the index of an interface, its twins, and whether each is the first of the two
-        self._twins: dict[int, dict[int, bool]] = {}
-        self._own_frames: set[tuple[int, int]] = set()
+        self.twins: Final = TwinWatch()
+        self._preferred: Set[int] = frozenset()
+        self._wake_greeter: Callable[[], None] | None = None
 
     @property
     def addresses(self) -> Mapping[IPAddress, int]:
@@ -92,8 +116,20 @@ class Announcer:
     def groups(self) -> Set[Group]:
         """Return the solicited-node groups to be in; the same object until they change."""
         if self._groups is None:
-            self._groups = frozenset(self._group_users)
+            indexes = self._indexes
+            others = ((indexes[n], group) for n, group in self._stand_in_groups if n in indexes)
+            self._groups = frozenset((*self._group_users, *others))
         return self._groups
+
+    def set_listener(self, listener: Listener) -> None:
+        """Pass other hosts' frames on from now on."""
+        self._listener = listener
+
+    def mute(self, interfaces: Set[str], *, now: float) -> None:
+        """Neither answer nor announce through exactly these interfaces."""
+        self._muted = interfaces
+        self._with_client -= {self._indexes.get(name) for name in interfaces}
+        self._follow_all(now=now)
 
     def set_interfaces(self, interfaces: Mapping[int, Interface], *, now: float) -> None:
         """Use these interfaces from now on, keyed by index; others are forgotten.
@@ -101,32 +137,32 @@ class Announcer:
         An interface that is new, or has another MAC or link-local address, announces what is held.
         """
         before = self._twin_responders()
-        self.stand_ins.set_interfaces(interfaces)
         for index in self._responders.keys() - interfaces:
-            self._forget_twins_requests(self._responders[index])
+            self._forget_overheard(self._responders[index])
+        self.twins.set_interfaces(interfaces.values(), self._preferred)
+        self._indexes = {interface.name: index for index, interface in interfaces.items()}
+        self._with_client.intersection_update(interfaces)
+        if self._stand_ins:
+            self._groups = None
+        for index in self._responders.keys() - interfaces:
             self._replace_responder(index, None, now=now)
         for index, interface in interfaces.items():
             responder = self._responders.get(index)
             if responder is None or responder.interface != interface:
                 self._replace_responder(index, interface, now=now)
         self._own_macs = frozenset(interface.mac for interface in interfaces.values())
-        self._own_frames = {pair for pair in self._own_frames if interfaces.keys() >= set(pair)}
         if before != self._twin_responders():
             self._follow_all(now=now)
 
-    def set_twins(self, pairs: Iterable[Twins], *, now: float) -> None:
-        """Let only one interface of each pair answer for an address.
+    def prefer(self, indexes: Set[int], *, now: float) -> None:
+        """Let these interfaces come first among their twins."""
+        if indexes != self._preferred:
+            self._preferred = indexes
+            self.set_interfaces({n: r.interface for n, r in self._responders.items()}, now=now)
 
-        It is one that an advertisement names, else one in the address's subnet, else the first.
-        """
-        twins: dict[int, dict[int, bool]] = {}
-        for first, second in pairs:
-            twins.setdefault(second.index, {})[first.index] = True
-            twins.setdefault(first.index, {})[second.index] = False
-        if twins != self._twins:
-            self._twins = twins
-            self._follow_all(now=now)
-            self.reassert(now=now)  # clients may know the MAC address that is silent now
+    def seek_twins(self, wake: Callable[[], None]) -> None:
+        """Find twins by greetings too. Call `greetings` after `wake`, and at `twins`' deadline."""
+        self._wake_greeter = wake
 
     def allowed_on(self, pair: Twins) -> Iterator[IPAddress]:
         """Return the held addresses that may be announced through both twins."""
@@ -134,18 +170,17 @@ class Announcer:
         if first is not None and second is not None:
             yield from (ip for ip in first.addresses.values() if self._is_allowed(second, ip))
 
-    def greetings(self, indexes: Iterable[int]) -> list[Gratuitous]:
-        """Return a broadcast for each of these interfaces, for `take_own_frames` to report."""
-        responders = (self._responders.get(index) for index in indexes)
-        return [one.greeting() for one in responders if one and one.interface.has_arp]
-
-    def take_own_frames(self) -> Set[tuple[int, int]]:
-        """Return, once, the indexes of sender and receiver of the own frames that were heard.
-
-        The sender is known only for greetings; otherwise both are the receiver's.
-        """
-        heard, self._own_frames = self._own_frames, set()
-        return heard
+    def greetings(self, *, now: float) -> list[Gratuitous]:
+        """Return those that are due. Only interfaces that could answer for an address greet."""
+        before, responders = self.twins.groups, self._responders
+        greeters = self.twins.greeters(
+            {index for index, responder in responders.items() if self._is_used(responder)},
+            delay=lambda index: self._charge(responders[index], frames=1, now=now),
+            now=now,
+        )
+        if self.twins.groups != before:
+            self._follow_all(now=now)
+        return [responders[index].greeting() for index in greeters]
 
     def announce(
         self, key: ServiceKey, holdings: Mapping[IPAddress, InterfaceRule], *, now: float
@@ -162,13 +197,25 @@ class Announcer:
         """Hold nothing for a Service any more, and return whether that changed anything."""
         return self.announce(key, {}, now=now)
 
-    def stand_in(self, key: ServiceKey, ips: tuple[IPAddress, ...], paths: Iterable[Path]) -> None:
-        """Answer for exactly these addresses of a Service in the name of another node."""
-        before = self.stand_ins.memberships(key)
-        self.stand_ins.put(key, ips, paths)
-        for by, memberships in ((1, self.stand_ins.memberships(key)), (-1, before)):
-            for index, packed in memberships:
-                self._count_group(index, packed, by)
+    def stand_in(self, key: ServiceKey, ips: Iterable[IPAddress], names: Iterable[str]) -> bool:
+        """Receive the requests for another node's addresses through the interfaces of these names.
+
+        Return whether `groups` has changed.
+        """
+        groups = [IPv6Address(solicited_node_group(ip.packed)) for ip in ips if ip.version == 6]
+        wanted = [(name, group) for name in names for group in groups]
+        before = self._stand_ins.pop(key, [])
+        if wanted:
+            self._stand_ins[key] = wanted
+        if wanted == before:
+            return False
+        self._stand_in_groups.update(wanted)
+        for membership in before:
+            self._stand_in_groups[membership] -= 1
+            if not self._stand_in_groups[membership]:
+                del self._stand_in_groups[membership]
+        self._groups = None
+        return True
 
     def holders(self, ip: IPAddress) -> tuple[ServiceKey, ...]:
         """Return the Services that hold an address here."""
@@ -200,34 +247,32 @@ class Announcer:
         responder = self._responders.get(index)
         if responder is None:
             return DROPS[DropReason.UNKNOWN_INTERFACE]
-        if self._sought or self._new:
-            owned = responder.owned_by_sender(frame, self._own_macs)
-            if owned is not None and owned.ip not in self._held:
-                found = self._sought.get(owned.ip)
-                if found is None and owned.mac not in self._own_macs:
-                    found = self._new.get(owned.ip)
-                if found is not None:
-                    return Found(found[0], MacAddress(owned.mac), owned.is_answer)
+        if (self._sought or self._new) and (found := self._find(responder, frame)):
+            return found
         outcome = responder.judge(frame, self._held, self._own_macs)
+        if len(self._responders) > 1 and (type(outcome) is Reply or outcome is _NOT_HERE):
+            self._compare_request(index, frame, is_answered=outcome is not _NOT_HERE, now=now)
         if type(outcome) is Drop:
-            return self._on_dropped(index, frame, outcome, now=now)
+            return self._on_dropped(responder, frame, outcome, is_stale=is_stale, now=now)
         if self._returning and self._must_wait(outcome, is_stale=is_stale, now=now):
             return DROPS[DropReason.STALE]
         if isinstance(outcome, Claimed):
-            return self._limit(outcome, responder.interface.name, now)
+            outcome = self._limit(outcome, responder.interface.name, now)
+            self._report_sender(responder, frame, now)
+        elif type(outcome) is Reply and (outcome.is_probe or index not in self._with_client):
+            self._on_answered(responder, frame, outcome, now)
         return outcome
 
     def on_stale_frame(self, index: int, frame: bytes, *, now: float) -> Outcome:
         """As `on_frame`, for a frame that waited while this program stood still.
 
         A question gets no reply, as a later frame may show that a successor has the address. If
-        none does, one announcement answers all questions: those of clients, and those of a
-        successor that would otherwise count two short pauses as one long silence.
+        none does, one announcement answers all questions.
         """
         outcome = self.on_frame(index, frame, now=now, is_stale=True)
         if isinstance(outcome, Reply):
             if outcome.ip.packed in self._responders[index].addresses:
-                self._schedule.hasten((index, outcome.ip.packed), now=now)
+                self._schedule.hasten((index, outcome.ip.packed), now=now + RETURN_S)
             return DROPS[DropReason.STALE]
         return outcome
 
@@ -255,6 +300,22 @@ class Announcer:
     def next_deadline(self) -> float | None:
         """Return when `frames_to_send` has something to say; it may have passed."""
         return self._schedule.next_deadline()
+
+    def probes_through(
+        self, name: str, ip: IPAddress, mac: MacAddress | None, *, is_ordinary: bool
+    ) -> list[Gratuitous]:
+        """Return the frame that asks one host, or all, for an address; none if it cannot be sent.
+
+        An ordinary one bears this node's address. The others are a host's check for duplicates,
+        except for an IPv6 address that is held: the answer to that check goes to all clients.
+        """
+        responder = self._responders.get(self._indexes.get(name, 0))
+        if responder is None or not responder.speaks_protocol_of(ip):
+            return []
+        if is_ordinary:
+            return [responder.question(ip, responder.interface.ipv4)]
+        is_held = mac is None and ip.packed in self._held
+        return [responder.question(ip) if is_held else responder.probe(ip, mac)]
 
     def probes_held(self, ip: IPAddress) -> list[Gratuitous]:
         """Return frames that probe for other owners of an address; none where it is not held."""
@@ -307,24 +368,97 @@ class Announcer:
         """Return the interface that the last claim to an address came through, "" without one."""
         return self._claims[ip][1] if ip in self._claims else ""
 
-    def _delay(self, target: Target, now: float) -> float | None:
-        """Charge a round of gratuitous ARP, a request and a reply, to the budget."""
-        index, packed = target
-        if self._budget is None or self._held[packed].version != 4:
+    def _find(self, responder: InterfaceResponder, frame: bytes) -> Found | None:
+        owned = responder.owned_by_sender(frame, self._own_macs)
+        if owned is None or owned.ip in self._held:
             return None
-        name = self._responders[index].interface.name
-        return self._budget.take(name, frames=2, is_probe=False, now=now)
+        found = self._sought.get(owned.ip)
+        if found is None and owned.mac not in self._own_macs:
+            found = self._new.get(owned.ip)
+        return None if found is None else Found(found[0], MacAddress(owned.mac), owned.is_answer)
 
-    def _on_dropped(self, index: int, frame: bytes, drop: Drop, *, now: float) -> Outcome:
+    def _delay(self, target: Target, now: float) -> float | None:
+        """Return when a round may be sent, if not now. For ARP it is a request and a reply."""
+        responder, ip = self._responders[target[0]], self._held[target[1]]
+        if self._wake_greeter and self._may_be_silenced(responder, ip, now):
+            return now + ECHO_S
+        return self._charge(responder, frames=2, now=now) if ip.version == 4 else None
+
+    def _charge(self, responder: InterfaceResponder, *, frames: int, now: float) -> float | None:
+        if self._budget is None:
+            return None
+        return self._budget.take(responder.interface.name, frames=frames, is_probe=False, now=now)
+
+    def _may_be_silenced(self, responder: InterfaceResponder, ip: IPAddress, now: float) -> bool:
+        """Return whether greetings may be about to show a better twin, which has its requests."""
+        return any(
+            self.twins.is_open(responder.interface.index, index, now=now)
+            and self._rank(other, ip) > self._rank(responder, ip)
+            and (ip.packed in other.requested or ip.packed not in responder.requested)
+            for index, other in self._responders.items()
+            if other is not responder and ip.packed in other.addresses
+        )
+
+    def _compare_request(self, index: int, frame: bytes, *, is_answered: bool, now: float) -> None:
+        if frame[0] & 1 and self.twins.on_request(index, frame, is_answered=is_answered, now=now):
+            self._call_greeter()
+
+    def _on_own_frame(self, responder: InterfaceResponder, frame: bytes, now: float) -> None:
+        index, sender, mac = responder.interface.index, greeter_of(frame), frame[6:12]
+        if sender and self.twins.on_greeting(sender, index):
+            self._follow_all(now=now)
+            self.reassert(now=now)  # clients may know the MAC address that is silent now
+            self._call_greeter()
+        elif not sender and responder.addresses and self.twins.on_own_frame(mac, index, now=now):
+            self._call_greeter()
+
+    def _call_greeter(self) -> None:
+        if self._wake_greeter is not None and len(self._responders) > 1:
+            self._wake_greeter()
+
+    def _on_dropped(
+        self, responder: InterfaceResponder, frame: bytes, drop: Drop, *, is_stale: bool, now: float
+    ) -> Outcome:
         """Handle a frame that is not about the held addresses."""
-        if drop is _NOT_ANNOUNCED:
-            return self.stand_ins.on_question(index, frame) or drop
         if drop is _OWN_FRAME and frame[6:12] in self._own_macs:
-            sender = greeter_of(frame)
-            self._own_frames.add((sender if sender in self._responders else index, index))
-        elif drop is _OWN_FRAME or drop is _NOT_A_QUESTION:
-            return self.stand_ins.on_answer(index, frame, now=now) or drop
+            self._on_own_frame(responder, frame, now)
+        elif drop is _NOT_HERE and responder.interface.name in self._muted and not is_stale:
+            self._report_request(responder, frame, now)
+        elif drop is _NOT_A_QUESTION:
+            self._report_sender(responder, frame, now)
+        elif drop is _NOT_ANNOUNCED and not is_stale:
+            return self._report_request(responder, frame, now) or drop
         return drop
+
+    def _on_answered(
+        self, responder: InterfaceResponder, frame: bytes, reply: Reply, now: float
+    ) -> None:
+        if not reply.is_probe:
+            self._with_client.add(responder.interface.index)
+            self._report_request(responder, frame, now)
+        elif self._budget is not None and reply.ip.version == 4:
+            self._budget.on_answered(responder.interface.name, now=now)
+
+    def _report_sender(self, responder: InterfaceResponder, frame: bytes, now: float) -> None:
+        if self._listener and (owned := responder.owned_by_sender(frame, self._own_macs)):
+            name, ip, mac = responder.interface.name, ip_address(owned.ip), MacAddress(owned.mac)
+            self._listener.on_frame(name, ip, mac, is_answer=owned.is_answer, now=now)
+
+    def _report_request(
+        self, responder: InterfaceResponder, frame: bytes, now: float
+    ) -> Reply | None:
+        """Return the listener's answer to a client, if it has one."""
+        request = read_request(frame)
+        if self._listener is None or request is None or request.target not in self.reach.watched:
+            return None
+        mac = self._listener.on_request(
+            responder.interface.name,
+            ip_address(request.target),
+            client=ip_address(request.client),
+            is_broadcast=request.is_broadcast,
+            now=now,
+        )
+        return None if mac is None else answer_for(mac, request, responder.interface)
 
     def _must_wait(self, outcome: Outcome, *, is_stale: bool, now: float) -> bool:
         """Return whether a frame is ignored because its address is being taken back.
@@ -355,7 +489,9 @@ class Announcer:
         return DROPS[DropReason.REPEATED_CLAIM]
 
     def _twin_responders(self) -> list[InterfaceResponder | None]:
-        return [self._responders.get(index) for index in self._twins]
+        return [
+            self._responders.get(index) for index in self.twins.places if index in self.twins.groups
+        ]
 
     def _follow_all(self, *, now: float) -> None:
         for ip in self._holdings.counts:
@@ -411,36 +547,57 @@ class Announcer:
         ]
 
     def _admits(self, responder: InterfaceResponder, ip: IPAddress) -> bool:
-        return self._is_allowed(responder, ip) and not any(
-            self._is_allowed(twin, ip) for twin in self._better_twins(responder, ip)
+        return self._is_allowed(responder, ip) and not any(self._better_twins(responder, ip))
+
+    def _is_used(self, responder: InterfaceResponder) -> bool:
+        """Return whether an interface answers, or is silent only because of greetings."""
+        stack, group = (
+            responder.interface.stack,
+            self.twins.groups.get(responder.interface.index, ()),
+        )
+        if responder.addresses or all(self._responders[n].interface.stack == stack for n in group):
+            return bool(responder.addresses)
+        return any(
+            all(twin.interface.stack != stack for twin in self._better_twins(responder, ip))
+            for ip in self._held.values()
+            if self._is_allowed(responder, ip)
         )
 
     def _better_twins(
         self, responder: InterfaceResponder, ip: IPAddress
     ) -> Iterator[InterfaceResponder]:
-        """Yield the working twins of an interface that rank before it for an address."""
-        for index, is_first in self._twins.get(responder.interface.index, {}).items():
-            twin = self._responders.get(index)
-            if twin and (*self._rank(twin, ip), is_first) > (*self._rank(responder, ip), False):
+        """Yield the twins of an interface that may answer for an address, and rank before it."""
+        for index in self.twins.groups.get(responder.interface.index, ()):
+            twin = self._responders.get(index, responder)
+            if self._is_allowed(twin, ip) and self._rank(twin, ip) > self._rank(responder, ip):
                 yield twin
 
-    def _rank(self, responder: InterfaceResponder, ip: IPAddress) -> tuple[bool, bool]:
+    def _rank(self, responder: InterfaceResponder, ip: IPAddress) -> tuple[bool, bool, int]:
+        """`records.answering_ports` tells other nodes the same order."""
         interface = responder.interface
         is_inside = any(ip in subnet for subnet in interface.subnets)
-        return self._holdings.is_named(ip, interface.name), is_inside
+        place = self.twins.places[interface.index]
+        return self._holdings.is_named(ip, interface.name), is_inside, -place
 
-    def _forget_twins_requests(self, responder: InterfaceResponder) -> None:
-        """An interface that only overheard the requests to its twin has not served them."""
-        if responder.interface.index in self._twins:
-            requested = responder.requested
-            requested -= {a for a in requested if any(self._better_twins(responder, ip_address(a)))}
+    def _forget_overheard(self, responder: InterfaceResponder) -> None:
+        """An interface has not served the requests that a better one has received too."""
+        for other in self._responders.values():
+            if other is not responder and not is_virtual_router(other.interface.mac):
+                for ip in map(ip_address, responder.requested & other.requested):
+                    if self._rank(other, ip) > self._rank(responder, ip):
+                        responder.requested.remove(ip.packed)
 
     def _is_allowed(self, responder: InterfaceResponder, ip: IPAddress) -> bool:
-        return responder.speaks_protocol_of(ip) and self._holdings.admits(
-            ip, responder.interface.name
-        )
+        name = responder.interface.name
+        if name in self._muted or not responder.speaks_protocol_of(ip):
+            return False
+        if is_virtual_router(responder.interface.mac):
+            return self._holdings.is_named(ip, name)
+        return self._holdings.admits(ip, name)
 
     def _add(self, responder: InterfaceResponder, packed: bytes, ip: IPAddress) -> None:
+        if not responder.addresses:
+            self._call_greeter()
         responder.addresses[packed] = ip
         if isinstance(ip, IPv6Address):
             self._count_group(responder.interface.index, packed, 1)

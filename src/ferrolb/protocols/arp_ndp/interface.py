@@ -27,3 +27,11 @@ class Interface:
     subnets: frozenset[IPNetwork] = frozenset()
     ipv4: IPv4Address | None = None
     """One of the node's own addresses here."""
+    base: tuple[int | None, int] | None = None
+    """The link whose segment it shares by construction, as a macvlan does: the id of that link's
+    network namespace, None for this one, and its index."""
+
+    @property
+    def stack(self) -> tuple[int | None, int]:
+        """A value that a link has in common with all whose `base` it is."""
+        return self.base or (None, self.index)

@@ -111,14 +111,7 @@ class Found:
     """As for `Claimed`."""
 
 
-@dataclass(frozen=True, slots=True)
-class Acknowledgement:
-    """Another speaker's test answer has arrived; this frame tells it so."""
-
-    frame: bytes
-
-
-Outcome: TypeAlias = Reply | Drop | Claimed | Found | Acknowledgement
+Outcome: TypeAlias = Reply | Drop | Claimed | Found
 
 Group: TypeAlias = tuple[int, IPv6Address]
 """Interface index and multicast group."""

@@ -3,6 +3,7 @@
 An interface serves an address that lies in one of its subnets, or that a host has asked for
 through it. It fails when it loses its carrier, is set down, or is deleted. It still counts with
 the subnets that it had: network managers remove the addresses of an interface without carrier.
+The failure ends when it works again, or when another interface has replaced it.
 """
 
 from __future__ import annotations
@@ -10,23 +11,19 @@ from __future__ import annotations
 import zlib
 from dataclasses import replace
 from ipaddress import IPv4Network, IPv6Network, ip_address
-from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import FailedInterface
+from ferrolb.model import FailedInterface, is_virtual_router
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping
 
-    from ferrolb.model import InterfaceRule, IPAddress, IPNetwork, ServiceKey
+    from ferrolb.model import IPAddress, IPNetwork, ServiceKey
     from ferrolb.protocols.arp_ndp.interface import Interface
 
 MAX_NETWORKS: Final = 4
-"""Subnets of one interface that count, and prefixes that describe its requested addresses of one
-family. They must fit into the gossip's 512 bytes, so more addresses get shorter prefixes."""
-
-MAX_SEGMENTS: Final = 8
-"""Segments that a node reports, for the same reason."""
+"""Prefixes that describe an interface's requested addresses of one family. More addresses get
+shorter prefixes."""
 
 MAX_FAILED: Final = 64
 """Failed interfaces that are remembered; the oldest is forgotten first."""
@@ -45,6 +42,8 @@ class Reach:
         # `networks` are here only the requested ones; each name is in both mappings or in neither
         self._failed: dict[str, FailedInterface] = {}
         self._subnets: dict[str, frozenset[IPNetwork]] = {}
+        # for each failed interface, those that worked beside it
+        self._beside: dict[str, Collection[str]] = {}
         # what interfaces served before this program started
         self._inherited: dict[str, tuple[IPNetwork, ...]] = {}
 
@@ -81,17 +80,20 @@ class Reach:
             existing: the names of all. An interface that is neither working nor down has not
                 failed: it has become the port of a bridge, for example.
         """
-        before, self._working = self._working, {one.name: one for one in working}
+        before = self._working
+        self._working = {card.name: card for card in working if not is_virtual_router(card.mac)}
         self._down = down.keys()
         for name, one in before.items():
             if name in down or name not in existing:
                 self._fail(name, one.subnets)
+                self._beside[name] = before.keys()
         for name, subnets in down.items():
             if name not in self._failed:
                 self._fail(name, subnets)
         ended = [name for name in self._failed if name in existing and name not in down]
         for name in {*ended, *list(self._failed)[:-MAX_FAILED]}:
             del self._failed[name], self._subnets[name]
+        self._beside = {name: self._beside.get(name, self._working.keys()) for name in self._failed}
         for name in self._requested.keys() - self._working.keys() - self._failed.keys():
             del self._requested[name]
 
@@ -108,46 +110,39 @@ class Reach:
         An interface without a subnet may be a Pod's, which come and go. It counts only if it has
         received requests, or if its segment is `wanted`.
         """
-        working = sorted(self._working.values(), key=lambda one: (not one.subnets, one.index))
         found = (
             segment
-            for one in working
+            for one in self._working.values()
             for segment in segments_of(one)
             if one.subnets or self._requested.get(one.name) or segment in wanted
         )
-        return frozenset(islice(found, MAX_SEGMENTS))
+        return frozenset(found)
 
     def failed(self, is_pooled: Callable[[IPNetwork], bool]) -> tuple[FailedInterface, ...]:
         """Return the failed interfaces that matter; `is_pooled` says if a pool overlaps a subnet.
 
-        One does not matter while another interface works in its subnet.
+        One does not matter while another interface works in its subnet, or has replaced it.
         """
         found = []
         attached = {s for one in self._working.values() for s in segments_of(one)}
         for name, one in sorted(self._failed.items()):
-            subnets = sorted(filter(is_pooled, self._subnets[name]), key=str)[:MAX_NETWORKS]
+            subnets = sorted(filter(is_pooled, self._subnets[name]), key=str)
             networks = tuple(dict.fromkeys((*subnets, *one.networks)))
-            if networks and one.segments.isdisjoint(attached):
+            if networks and one.segments.isdisjoint(attached) and not self._is_replaced(name):
                 found.append(replace(one, networks=networks))
         return tuple(found)
 
-    def is_stranded(self, addresses: Collection[IPAddress], rule: InterfaceRule) -> bool:
-        """Return whether clients have lost every known way to these addresses on this node."""
-        if rule.names is not None and rule.names.isdisjoint(self._working):
-            return True
-        return any(
-            one.serves(addresses) or _contains(self._subnets[name], addresses)
-            for name, one in self._failed.items()
-            if rule.admits(name)
-        ) and not any(
-            self.serves(one, addresses) for name, one in self._working.items() if rule.admits(name)
-        )
+    def _is_replaced(self, name: str) -> bool:
+        """Return whether the requests for a failed interface arrive through a working one.
 
-    def serves(self, interface: Interface, addresses: Collection[IPAddress]) -> bool:
-        """Return whether a working interface is known to serve any of these addresses."""
-        requested = self._requested.get(interface.name, ())
-        return _contains(interface.subnets, addresses) or any(
-            ip.packed in requested for ip in addresses
+        A spare port does not replace a card with an address: `rp_filter` may drop what it receives.
+        """
+        subnets, served = self._subnets[name], self._requested.get(name, set())
+        spares = self._beside.get(name, self._working) if subnets else ()
+        return any(
+            packed in served or _contains(subnets, [ip_address(packed)])
+            for other in self._working.keys() - spares
+            for packed in self._requested.get(other, ())
         )
 
     def _fail(self, name: str, subnets: frozenset[IPNetwork]) -> None:
@@ -174,7 +169,7 @@ def _segments(name: str, subnets: Collection[IPNetwork]) -> list[str]:
 
     An interface without a subnet is known by its own name.
     """
-    return [segment_of(text) for text in sorted(map(str, subnets))[:MAX_NETWORKS] or [name]]
+    return [segment_of(text) for text in sorted(map(str, subnets)) or [name]]
 
 
 def segment_of(subnet: IPNetwork | str) -> str:

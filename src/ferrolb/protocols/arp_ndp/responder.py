@@ -3,7 +3,8 @@
 A probe for duplicate addresses (RFC 4862 section 5.4.3) is answered to ff02::1 with Solicited=0 and
 Override=1; one that was sent to this node's MAC address is answered to its sender's. Neighbor
 unreachability probes are answered, and never sent. ARP replies are never broadcast on request (RFC
-5227 section 2.6).
+5227 section 2.6). The answer to a unicast ARP probe bears the address twice, like an announcement:
+that tells it from the answer of a switch or a kernel.
 """
 
 from __future__ import annotations
@@ -97,11 +98,12 @@ class InterfaceResponder:
             return (Gratuitous(index, ip, self._nd.unsolicited(packed)),)
         return tuple(Gratuitous(index, ip, frame) for frame in gratuitous_arp(mac, packed))
 
-    def question(self, ip: IPAddress) -> Gratuitous:
+    def question(self, ip: IPAddress, sender: IPv4Address | None = None) -> Gratuitous:
         """Return the frame that probes for any owner, or another owner, of an address.
 
         It claims nothing: an ARP probe bears no sender address (RFC 5227 section 1.1), a
-        solicitation that of the interface. Hosts that answer for others leave probes alone.
+        solicitation that of the interface. Hosts that answer for others leave probes alone. With a
+        `sender` it is an ordinary ARP request, which every host answers.
         """
         packed, mac, link_local = ip.packed, self.interface.mac, self.interface.link_local
         if isinstance(ip, IPv6Address) and link_local is not None:
@@ -119,9 +121,8 @@ class InterfaceResponder:
             )
             frame = frame[: _FLOW_LABEL.start] + _OWN_FLOW + frame[_FLOW_LABEL.stop :]
         else:
-            frame = encode_arp(
-                ArpPacket(BROADCAST, mac, ARP_REQUEST, mac, NO_ADDRESS, NO_MAC, packed)
-            )
+            own = NO_ADDRESS if sender is None else sender.packed
+            frame = encode_arp(ArpPacket(BROADCAST, mac, ARP_REQUEST, mac, own, NO_MAC, packed))
         return Gratuitous(self.interface.index, ip, frame)
 
     def greeting(self) -> Gratuitous:
@@ -141,9 +142,10 @@ class InterfaceResponder:
         For IPv6 it has no sender either (RFC 4862 section 5.4.2), and every host hears the
         answer, unless the question is put to one host alone, with that MAC address.
         """
+        packed, own = ip.packed, self.interface.mac
         if not isinstance(ip, IPv6Address):
-            return self.question(ip)  # a probe already
-        packed = ip.packed
+            packet = ArpPacket(mac or BROADCAST, own, ARP_REQUEST, own, NO_ADDRESS, NO_MAC, packed)
+            return Gratuitous(self.interface.index, ip, encode_arp(packet))
         frame = encode_nd(
             NdMessage(
                 destination_mac=mac or SOLICITED_NODE_MAC_PREFIX + packed[-3:],
@@ -226,9 +228,8 @@ class InterfaceResponder:
             if (ip := self.addresses.get(target)) is None:
                 answer = _not_ours(target, held)
             else:
-                answer = Reply(
-                    ip, answers.to(packet.sender_mac, packet.sender_ip, target), is_probe
-                )
+                to = target if is_probe and packet.destination != BROADCAST else packet.sender_ip
+                answer = Reply(ip, answers.to(packet.sender_mac, to, target), is_probe)
         claimed = self.addresses.get(packet.sender_ip)
         reply = answer if isinstance(answer, Reply) else None
         if claimed is None or (reply is not None and packet.destination != BROADCAST):

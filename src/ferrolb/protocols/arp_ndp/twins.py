@@ -1,25 +1,39 @@
 """Twins: two interfaces of this node on one segment. Clients would get an answer from each.
 
-Subnets do not show it: equal ones can be separate segments, and a spare port has none. So a twin
-is silenced only while both receive each other's frames. Time passes in rounds; in each the caller
-sends a greeting through every interface.
+The kernel names those that are stacked, such as a card and its macvlan. For the rest, subnets do
+not show it: equal ones can be separate segments, and a spare port has none. They are twins if each
+has received the other's greeting. A *check* is a few rounds of greetings. It is made when two
+interfaces are first used together, and when frames suggest that the switch was rewired.
 """
 
 from __future__ import annotations
 
 from itertools import combinations, islice
+from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable
+    from collections.abc import Callable, Container, Iterable, Iterator, Set
 
     from ferrolb.protocols.arp_ndp.interface import Interface
 
-DEAF_ROUNDS: Final = 3
-"""Rounds in a row in which twins do not hear each other, after which both answer again."""
+    _Pair = frozenset[int]
+
+ROUNDS: Final = 3
+ROUND_S: Final = 1.0
+"""Twins that have not heard each other in so many rounds of this length both answer again."""
+
+ECHO_S: Final = 0.05
+"""Time for a broadcast to reach all cards on a segment."""
+
+DOUBT_S: Final = 5.0
+"""Between two checks that frames cause: any host can send frames."""
 
 MAX_COMPARED: Final = 32
-"""Interfaces that are compared; the pairs grow with the square."""
+"""Interfaces that are greeted; the pairs grow with the square."""
+
+_REQUEST_BYTES: Final = 42
+"""So much of a request names its sender and is no padding."""
 
 
 class Twins(NamedTuple):
@@ -36,50 +50,156 @@ class Twins(NamedTuple):
 
 
 class TwinWatch:
-    """Knows which interfaces share a segment."""
+    """Knows which interfaces share a segment, by their indexes. `now` is monotonic seconds."""
 
     def __init__(self) -> None:
+        self.places: dict[int, int] = {}
+        """The place of each interface in the order of preference, and in that order."""
+        self.groups: dict[int, frozenset[int]] = {}
+        """For each interface with twins, all on its segment."""
         self._interfaces: dict[int, Interface] = {}
-        # by the indexes of a pair that has heard each other, the lower first
-        self._deaf_rounds: dict[tuple[int, int], int] = {}
-
-    @property
-    def indexes(self) -> list[int]:
-        """The interfaces to send greetings through; none on a node that has only one."""
-        return list(self._interfaces) if len(self._interfaces) > 1 else []
+        self._joined: set[_Pair] = set()
+        self._judged_at: dict[_Pair, float] = {}  # when the first greetings have had their time
+        self._heard: set[tuple[int, int]] = set()  # in this check: sender and receiver
+        self._rounds_left: dict[int, int] = {}
+        self._due: dict[int, float] = {}  # has the same keys
+        self._doubted_at = -inf
+        self._is_doubted = False
+        self._asked_at: dict[int, float] = {}
+        self._last_request = (0, b"")
 
     @property
     def pairs(self) -> dict[Twins, bool]:
-        """The pairs that share a segment or a subnet, and whether they hear each other."""
-        every = (Twins(*pair) for pair in combinations(self._interfaces.values(), 2))
-        found = {pair: _key(pair) in self._deaf_rounds for pair in every if _can_differ(pair)}
-        return {pair: hears for pair, hears in found.items() if hears or pair.share_subnet}
+        """The compared pairs that share a subnet, and whether they share a segment."""
+        every = (
+            Twins(*map(self._interfaces.__getitem__, self._sorted(p))) for p in self._judged_at
+        )
+        return {p: self._are_twins(p.first.index, p.second.index) for p in every if p.share_subnet}
 
-    def set_interfaces(self, interfaces: Iterable[Interface]) -> None:
-        """Compare these from now on; an earlier one is preferred."""
-        self._interfaces = {one.index: one for one in islice(interfaces, MAX_COMPARED)}
-        self._deaf_rounds = {
-            key: rounds
-            for key, rounds in self._deaf_rounds.items()
-            if self._interfaces.keys() >= set(key)
-        }
+    def set_interfaces(self, interfaces: Iterable[Interface], preferred: Container[int]) -> None:
+        """Rank the `preferred` ones first, then those with an address: `rp_filter` may need it."""
+        ranked = sorted(
+            interfaces,
+            key=lambda interface: (
+                interface.index not in preferred,
+                not interface.subnets and interface.ipv4 is None,
+                interface.base is not None,
+                interface.index,
+            ),
+        )
+        self._interfaces = {interface.index: interface for interface in ranked}
+        self.places = {index: place for place, index in enumerate(self._interfaces)}
+        known = self._interfaces.keys()
+        self._joined = {pair for pair in self._joined if known >= pair}
+        self._judged_at = {pair: at for pair, at in self._judged_at.items() if known >= pair}
+        self._asked_at = {index: at for index, at in self._asked_at.items() if index in known}
+        self._regroup()
 
-    def end_round(self, heard: Container[tuple[int, int]]) -> None:
-        """Take the greetings of this round: the index of the sender with that of the receiver."""
-        for key in combinations(sorted(self._interfaces), 2):
-            if key in heard and key[::-1] in heard:
-                self._deaf_rounds[key] = 0
-            elif key in self._deaf_rounds:
-                self._deaf_rounds[key] += 1
-                if self._deaf_rounds[key] >= DEAF_ROUNDS:
-                    del self._deaf_rounds[key]
+    def is_open(self, first: int, second: int, *, now: float) -> bool:
+        """Return whether the first greetings of two used interfaces are still to be heard."""
+        judged_at = self._judged_at.get(frozenset((first, second)), inf)
+        return now < judged_at and self._are_compared(first, second)
 
+    def on_greeting(self, sender: int, receiver: int) -> bool:
+        """A greeting has arrived; return whether `groups` has changed."""
+        if sender not in self._due or not self._are_compared(sender, receiver):
+            return False
+        self._heard.add((sender, receiver))
+        if (receiver, sender) not in self._heard:
+            return False
+        self._joined.add(frozenset((sender, receiver)))
+        return self._regroup()
 
-def _key(pair: Twins) -> tuple[int, int]:
-    indexes = (pair.first.index, pair.second.index)
-    return min(indexes), max(indexes)
+    def on_own_frame(self, mac: bytes, receiver: int, *, now: float) -> bool:
+        """Another frame of this node has come back; return whether a check is due."""
+        twins = self.groups.get(receiver, (receiver,))
+        return all(self._interfaces[index].mac != mac for index in twins) and self._doubt(now)
 
+    def on_request(self, index: int, frame: bytes, *, is_answered: bool, now: float) -> bool:
+        """A broadcast has asked for an address of this node; return whether a check is due.
 
-def _can_differ(pair: Twins) -> bool:
-    """Return whether a client could tell the answers of the two apart."""
-    return pair.first.mac != pair.second.mac
+        It is if two interfaces answer one request, or if a silent twin alone got its last one.
+        """
+        before, self._asked_at[index] = self._asked_at.get(index, inf), now
+        if is_answered:
+            (other, last), self._last_request = self._last_request, (index, frame[:_REQUEST_BYTES])
+            is_copy = other != index and now - self._asked_at.get(other, -inf) < ECHO_S
+            return is_copy and last == frame[:_REQUEST_BYTES] and self._doubt(now)
+        twins = (twin for pair in self._joined if index in pair for twin in pair)
+        is_alone = any(self._asked_at.get(twin, -inf) < before - ROUND_S for twin in twins)
+        return before < inf and is_alone and self._doubt(now)
+
+    def greeters(
+        self, used: Set[int], *, delay: Callable[[int], float | None], now: float
+    ) -> list[int]:
+        """Return through which of the `used` interfaces to greet now; `groups` may change.
+
+        `delay` is asked before each greeting, and returns a later time for it or None.
+        """
+        pairs = set(self._pairs_of(used))
+        new = pairs - self._judged_at.keys()
+        if new or self._is_doubted:
+            self._is_doubted = False
+            self._judged_at |= dict.fromkeys(new, now + ECHO_S)
+            self._heard.clear()
+            self._rounds_left = {index: ROUNDS for pair in pairs for index in pair}
+            self._due = dict.fromkeys(self._rounds_left, now)
+        greeters = []
+        for index in [index for index, due in self._due.items() if due <= now]:
+            if index not in used or not self._rounds_left[index]:
+                self._due[index] = inf
+            elif (later := delay(index)) is not None:
+                self._due[index] = later
+            else:
+                self._due[index] = now + ROUND_S
+                self._rounds_left[index] -= 1
+                greeters.append(index)
+        if self._due and self.next_deadline() == inf:
+            self._end_check()
+        return greeters
+
+    def next_deadline(self) -> float:
+        """Return when `greeters` has something to do, unless an event comes first."""
+        return min(self._due.values(), default=inf)
+
+    def _end_check(self) -> None:
+        done = {index for index, left in self._rounds_left.items() if not left}
+        mutual = {frozenset(way) for way in self._heard if way[::-1] in self._heard}
+        self._joined -= {pair for pair in self._joined - mutual if done >= pair}
+        self._due, self._rounds_left = {}, {}
+        self._regroup()
+
+    def _doubt(self, now: float) -> bool:
+        if self._due or now < self._doubted_at + DOUBT_S:
+            return False
+        self._is_doubted, self._doubted_at = True, now
+        return True
+
+    def _pairs_of(self, indexes: Iterable[int]) -> Iterator[_Pair]:
+        every = combinations(islice(self._sorted(indexes), MAX_COMPARED), 2)
+        return (frozenset(pair) for pair in every if self._are_compared(*pair))
+
+    def _sorted(self, indexes: Iterable[int]) -> list[int]:
+        return sorted(indexes, key=self.places.__getitem__)
+
+    def _are_twins(self, first: int, second: int) -> bool:
+        return second in self.groups.get(first, ())
+
+    def _are_compared(self, *indexes: int) -> bool:
+        """Return whether only greetings can tell, and clients could tell the answers apart."""
+        if any(self.places.get(index, inf) >= MAX_COMPARED for index in indexes):
+            return False
+        first, second = (self._interfaces[index] for index in indexes)
+        can_greet = first.has_arp and second.has_arp
+        return can_greet and first.mac != second.mac and first.stack != second.stack
+
+    def _regroup(self) -> bool:
+        stacks: dict[object, set[int]] = {}
+        for index, interface in self._interfaces.items():
+            stacks.setdefault(interface.stack, set()).add(index)
+        before, self.groups = self.groups, {}
+        for twins in (*stacks.values(), *self._joined):
+            if len(twins) > 1:
+                group = frozenset(twins).union(*(self.groups.get(index, ()) for index in twins))
+                self.groups |= dict.fromkeys(group, group)
+        return self.groups != before

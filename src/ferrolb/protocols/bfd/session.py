@@ -53,6 +53,8 @@ class Session:
         self.failed_after: float | None = None
         """When the peer was last heard before the latest failure. AdminDown is no failure
         (RFC 5882 section 3.2)."""
+        self.peer_lost_echo_at: float | None = None
+        """When the peer last ended the session because its echo packets did not return."""
         self.is_finished = False
         """Nothing is left to send after `shut_down`."""
         self._jitter = jitter
@@ -194,6 +196,9 @@ class Session:
             self.down_events += 1
             if State.ADMIN_DOWN not in (state, self.remote.state):
                 self.failed_after = self._heard_at
+            remote = self.remote
+            if remote.state is State.DOWN and remote.diagnostic == Diagnostic.ECHO_FUNCTION_FAILED:
+                self.peer_lost_echo_at = now
         self.state, self.diagnostic = state, diagnostic
         self._sent_at = -inf  # the peer learns of it at once
         self._advertise()

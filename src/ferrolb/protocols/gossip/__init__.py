@@ -14,7 +14,7 @@ exchange of all state every 30 s are memberlist's. These differences are compati
 - After a stall of its own, a member reads its sockets before it declares others dead: their
   answers may be waiting there.
 - Answers to unknown addresses carry no gossip: a forged ping would get 70 times its length.
-- With fast failover, an ack names its process, so a quick restart is no false suspicion.
+- With lifelines, a crash, a denial and a goodbye are sent to all members at once.
 - A member that pings several times a second gets gossip with only two answers a second: each
   message is sent a few times only, and the others must hear it too.
 - Members that never answered a probe get at most half of the probes, and less than half of the

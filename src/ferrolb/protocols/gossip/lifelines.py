@@ -25,8 +25,8 @@ from ferrolb.protocols.gossip.handshake import (
     encode_proof,
     proof_bytes,
 )
-from ferrolb.protocols.gossip.messages import Suspect, User, encode_message
-from ferrolb.protocols.gossip.ring import WATCHED_MAX, neighbours
+from ferrolb.protocols.gossip.messages import User
+from ferrolb.protocols.gossip.ring import neighbours
 from ferrolb.protocols.gossip.timers import Timer, TimerKind
 from ferrolb.protocols.gossip.values import (
     CrashRefuted,
@@ -225,9 +225,7 @@ class Lifelines:
 
     def _report(self, node: Node, peer: Proof, now: float) -> None:
         self._crashes[node] = _Crash(peer, now)
-        suspect = Suspect(incarnation=peer.incarnation, node=node.name, sender=self._context.name)
-        self._urgent.tell(node.name, encode_message(suspect), now=now)
-        self._roster.on_suspect(suspect, now=now)
+        self._urgent.suspect(node.name, peer.incarnation, now=now)
         self._context.tell(MemberCrashed(node.member()))
 
     def _establish(self, stream: StreamId, peer: Proof, now: float) -> None:
@@ -251,7 +249,7 @@ class Lifelines:
         for stream, line in tuple(self._lines.items()):
             if line.is_outgoing and line.node not in wanted:
                 self._close(stream, now)
-        self._attempts = {node: one for node, one in self._attempts.items() if node in wanted}
+        self._attempts = {node: last for node, last in self._attempts.items() if node in wanted}
         self._crashes = {node: c for node, c in self._crashes.items() if find(node.name) is node}
         connected = {line.node for line in self._lines.values()}
         retries = [
@@ -268,8 +266,8 @@ class Lifelines:
         if me is None or self._context.is_leaving:
             return []
         ring = [node for node in self._roster.ring if node is me or self._is_supported(node.meta)]
-        found = neighbours(me, ring, is_watcher=self._is_supported)[:WATCHED_MAX]
-        return [one.node for one in found if me.name < one.node.name]
+        found = neighbours(me, ring, takes_part=self._is_supported)
+        return [node for node in found if me.name < node.name]
 
     def _connect(self, node: Node, now: float) -> float:
         """Connect unless the last attempt is too recent; return when the next one is allowed."""

@@ -10,7 +10,7 @@ from ferrolb.model import NodeName
 from ferrolb.protocols.gossip.constants import META_MAX_BYTES, VERSION_CRC, DropReason
 from ferrolb.protocols.gossip.context import Context
 from ferrolb.protocols.gossip.errors import MalformedError, SettingsError
-from ferrolb.protocols.gossip.failure_detector import BEAT, FailureDetector
+from ferrolb.protocols.gossip.failure_detector import BEAT, MISSES, PING_S, FailureDetector
 from ferrolb.protocols.gossip.framing import OpenedDatagram
 from ferrolb.protocols.gossip.lifelines import Lifelines
 from ferrolb.protocols.gossip.messages import (
@@ -25,6 +25,7 @@ from ferrolb.protocols.gossip.messages import (
     User,
     encode_message,
 )
+from ferrolb.protocols.gossip.pings import Pings
 from ferrolb.protocols.gossip.prober import Prober
 from ferrolb.protocols.gossip.relays import Relays, send
 from ferrolb.protocols.gossip.roster import Node, Roster
@@ -36,6 +37,7 @@ from ferrolb.protocols.gossip.values import (
     Event,
     LeaveDone,
     Member,
+    MemberHeard,
     MemberState,
     Random,
     SocketAddress,
@@ -108,6 +110,7 @@ class Membership:
         self._relays = Relays(self._context, self._roster)
         self._prober = Prober(self._context, self._roster, self._streams)
         self._urgent = UrgentBroadcasts(self._context, self._roster)
+        self._pings = Pings(self._context)
         self._detector: FailureDetector | None = None
         self._lifelines: Lifelines | None = None
         self._suspects: frozenset[NodeName] = frozenset()
@@ -119,8 +122,9 @@ class Membership:
         return self._context.address
 
     def move(self, address: SocketAddress) -> None:
-        """Advertise this address instead; only before `start`."""
+        """Advertise this address instead. The others accept it once the former one is dead."""
         self._context.address = address
+        self._roster.describe_self()
 
     def describe(self, meta: bytes, *, now: float, is_urgent: bool = False) -> None:
         """Advertise this as `Member.meta` from now on; if urgent, tell all members at once.
@@ -145,8 +149,9 @@ class Membership:
         )
 
     def keep_lifelines(self, is_supported: Callable[[bytes], bool]) -> None:
-        """Detect crashes of neighbours by idle connections; only before `start`, with `watch`.
+        """Detect crashes of neighbours by idle connections; only before `start`.
 
+        Suspicions are then reported as events; denials and the goodbye go to all members at once.
         `is_supported` decides by its metadata whether a member does so too.
         """
         self._lifelines = Lifelines(
@@ -186,7 +191,7 @@ class Membership:
         if self._lifelines is not None and (at := self._lifelines.crashed_at(node)) is not None:
             return at
         if self._detector is not None:
-            return self._detector.silent_since(node)
+            return node.suspected_at - MISSES * PING_S
         return node.suspected_at - self._context.settings.probe_interval_s
 
     def start(self, *, now: float) -> None:
@@ -200,17 +205,17 @@ class Membership:
             context.set_timer(_PUSH_PULL, now + first)
         self._arm_gossip(now=now)
         if self._detector is not None:
-            self._detector.start(now=now)
+            context.set_timer(BEAT, now + context.random.random() * PING_S)
 
     def attend(self, names: Iterable[NodeName]) -> None:
         """Watch these members as well, dead or alive; without effect if watching is off."""
         if self._detector is not None:
-            self._detector.attend(names)
+            self._detector.attended = tuple(names)
 
-    def ping(self, name: NodeName, *, now: float) -> None:
-        """Ping one of the attended at once, beside the beat."""
-        if self._detector is not None:
-            self._detector.ping(name, now=now)
+    def ping(self, name: NodeName, *, now: float) -> None:  # noqa: ARG002 - a released parameter
+        """Ping a known member once, dead or alive; its ack yields `MemberHeard`."""
+        if name != self._context.name and (node := self._roster.find(name)) is not None:
+            self._pings.send(node)
 
     def join(self, peers: Iterable[SocketAddress], *, now: float) -> None:
         """Exchange state with each of the peers, several at a time.
@@ -227,23 +232,23 @@ class Membership:
             return
         context.is_leaving = True
         self._prober.stop()
-        if self._detector is not None:
-            self._detector.stop()
+        context.timers.discard(BEAT)
         if self._lifelines is not None:
             self._lifelines.stop(now=now)
         context.timers.discard(_PUSH_PULL)
         me = self._roster.find(context.name)
         if me is not None:
-            self._roster.on_dead(
-                Dead(incarnation=me.incarnation, node=me.name, sender=me.name), now=now
-            )
+            goodbye = Dead(incarnation=me.incarnation, node=me.name, sender=me.name)
+            self._roster.on_dead(goodbye, now=now)
+            if self._lifelines is not None:
+                self._urgent.tell(me.name, encode_message(goodbye), now=now)
         is_alone = not self._roster.members
         context.set_timer(_LEAVE, now if is_alone else now + context.settings.leave_timeout_s)
         self._gossip(now=now)
         self._arm_gossip(now=now)
 
     def send_user(self, to: SocketAddress, data: bytes) -> bool:
-        """Send bytes of our own in one datagram; memberlist without a delegate ignores them.
+        """Send bytes in one uncompressed datagram; memberlist without a delegate ignores them.
 
         Returns:
             Whether it fits a datagram; if not, nothing is sent.
@@ -251,30 +256,13 @@ class Membership:
         message = encode_message(User(data=data))
         if len(message) > self._context.outbox.room_bytes:
             return False
-        self._context.outbox.send_bare(to, [message])
+        self._context.outbox.send_uncompressed(to, message)
         return True
-
-    def on_routine_datagram(self, data: bytes, *, now: float) -> bool:
-        """Take a datagram in if it is a neighbour's expected ping or ack; an optional shortcut.
-
-        Returns:
-            True: only `datagrams_to_send` needs a look. False: pass it to `on_datagram`.
-        """
-        if self._detector is None:
-            return False
-        keyring = self._context.keyring
-        try:
-            content = data if keyring is None else keyring.open(data, b"")
-        except MalformedError:
-            return False
-        return self._detector.on_routine(content, now=now)
 
     def on_datagram(self, data: bytes, source: SocketAddress, *, now: float) -> list[Event]:
         """Take a datagram in, whatever it holds."""
         content = self._decrypted(data)
         if content is not None:
-            if self._detector is not None and self._detector.on_routine(content, now=now):
-                return self._finish_call(now=now)
             opened = OpenedDatagram(content)
             if opened.drops:
                 self._context.drops.update(opened.drops)
@@ -286,10 +274,7 @@ class Membership:
         """Do what is due; harmless when early."""
         while (popped := self._context.timers.pop(now)) is not None:
             timer, due = popped
-            if timer is BEAT and self._detector is not None:  # by far the most frequent
-                self._detector.on_beat(now=now, due=due)
-            else:
-                self._on_timer(timer, now=now, due=due)
+            self._on_timer(timer, now=now, due=due)
         return self._finish_call(now=now)
 
     def next_deadline(self) -> float | None:
@@ -372,7 +357,10 @@ class Membership:
     def _on_probe_answer(self, answer: Ack | Nack, *, now: float) -> bool:
         if isinstance(answer, Nack):
             return self._prober.on_nack(answer.sequence)
-        if self._detector is not None and self._detector.on_ack(answer, now=now):
+        if self._detector is not None and self._detector.on_ack(answer.sequence):
+            return True
+        if (node := self._pings.on_ack(answer.sequence)) is not None:
+            self._context.tell(MemberHeard(node.member()))
             return True
         return self._prober.on_ack(answer.sequence, now=now) or self._relays.on_ack(answer.sequence)
 
@@ -380,10 +368,7 @@ class Membership:
         if ping.node not in ("", self._context.name):
             self._drop(DropReason.WRONG_NODE)
             return
-        answer = (
-            Ack(sequence=ping.sequence) if self._detector is None else self._detector.answer(ping)
-        )
-        to, ack = ping.source or source, encode_message(answer)
+        to, ack = ping.source or source, encode_message(Ack(sequence=ping.sequence))
         sender = self._roster.find(NodeName(ping.source_node))
         if sender is None or now - sender.told_at > self._context.settings.probe_interval_s / 2:
             send(self._context, self._roster, to, ack)
@@ -391,8 +376,6 @@ class Membership:
                 sender.told_at = now
         else:  # it watches this member: it would use all news up, and the others hear none
             self._context.outbox.send_bare(to, [ack])
-        if self._detector is not None and sender is not None and sender.address == to:
-            self._detector.on_ping(sender, now=now)
         if sender is not None and sender.state is MemberState.DEAD and sender.address == to:
             # It was cut off or stood still, and knows nothing of its death: now it can deny it.
             # memberlist leaves that to the next exchange of all state, half a minute away.
@@ -417,18 +400,18 @@ class Membership:
                 self._prober.on_tick(now=now)
             case TimerKind.TURN:
                 self._streams.on_turn(now=now)
-            case TimerKind.WATCH_VERDICT | TimerKind.URGENT_BROADCAST | TimerKind.LIFELINE:
-                self._on_watch(timer, now=now, due=due)
+            case TimerKind.WATCH | TimerKind.URGENT_BROADCAST | TimerKind.LIFELINE:
+                self._on_extension(timer, now=now)
             case _:
                 self._on_round(timer.kind, now=now)
 
-    def _on_watch(self, timer: Timer, *, now: float, due: float) -> None:
+    def _on_extension(self, timer: Timer, *, now: float) -> None:
         if timer.kind is TimerKind.URGENT_BROADCAST:
             self._urgent.on_timeout(now=now)
         elif self._lifelines is not None and timer.kind is TimerKind.LIFELINE:
             self._lifelines.on_timer(timer, now=now)
         elif self._detector is not None:
-            self._detector.on_verdict(timer.subject, now=now, due=due)
+            self._detector.on_beat(now=now)
 
     def _on_round(self, kind: TimerKind, *, now: float) -> None:
         if kind is TimerKind.PUSH_PULL:
@@ -478,9 +461,11 @@ class Membership:
         """Return the events of a call, after what every call has to look at."""
         self._arm_gossip(now=now)
         context = self._context
-        if _LEAVE in context.timers and context.name not in context.broadcasts:
+        if _LEAVE in context.timers and not (
+            context.name in context.broadcasts or context.name in self._urgent
+        ):
             self._end_leaving()
-        if self._detector is not None:
+        if self._detector is not None or self._lifelines is not None:
             self._report_suspects(now=now)
         if self._lifelines is not None:
             self._lifelines.follow_members(now=now)

@@ -47,7 +47,10 @@ class Outbox:
     def send(self, to: SocketAddress, message: bytes, *, limit: int) -> None:
         """Send a message, and gossip with it as far as there is room."""
         room = self._room_bytes - COMPOUND_PART_BYTES - len(message)
-        self.send_bare(to, [message, *self._gossip(room, limit)])
+        if news := self._gossip(room, limit):
+            self.send_bare(to, [message, *news])
+        else:
+            self.send_uncompressed(to, message)
 
     def gossip(self, to: SocketAddress, *, limit: int, has_checksum: bool) -> bool:
         """Send gossip alone; return whether there was any."""
@@ -68,7 +71,7 @@ class Outbox:
         self.send_uncompressed(to, content)
 
     def send_uncompressed(self, to: SocketAddress, content: bytes) -> None:
-        """Only encrypt and send: compressing frequent pings with long names would be costly."""
+        """Only encrypt and send: LZW in Python is too slow for frequent or urgent messages."""
         if self._keyring is not None:
             content = self._keyring.seal(content, _NO_AAD)
         self._datagrams.append(Datagram(to, content))

@@ -52,7 +52,7 @@ class Node:
     suspected_at: float = 0.0
     suspicion: Suspicion | None = None
     place: bytes
-    """Its place when the members divide the watching among themselves; arbitrary."""
+    """Its place on the ring; arbitrary."""
     has_answered: bool = False
     """Whether a probe has ever found it there: any sender can claim anything of any member."""
     told_at: float = float("-inf")
@@ -191,10 +191,11 @@ class Roster:
         self._broadcast(node.name, alive)
 
     def describe_self(self) -> None:
-        """Gossip this member's current metadata; does nothing before the start."""
+        """Gossip this member's current metadata and address; does nothing before the start."""
         node = self._nodes.get(self._context.name)
         if node is not None:
             node.meta = self._context.meta
+            self._set_address(node, self._context.address)
             node.incarnation = min(node.incarnation + 1, INCARNATION_MAX)
             self._note_change()
             self._broadcast_self(node)
@@ -229,7 +230,10 @@ class Roster:
                 return
             node = self._add(alive, now=now)
         elif node.address != alive.address:
-            is_moved = node.state is MemberState.LEFT
+            # memberlist refuses the second case until it has forgotten the dead member
+            is_moved = node.state is MemberState.LEFT or (
+                node.state is MemberState.DEAD and alive.incarnation > node.incarnation
+            )
             if not is_moved:
                 self._drop(DropReason.ADDRESS_CONFLICT)
                 return
@@ -356,11 +360,8 @@ class Roster:
         self._end_suspicion(node)
         self._broadcast(node.name, alive)
         was_gone, old_meta = node.state.is_gone, node.meta
-        if node.address != alive.address:
-            self._forget_address(node.address)
-            self._addresses[alive.address] += 1
-            node.has_answered = False
-        node.address, node.meta, node.versions = alive.address, alive.meta, alive.versions
+        self._set_address(node, alive.address)
+        node.meta, node.versions = alive.meta, alive.versions
         node.incarnation = alive.incarnation
         self._note_change()
         if node.state is not MemberState.ALIVE:
@@ -369,6 +370,12 @@ class Roster:
             self._context.tell(MemberJoined(node.member()))
         elif old_meta != node.meta:
             self._context.tell(MemberUpdated(node.member()))
+
+    def _set_address(self, node: Node, address: SocketAddress) -> None:
+        if node.address != address:
+            self._forget_address(node.address)
+            self._addresses[address] += 1
+            node.address, node.has_answered = address, False
 
     def _accused(self, accusation: Suspect | Dead) -> Node | None:
         node = self._nodes.get(accusation.node)

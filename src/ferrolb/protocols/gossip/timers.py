@@ -22,10 +22,9 @@ class TimerKind(IntEnum):
     GOSSIP = 7
     LEAVE = 8
     WATCH = 9
-    WATCH_VERDICT = 10
-    URGENT_BROADCAST = 11
-    TURN = 12
-    LIFELINE = 13
+    URGENT_BROADCAST = 10
+    TURN = 11
+    LIFELINE = 12
 
 
 class Timer(NamedTuple):

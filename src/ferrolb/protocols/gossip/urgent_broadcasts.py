@@ -1,10 +1,11 @@
-"""News that every member must hear at once: a suspicion, and that a suspect lives."""
+"""News that every member must hear at once: a suspicion, its denial, a goodbye."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.protocols.gossip.messages import Suspect, encode_message
 from ferrolb.protocols.gossip.timers import Timer, TimerKind
 
 if TYPE_CHECKING:
@@ -36,18 +37,27 @@ class UrgentBroadcasts:
         self._roster = roster
         self._news: dict[NodeName, _News] = {}
 
+    def __contains__(self, about: NodeName) -> bool:
+        return about in self._news
+
     def tell(self, about: NodeName, message: bytes, *, now: float) -> None:
         """Send the news to all members, including its subject."""
         self._news[about] = _News(message, TIMES)
         self.on_timeout(now=now)
 
+    def suspect(self, name: NodeName, incarnation: int, *, now: float) -> None:
+        """Suspect a member, and tell all."""
+        suspect = Suspect(incarnation=incarnation, node=name, sender=self._context.name)
+        self.tell(name, encode_message(suspect), now=now)
+        self._roster.on_suspect(suspect, now=now)
+
     def on_timeout(self, *, now: float) -> None:
         """Resend what has not been sent often enough."""
-        messages = [one.message for one in self._news.values()]
+        messages = [news.message for news in self._news.values()]
         listeners = self._roster.choose(LISTENERS_MAX, lambda node: not node.state.is_gone)
         for node in listeners:
             for message in messages:
-                self._context.outbox.send_bare(node.address, [message])
+                self._context.outbox.send_uncompressed(node.address, message)
         for name, news in tuple(self._news.items()):
             news.left -= 1
             if not news.left:

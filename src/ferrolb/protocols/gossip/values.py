@@ -162,7 +162,7 @@ class LeaveDone:
 
 @dataclass(frozen=True, slots=True)
 class SuspectsChanged:
-    """Other members are suspected than before; only where this one watches."""
+    """Other members are suspected than before; only with lifelines or watching."""
 
     names: frozenset[NodeName]
 
@@ -174,7 +174,7 @@ class SuspicionDenied:
 
 @dataclass(frozen=True, slots=True)
 class MemberHeard:
-    """A member that is suspected, or considered dead, has answered a ping of its watcher here."""
+    """A member has answered `Membership.ping`, or a watched one has while suspected or dead."""
 
     member: Member
 

@@ -2,7 +2,7 @@
 
 `entries` has the messages and their codec, `channel` delivers them, and `replica` keeps the copy.
 Datagrams travel as user messages of the gossip, whose key authenticates them; memberlist ignores
-such messages. Nothing here needs the API server. The rules are in `decisions.ownership`.
+such messages. Nothing here needs the API server. The rules are in `decisions.failover`.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from ferrolb.protocols.records.channel import Channel
 from ferrolb.protocols.records.entries import (
     MAX_DATAGRAM_BYTES,
     Ask,
+    Complete,
     Consent,
     Entry,
     Message,
@@ -20,13 +21,14 @@ from ferrolb.protocols.records.entries import (
     decode_message,
     encode_message,
 )
-from ferrolb.protocols.records.facts import Facts, Port, decode_facts, encode_facts
-from ferrolb.protocols.records.replica import FactsChanged, Replica
+from ferrolb.protocols.records.facts import Facts, Port, answering_ports, decode_facts, encode_facts
+from ferrolb.protocols.records.replica import FactsChanged, Replica, fits
 
 __all__ = [
     "MAX_DATAGRAM_BYTES",
     "Ask",
     "Channel",
+    "Complete",
     "Consent",
     "Entry",
     "Facts",
@@ -37,8 +39,10 @@ __all__ = [
     "Replica",
     "Silent",
     "Withdrawn",
+    "answering_ports",
     "decode_facts",
     "decode_message",
     "encode_facts",
     "encode_message",
+    "fits",
 ]

@@ -7,12 +7,14 @@ from functools import cached_property
 from ipaddress import IPv4Interface, IPv6Interface, ip_interface
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import MacAddress
+from ferrolb.model import MacAddress, is_virtual_router
 from ferrolb.protocols.codec import Reader, WireError, Writer
 from ferrolb.protocols.records.fields import read_address, read_name, write_address, write_name
 
 if TYPE_CHECKING:
-    from ferrolb.model import IPAddress, IPNetwork
+    from collections.abc import Iterable
+
+    from ferrolb.model import InterfaceRule, IPAddress, IPNetwork
 
 _RETURNING: Final = 1
 _SAW_OLD_SPEAKER: Final = 2
@@ -26,6 +28,8 @@ class Port:
     mac: MacAddress
     addresses: tuple[IPv4Interface | IPv6Interface, ...] = ()
     """The node's own addresses with their prefix lengths, without link-local ones."""
+    group: int = 0
+    """A number that the node's ports on one segment have in common; 0 if it knows no twin."""
 
     @cached_property
     def segments(self) -> frozenset[IPNetwork | str]:
@@ -37,15 +41,35 @@ class Port:
         return next((own.ip for own in self.addresses if ip in own.network), None)
 
 
+def answering_ports(ports: Iterable[Port], rule: InterfaceRule, ip: IPAddress) -> list[Port]:
+    """Return through which of a node's ports its `arp_ndp.Announcer` answers for an address."""
+
+    def rank(port: Port) -> tuple[bool, bool]:
+        return rule.is_named(port.name), port.address_beside(ip) is not None
+
+    best: dict[int | str, Port] = {}
+    for port in ports:
+        if rule.is_named(port.name) if is_virtual_router(port.mac) else rule.admits(port.name):
+            segment = port.group or port.name
+            if segment not in best or rank(port) > rank(best[segment]):
+                best[segment] = port
+    return [*best.values()]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Facts:
     """All that one speaker publishes."""
 
     ports: tuple[Port, ...] = ()
+    """Of twins, the preferred one comes first."""
     is_returning: bool = False
     """The carrier of a port has returned, and no host has answered through it since."""
     saw_old_speaker: bool = False
     """A speaker that knows no records is a member, or was one within the restart grace."""
+    mark: bytes = b""
+    """The speaker's whole mark, of which the gossip carries only the first 512 bytes."""
+    macs: frozenset[MacAddress] = frozenset()
+    """Those of the node's other interfaces too: its kernel may answer through any."""
 
 
 def encode_facts(facts: Facts) -> bytes:
@@ -56,10 +80,15 @@ def encode_facts(facts: Facts) -> bytes:
     for port in facts.ports:
         write_name(port.name, writer)
         writer.put(port.mac)
+        writer.u16(port.group)
         writer.u16(len(port.addresses))
         for own in port.addresses:
             write_address(own.ip, writer)
             writer.u8(own.network.prefixlen)
+    writer.u32(len(facts.mark))
+    writer.put(facts.mark)
+    writer.u16(len(facts.macs))
+    writer.put(b"".join(sorted(facts.macs)))
     return writer.data()
 
 
@@ -73,16 +102,19 @@ def decode_facts(data: bytes) -> Facts:
     flags = reader.u8()
     return Facts(
         ports=tuple(_read_port(reader) for _ in range(reader.u16())),
+        mark=reader.take(reader.u32()),
+        macs=frozenset(MacAddress(reader.take(6)) for _ in range(reader.u16())),
         is_returning=bool(flags & _RETURNING),
         saw_old_speaker=bool(flags & _SAW_OLD_SPEAKER),
     )
 
 
 def _read_port(reader: Reader) -> Port:
-    name, mac = read_name(reader), MacAddress(reader.take(6))
+    name, mac, group = read_name(reader), MacAddress(reader.take(6)), reader.u16()
     if mac[0] & 1:
         raise WireError("a port has the MAC address of a group")
     pairs = [(read_address(reader), reader.u8()) for _ in range(reader.u16())]
     if any(length > ip.max_prefixlen for ip, length in pairs):
         raise WireError("a prefix is longer than its address")
-    return Port(name=name, mac=mac, addresses=tuple(ip_interface(f"{a}/{n}") for a, n in pairs))
+    addresses = tuple(ip_interface(f"{ip}/{length}") for ip, length in pairs)
+    return Port(name=name, mac=mac, addresses=addresses, group=group)

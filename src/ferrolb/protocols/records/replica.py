@@ -8,10 +8,11 @@ equal terms the lower `rank`, so the order in which they arrive does not matter.
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
+from ferrolb.model.deadlines import DueQueue
 from ferrolb.protocols.codec import WireError
 from ferrolb.protocols.records.channel import Channel
 from ferrolb.protocols.records.entries import (
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     Key: TypeAlias = IPAddress | NodeName
     """Of a record, its address; of facts, their node."""
 
-DIGEST_S: Final = 5.0
+DIGEST_S: Final = 15.0
 """Between two digests to a random member."""
 
 FIRST_PEERS: Final = 3
@@ -45,6 +46,9 @@ FIRST_PEERS: Final = 3
 UNUSED_S: Final = 60.0
 """How long a record is kept whose address no Service has here, and facts of an unknown node.
 This speaker's view may lag behind the author's."""
+
+RELEASED_S: Final = 2.0
+"""The same once its Service is gone. The next Service with that address is placed anew."""
 
 MAX_UNUSED: Final = 65_536
 """Of such records and facts; a few megabytes. Those in use have no limit but the cluster's size."""
@@ -58,12 +62,19 @@ class FactsChanged:
     """A node has published other facts."""
 
     node: NodeName
+    is_mark_alone: bool = False
+    """Only its mark or its list of MAC addresses differs."""
 
 
 class _Stored(NamedTuple):
     entries: Sequence[Record] | Sequence[FactsPart]
     bucket: int
     checksum: int
+
+
+def fits(facts: Facts) -> bool:
+    """Return whether facts are small enough to be published."""
+    return len(encode_facts(facts)) <= MAX_FACTS_BYTES
 
 
 class Replica:
@@ -86,6 +97,7 @@ class Replica:
         self._stored: dict[Key, _Stored] = {}
         self._used: set[Key] = {node}
         self._unused: dict[Key, float] = {}  # stored keys that are not used, the oldest first
+        self._released: DueQueue[Key] = DueQueue()
         self._versions: dict[NodeName, int] = {}
         self._arriving: dict[NodeName, list[FactsPart]] = {}  # by sender
         self._members: Sequence[NodeName] = ()
@@ -113,16 +125,30 @@ class Replica:
             for name in joined:
                 self.channel.send(name, self._stored[self._node].entries, now=now)
 
+    def catch_up(self, members: Sequence[NodeName], *, now: float) -> None:
+        """Ask a few of these for all that is missing here. `Complete` ends each one's answer."""
+        for name in members[:FIRST_PEERS]:
+            self._send_digest(name, now=now)
+
     def use(self, key: Key) -> None:
         """Keep the record of an address or the facts of a node, and pass them on."""
         self._used.add(key)
         self._unused.pop(key, None)
+        self._released.discard(key)
+
+    def revive(self, ip: IPAddress, *, now: float) -> None:
+        """As `use`. The node of a released record may have just forgotten it, and is reminded."""
+        if ip in self._released and (record := self.records[ip]).node != self._node:
+            self.channel.send(record.node, (record,), now=now)
+        self.use(ip)
 
     def release(self, key: Key, *, now: float) -> None:
         """Let them expire."""
         self._used.discard(key)
         if key in self._stored:
             self._unused[key] = now
+        if key in self.records:
+            self._released.set(key, now + RELEASED_S)
 
     def write(
         self, ip: IPAddress, node: NodeName, withheld: tuple[IPAddress, ...], *, now: float
@@ -187,30 +213,44 @@ class Replica:
                 case Complete() if sender in self._asked:
                     self._asked[sender] = True
                     self._check_complete()
+                    news.append(entry)
                 case Record():
-                    news += [entry] if self.merge(entry, now=now) else []
+                    news += self._on_record(sender, entry, now)
                 case _:
                     news.append(entry)
         return sender, news
 
     def next_deadline(self) -> float:
         """Return when `on_deadline` or the channel has something to do."""
-        due = self.channel.next_deadline()
-        return self._digest_at if due is None else min(due, self._digest_at)
+        times = (self._digest_at, self.channel.next_deadline(), self._released.next_due())
+        return min(at for at in times if at is not None)
 
     def on_deadline(self, *, now: float) -> None:
         """Send a digest and forget what has expired, if that is due."""
+        while (released := self._released.pop(now)) is not None:
+            self._forget(released[0])
         if now < self._digest_at:
             return
         self._digest_at = now + DIGEST_S
         for key in [key for key, since in self._unused.items() if now - since >= UNUSED_S]:
-            del self._unused[key], self._stored[key]
-            if isinstance(key, str):
-                del self.facts[key], self._versions[key]
-            else:
-                del self.records[key]
+            self._forget(key)
         if self._members:
             self._send_digest(self._pick(self._members), now=now)
+
+    def _forget(self, key: Key) -> None:
+        del self._unused[key], self._stored[key]
+        if isinstance(key, str):
+            del self.facts[key], self._versions[key]
+        else:
+            del self.records[key]
+
+    def _on_record(self, sender: NodeName, record: Record, now: float) -> Iterable[Record]:
+        """A node that has written a losing record announces until it hears of the winning one."""
+        if self.merge(record, now=now):
+            return (record,)
+        if record.node == sender and (known := self.records.get(record.ip, record)) != record:
+            self.channel.send(sender, (known,), now=now)
+        return ()
 
     def _order(self, record: Record) -> tuple[int, bytes, list[bytes]]:
         return -record.term, self._rank(record), [ip.packed for ip in record.withheld]
@@ -263,7 +303,10 @@ class Replica:
         if part.version == self._versions.get(node) or not self._store(node, parts, now):
             return ()
         self.facts[node], self._versions[node] = facts, part.version
-        return () if facts == before else (FactsChanged(node),)
+        is_mark_alone = before is not None and facts == replace(
+            before, mark=facts.mark, macs=facts.macs
+        )
+        return () if facts == before else (FactsChanged(node, is_mark_alone),)
 
     def _sums(self) -> tuple[int, ...]:
         sums = [0] * BUCKETS

@@ -93,6 +93,8 @@ class LabOptions:
     """The real kubelet, and the program of the lab's own image."""
     images: tuple[Path, ...] = ()
     """Archives of further images that real nodes have."""
+    has_overlay: bool = False
+    """Nodes reach each other's Pods by VXLAN, and no other host has a route to them."""
     service_networks: tuple[IPNetwork, ...] = DEFAULT_SERVICE_NETWORKS
     """Networks that are on the client's and the router's link."""
     root: Path | None = None
@@ -103,6 +105,8 @@ class LabOptions:
     """Further arguments for every speaker."""
     keeps_connections: bool = False
     """The speakers get `--keep-connections`."""
+    failover_time_s: float | None = None
+    """The speakers' `--failover-time`; None: their default."""
     has_controller: bool = True
     """False: the API server's own controller, or none, gives the addresses."""
     has_speakers: bool = True
@@ -133,6 +137,8 @@ class LabOptions:
             raise LabError(f"only real nodes run kube-proxy in {self.kube_proxy_mode} mode")
 
     def _check_real_nodes(self) -> None:
+        if self.has_overlay:
+            raise LabError("real nodes have no overlay")
         if self.api is not ApiKind.REAL or self.kube_proxy is not ProxyKind.REAL:
             raise LabError("a real kubelet needs a real API server and a real kube-proxy")
         if self.kubelet_path is None or self.backend_path is None:

@@ -70,6 +70,8 @@ class LabStatus(msgspec.Struct, frozen=True, kw_only=True):
     nodes: tuple[NodeStatus, ...]
     programs: tuple[ProgramStatus, ...]
     faults: tuple[FaultEffect, ...] = ()
+    failover_time_s: float | None = None
+    """The speakers' `--failover-time`; None: their default."""
 
 
 class Completed(msgspec.Struct, frozen=True, kw_only=True):

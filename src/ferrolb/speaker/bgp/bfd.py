@@ -117,6 +117,12 @@ class Bfd:
         """Return a router's session, with counters up to a second old; None if it has none."""
         return self._status(self._paths[router]) if router in self._paths else None
 
+    def has_lost_echo(self, router: Router, *, since: float) -> bool:
+        """Return whether a router has reported since then that its echo packets did not return."""
+        report = self._reports.get(self._paths[router]) if router in self._paths else None
+        lost_at = report.peer_lost_echo_at if report else None
+        return lost_at is not None and lost_at >= since
+
     def samples(self) -> dict[tuple[str, str], dict[str, int]]:
         """Return the values of the metrics, by the labels `peer` and `vrf`."""
         found = {}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import errno
+from collections import deque
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
@@ -25,6 +26,13 @@ Failure: TypeAlias = SessionEnded | ConnectFailed | Unanswered
 MAX_LOGGED: Final = 16
 """Causes remembered as logged. A router may find new words for each attempt."""
 
+FLAPS: Final = 3
+FLAPS_WITHIN_S: Final = 600.0
+"""So many lost sessions in this time are flapping; it covers the usual hold times."""
+
+STEADY_S: Final = 30.0
+"""The least time without a lost session after which flapping has ended."""
+
 _VAGUE: Final = (Cease.CONNECTION_REJECTED, Cease.COLLISION_RESOLUTION)
 """They say nothing about the cause, and replace no words that do."""
 
@@ -43,6 +51,13 @@ class FailureCause(NamedTuple):
     """The router gave it: by a NOTIFICATION, or by an unusable OPEN."""
 
 
+class Flapping(NamedTuple):
+    """A series of lost sessions: when the first that counts was lost, and why the last was."""
+
+    since: float
+    cause: str
+
+
 @dataclass(slots=True)
 class SessionRecord:
     """The state and last failure of one router's session; times are the event loop's."""
@@ -58,6 +73,7 @@ class SessionRecord:
     _said: FailureCause | None = None
     """What the router itself has against a session; kept until there is one."""
     _logged: set[str] = field(default_factory=set)
+    _losses: deque[tuple[float, str]] = field(default_factory=lambda: deque(maxlen=FLAPS))
 
     def up(self, session: Session, *, now: float) -> None:
         """Take note of a session that stands."""
@@ -80,9 +96,18 @@ class SessionRecord:
         self.cause, self.error, self.error_at = cause, error, now
 
     def down(self, *, now: float) -> None:
-        """Take note that there is no session any more."""
+        """Take note that there is no session any more, for the cause that `failed` was given."""
         if self.session is not None:
             self.since, self.session = now, None
+            self._losses.append((now, self.cause.text if self.cause else ""))
+
+    def flapping(self, *, now: float) -> Flapping | None:
+        """Return the series of lost sessions, until none is lost for as long as the series took."""
+        if len(self._losses) < FLAPS:
+            return None
+        (first, _), (last, cause) = self._losses[0], self._losses[-1]
+        is_going_on = last - first <= FLAPS_WITHIN_S and now - last < max(last - first, STEADY_S)
+        return Flapping(first, cause) if is_going_on else None
 
     def is_new(self, cause: str) -> bool:
         """Return whether to log a cause: once, however often the same is tried again."""

@@ -280,9 +280,9 @@ class Router:
             case SessionEnded() if self._is_stopped.is_set():
                 pass  # `stop` has said why
             case SessionEnded(was_established=True):
+                self._warn("BGP session down", news, state="down")
                 self.record.down(now=clock.now())
                 self._host.changed()
-                self._warn("BGP session down", news, state="down")
             case _ if self.record.session is None:
                 self._warn("failed to connect to peer", news, state="failed")
             case _:

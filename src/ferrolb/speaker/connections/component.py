@@ -7,7 +7,7 @@ move, and announcing does not wait for them.
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of
@@ -20,6 +20,7 @@ from ferrolb.decisions.connections import (
     Peers,
     Port,
     buckets_of,
+    filtered,
     offer_word,
     own_ports,
     passing_for,
@@ -27,7 +28,15 @@ from ferrolb.decisions.connections import (
 )
 from ferrolb.model import ServiceKey
 from ferrolb.platform.kube import announced_service_from
-from ferrolb.platform.net import NetlinkError, count_connections, is_listening, write_passing
+from ferrolb.platform.net import (
+    Echoes,
+    NetlinkError,
+    PassingRules,
+    count_connections,
+    default_gateways,
+    is_listening,
+    read_rp_filter,
+)
 from ferrolb.platform.runtime import in_pieces
 from ferrolb.platform.telemetry import follow_carried, get_logger
 from ferrolb.speaker.connections.obstacles import NO_GOSSIP, ProxyCheck, refusal
@@ -50,7 +59,10 @@ RENEW_S: Final = LEASE_S / 5
 LOOK_S: Final = 2.0
 """Between two counts of connections, and the longest time between two updates."""
 
-PROBE_S: Final = 0.1
+CHECK_S: Final = 1.0
+"""Between two checks that the rules are still there: a firewall's reload may remove all tables."""
+
+PROBE_S: Final = 0.5
 """Between two probes of a node whose speaker is absent."""
 
 REST_TIMES: Final = 9
@@ -91,7 +103,8 @@ class Connections:
         self._is_due = asyncio.Event()
         self._has_absent = asyncio.Event()
         self._written: tuple[Passing, frozenset[int]] | None = None
-        self._written_at = 0.0
+        self._rules = PassingRules()
+        self._renew_at = 0.0
         self._fault = NO_GOSSIP if members is None else ""  # lasts until the speaker ends
         self._buckets = 0
         self._facts = ConnectionFacts()
@@ -137,16 +150,27 @@ class Connections:
             group.create_task(self._follow_former(), name="count connections")
             group.create_task(self._probe_absent(), name="probe carriers")
             while True:
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(LOOK_S):
-                        await self._is_due.wait()
-                self._is_due.clear()
+                await self._wait_for_work()
                 began = self._shared.now()
                 try:
                     await self._update()
                 except (OSError, NetlinkError) as error:
                     self._warn("the rules that keep connections cannot be written", str(error))
                 await asyncio.sleep(min(MAX_REST_S, REST_TIMES * (self._shared.now() - began)))
+
+    async def _wait_for_work(self) -> None:
+        for _ in range(round(LOOK_S / CHECK_S)):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(CHECK_S):
+                    await self._is_due.wait()
+            with suppress(OSError, NetlinkError):  # the next write reports it
+                if not self._rules.are_intact():
+                    self._warn("the rules that keep connections are restored", "they were changed")
+                    self._renew_at = 0.0
+                    break
+            if self._is_due.is_set():
+                break
+        self._is_due.clear()
 
     async def _update(self) -> None:
         links = {link.name for link in self._interfaces.links.values()}
@@ -175,10 +199,11 @@ class Connections:
 
     async def _write(self, passing: Passing, versions: frozenset[int]) -> None:
         now = self._shared.now()
-        if (passing, versions) != self._written or now - self._written_at >= RENEW_S:
+        if (passing, versions) != self._written or now >= self._renew_at:
+            self._renew_at = 0.0  # a failed write is repeated
             # the kernel may load modules or wait for kube-proxy, and pings must be answered
-            await asyncio.to_thread(write_passing, passing, versions)
-            self._written, self._written_at = (passing, versions), now
+            await asyncio.to_thread(self._rules.write, passing, versions)
+            self._written, self._renew_at = (passing, versions), now + RENEW_S
 
     def _offer(self, offer: Offer | None) -> None:
         before, self._buckets = self._buckets, 0 if offer is None else offer.buckets
@@ -190,6 +215,8 @@ class Connections:
         self._facts = facts = ConnectionFacts(
             carried=self._carried.connections,
             obstacle=obstacle,
+            has_seen_traffic=self._rules.has_seen_traffic and self._renew_at > 0,
+            nodes_filtered=tuple(sorted(self._filtered(ports))[:MAX_FACTS]),
             nodes_without=tuple(sorted(self._peers.lacking)[:MAX_FACTS]),
             nodes_elsewhere=tuple(sorted(unreachable(ports, self._peers.offers))[:MAX_FACTS]),
         )
@@ -206,6 +233,20 @@ class Connections:
         if (condition := self._carried.condition()) != self.condition:
             self.condition = condition
             self._changed()
+
+    def _filtered(self, ports: tuple[Port, ...]) -> frozenset[NodeName]:
+        """Clients are in the subnets of the Services' addresses, or behind the default gateway."""
+        links, several = self._interfaces.links, ports if len(ports) > 1 else ()
+        strict = [port.index for port in several if read_rp_filter(links[port.index].name) == 1]
+        if not strict:
+            return frozenset()
+        routed, to_clients = {ip for ip in self._every_address() if ip.version == 4}, set[int]()
+        for port in ports:
+            if near := {ip for subnet in port.subnets for ip in routed if ip in subnet}:
+                to_clients.add(port.index)
+                routed -= near
+        to_clients.update(default_gateways() if routed else ())
+        return filtered(ports, self._peers.offers, strict=strict, to_clients=to_clients)
 
     def _warn(self, message: str, reason: str, nodes: tuple[str, ...] = ()) -> None:
         if (message, reason) not in self._logged:
@@ -242,15 +283,23 @@ class Connections:
         while await self._has_absent.wait():
             while absent := self._peers.absent:
                 await asyncio.gather(*map(self._probe, absent))
-                await asyncio.sleep(PROBE_S)
             self._has_absent.clear()
 
     async def _probe(self, name: NodeName) -> None:
-        """A living kernel accepts or refuses a connection to the gossip's port."""
+        """A living kernel answers an echo, or a connection to the gossip's port.
+
+        Neither is enough: a firewall may drop echoes, and a hung speaker's backlog fills.
+        """
         address = None if self._members is None else self._members.address_of(name)
-        answer = None if address is None else await is_listening(address.ip, address.port)
-        self._peers.on_probe(name, is_answered=answer is not None)
-        if answer is None:
+        with closing(Echoes()) as echoes:
+            if address is not None:
+                echoes.send(address.ip)
+            await asyncio.sleep(PROBE_S)
+            is_answered = address is not None and (
+                bool(echoes.take_replies()) or await is_listening(*address) is not None
+            )
+        self._peers.on_probe(name, is_answered=is_answered, now=self._shared.now())
+        if not is_answered:
             self.touch()
 
     def _every_address(self) -> list[IPAddress]:

@@ -13,7 +13,15 @@ if TYPE_CHECKING:
 
 NO_GOSSIP: Final = "the speakers do not gossip"
 
-_CALICO_EBPF: Final = "bpfin.cali"
+_EBPF: Final = "an eBPF proxy takes the packets before netfilter sees them"
+
+_BY_INTERFACE: Final = {
+    IPVS_INTERFACE: "kube-proxy runs in IPVS mode",
+    "kube-dummy-if": "kube-router's proxy uses IPVS",
+    "ovn-k8s-mp0": "OVN-Kubernetes keeps the connections in Open vSwitch",
+    "bpfin.cali": _EBPF,
+}
+
 _CILIUM: Final = "cilium_host"
 _LOOPBACK: Final = IPv4Address("127.0.0.1")
 
@@ -22,7 +30,7 @@ def refusal(error: Exception) -> str:
     """Explain why the kernel refused the rules or the list of connections."""
     if isinstance(error, PermissionError):
         return "the speaker lacks the capability NET_ADMIN"
-    return f"the kernel lacks nf_tables with dup and reject, or conntrack's netlink ({error})"
+    return f"the kernel lacks nf_tables with dup or TEE, or conntrack's netlink ({error})"
 
 
 class ProxyCheck:
@@ -33,10 +41,9 @@ class ProxyCheck:
 
     async def obstacle(self, interfaces: Collection[str]) -> str:
         """Return the obstacle on a node with these interfaces; empty if there is none."""
-        if IPVS_INTERFACE in interfaces:
-            return "kube-proxy runs in IPVS mode"
+        for name, obstacle in _BY_INTERFACE.items():
+            if name in interfaces:
+                return obstacle
         if _CILIUM in interfaces and not self._has_kube_proxy:
             self._has_kube_proxy = bool(await is_listening(_LOOPBACK, PROXY_METRICS_PORT))
-        if _CALICO_EBPF in interfaces or (_CILIUM in interfaces and not self._has_kube_proxy):
-            return "an eBPF proxy takes the packets before netfilter sees them"
-        return ""
+        return _EBPF if _CILIUM in interfaces and not self._has_kube_proxy else ""

@@ -24,13 +24,17 @@ from ferrolb.decisions.config import (
     facts_condition,
 )
 from ferrolb.decisions.election import MARK, with_report
+from ferrolb.model import array_at, text_at
+from ferrolb.platform.kube import contents
+from ferrolb.platform.net import REJOIN_S
+from ferrolb.protocols.gossip import DropReason
 from ferrolb.speaker.facts.links import LinkFacts, observe_links
 from ferrolb.speaker.facts.onsets import Onsets
 from ferrolb.speaker.facts.publication import Publication
 from ferrolb.speaker.facts.sessions import SessionObserver
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
     from ferrolb.decisions.config import Condition
     from ferrolb.model import IPAddress, MacAddress, NodeName
@@ -38,7 +42,6 @@ if TYPE_CHECKING:
     from ferrolb.speaker.connections.component import Connections
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.layer2.component import Layer2
-    from ferrolb.speaker.layer2.first_use import FirstUse
     from ferrolb.speaker.members.component import OtherSpeakers
     from ferrolb.speaker.shared import Shared
 
@@ -53,6 +56,11 @@ UNREACHED_PER_MEMBER_S: Final = 0.25
 """How long a speaker must be missing to be reported. Every other speaker then writes, so in a
 large cluster the time must exceed that of a restart."""
 
+OTHER_KEY_S: Final = 1.25 * REJOIN_S
+"""How long gossip with another key is reported: beyond the sender's next attempt to join."""
+
+_OTHER_KEY: Final = (DropReason.UNDECRYPTABLE, DropReason.PLAINTEXT)
+
 
 class Facts:
     """Reads the components, and changes nothing in them."""
@@ -64,21 +72,20 @@ class Facts:
         *,
         speakers: OtherSpeakers,
         layer2: Layer2,
-        first_use: FirstUse,
         bgp: Bgp,
     ) -> None:
         self._shared = shared
         self._interfaces = interfaces
         self._members = speakers.members
-        self._stood_in_for = speakers.stood_in_for
         self._layer2 = layer2
-        self._first_use = first_use
+        self._speakers = speakers
         self._sessions = SessionObserver(bgp.routers, bgp.bfd, shared.now)
         self._started = _wall()
         self._publication = Publication()
         self._links = LinkFacts()
         self._read_links: object = None
         self._read_at = 0.0
+        self._unreadable: Onsets[int, float] = Onsets()
         self._missing: Onsets[NodeName, float] = Onsets()
         self._claims: Onsets[tuple[IPAddress, MacAddress], datetime] = Onsets()
 
@@ -112,12 +119,13 @@ class Facts:
             lacks_strict_arp=links.lacks_strict_arp,
             has_other_bgp_listener=self._sessions.has_other_listener,
             interfaces=links.interfaces,
+            filtering_interfaces=links.filtering_interfaces,
             lost_interfaces=tuple(sorted(self._layer2.services.lost_interfaces())),
             awaited=self._layer2.fitness.awaited or "",
             unreached=self._unreached(),
             stand_ins=tuple(
                 StandInFacts(node=node, services=count)
-                for node, count in sorted(Counter(self._stood_in_for()).items())
+                for node, count in sorted(Counter(self._speakers.stood_in_for()).items())
             ),
             claimants=self._claimants(wall),
             kept=tuple(
@@ -125,6 +133,7 @@ class Facts:
                 for ip, name in self._layer2.kept_addresses().items()
                 if name != IPVS_INTERFACE
             ),
+            contested=self._layer2.rivals.addresses(),
             sessions=self._sessions.facts(wall),
             connections=None if connections is None else connections.facts(),
             questions=tuple(
@@ -138,7 +147,12 @@ class Facts:
     def _link_facts(self) -> LinkFacts:
         now = self._shared.now()
         if self._interfaces.links is not self._read_links or now - self._read_at >= SETTINGS_S:
-            self._links = observe_links(self._interfaces)
+            named = {
+                text_at(name)
+                for advertisement in contents(self._shared.watches.l2_advertisements)
+                for name in array_at(advertisement, "spec", "interfaces")
+            }
+            self._links = observe_links(self._interfaces, named)
             self._read_links, self._read_at = self._interfaces.links, now
         return self._links
 
@@ -148,12 +162,18 @@ class Facts:
             return None
         return GossipFacts(
             port=gossip.bind_port,
+            hears_other_key=self._hears_other_key(members.drops()),
             is_encrypted=members.is_encrypted,
-            is_fast=members.is_watching,
-            mark=with_report(
-                MARK, replace(members.report, remembered=frozenset(), attachments=())
-            ).decode(),
+            is_fast=members.is_fast,
+            nodes_without_echo=tuple(
+                self._speakers.failover.machine.nodes_without_echo()[:MAX_FACTS]
+            ),
+            mark=with_report(MARK, replace(members.report, remembered=frozenset())).decode(),
         )
+
+    def _hears_other_key(self, drops: Mapping[str, int]) -> bool:
+        count, now = sum(drops.get(reason, 0) for reason in _OTHER_KEY), self._shared.now()
+        return count > 0 and now - self._unreadable.observe([count], now)[count] < OTHER_KEY_S
 
     def _unreached(self) -> tuple[UnreachedFacts, ...]:
         if self._members is None:
@@ -168,7 +188,7 @@ class Facts:
         )
 
     def _claimants(self, wall: datetime) -> tuple[ClaimantFacts, ...]:
-        withheld = self._first_use.holders(now=self._shared.now())
+        withheld = self._speakers.foreign_hosts()
         hosts = islice({**self._layer2.claimants(), **withheld}.items(), MAX_FACTS + 1)
         return tuple(
             ClaimantFacts(

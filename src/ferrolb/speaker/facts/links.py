@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -10,11 +11,16 @@ from ferrolb.decisions.config import MAX_FACTS, InterfaceFacts
 from ferrolb.platform.net import answers_for_other_links, forwards_ipv4, is_wireless, read_rp_filter
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from ferrolb.platform.net import Link
     from ferrolb.speaker.interfaces.component import Interfaces
 
 MAX_SUBNETS: Final = 16
 """Of one interface."""
+
+_CARD: Final = re.compile(r"(?:eth|bond|team|vlan|en[dopPs])\d|enx")
+"""How the names of cards and their VLANs usually begin, and those of Pods' interfaces do not."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,18 +28,31 @@ class LinkFacts:
     """The fields of `NodeFacts` that are read from the kernel."""
 
     interfaces: tuple[InterfaceFacts, ...] = ()
+    filtering_interfaces: tuple[str, ...] = ()
     has_ipvs: bool = False
     lacks_strict_arp: bool = False
 
 
-def observe_links(interfaces: Interfaces) -> LinkFacts:
-    """Read the settings of the interfaces that have a subnet; Pods come and go without effect."""
+def observe_links(interfaces: Interfaces, named: Collection[str]) -> LinkFacts:
+    """Read the settings of cards, and of interfaces that have a subnet or are `named` for layer 2.
+
+    Pods come and go without effect.
+    """
     links = [one for one in interfaces.links.values() if one.subnets and not one.is_loopback]
     links.sort(key=lambda one: one.index not in interfaces.usable)
     del links[MAX_FACTS + 1 :]
     has_ipvs = any(one.name == IPVS_INTERFACE for one in interfaces.links.values())
     announcing = (one.name for one in links if one.index in interfaces.usable)
+    filtering = (
+        link.name.encode(errors="replace").decode()
+        for link in interfaces.links.values()
+        if link.index in interfaces.usable
+        and (link.name in named or link.subnets or _CARD.match(link.name))
+        and all(ip.version != 4 for ip in link.addresses)
+        and read_rp_filter(link.name)
+    )
     return LinkFacts(
+        filtering_interfaces=tuple(sorted(filtering)),
         interfaces=tuple(_facts_of(one, interfaces) for one in links),
         has_ipvs=has_ipvs,
         lacks_strict_arp=has_ipvs and any(map(answers_for_other_links, announcing)),

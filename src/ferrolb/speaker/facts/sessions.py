@@ -70,6 +70,7 @@ class SessionObserver:
         is_up = router.record.session is not None
         cause = router.record.cause
         bfd = self._bfd.status_of(router)
+        flapping = router.record.flapping(now=self._now())
         return SessionFacts(
             peer=router.peer.name,
             address=str(router.address or router.name),
@@ -79,6 +80,10 @@ class SessionObserver:
             since=since,
             failure=cause.kind if cause and not is_up else "",
             message=cause.text[:MAX_MESSAGE_CHARS] if cause else "",
+            source="" if is_up else str(router.session.source or ""),
+            flapping=flapping.cause[:MAX_MESSAGE_CHARS] if flapping else "",
+            loses_echo=flapping is not None
+            and self._bfd.has_lost_echo(router, since=flapping.since),
             router_asn=cause.router_asn if cause and not is_up else 0,
             missing_families=tuple(
                 one

@@ -9,11 +9,14 @@ from ferrolb.platform.net import (
     FrameDriver,
     Link,
     LinkMonitor,
+    default_gateways,
     interface_names,
     interfaces_down,
     interfaces_for,
+    node_macs,
 )
-from ferrolb.protocols.arp_ndp import Announcer, Claimed, Found, Interface
+from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Claimed, Interface
+from ferrolb.protocols.records import Port
 from ferrolb.speaker.files import excluded_errors, read_excluded
 from ferrolb.speaker.interfaces.announcer import AnnouncerHandle
 from ferrolb.speaker.interfaces.frames import FrameObserver
@@ -22,6 +25,7 @@ from ferrolb.speaker.interfaces.handover import Handover
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
+    from ferrolb.model import IPAddress, MacAddress
     from ferrolb.speaker.shared import Shared
 
 
@@ -34,19 +38,18 @@ class Interfaces:
         *,
         links_changed: Callable[[], None],
         claimed: Callable[[Claimed], bool],
-        found: Callable[[Found], None],
-        stalled: Callable[[], None],
     ) -> None:
-        """Open nothing before `run`. The last three callbacks are those of `FrameObserver`."""
+        """Open nothing before `run`. `claimed` is as `FrameObserver.yields`."""
         options = shared.options
         self._links_changed = links_changed
         self._excluded = read_excluded(options.exclude_file)
         self.file_errors: Final = excluded_errors(self._excluded, namespace=options.namespace)
         self.monitor: Final = LinkMonitor(self._on_links)
-        self.announcer: Final = Announcer(refresh_s=float(options.refresh_s))
+        self.budget: Final = ArpBudget()
+        self.announcer: Final = Announcer(refresh_s=float(options.refresh_s), budget=self.budget)
         self.frames: Final = FrameDriver(
             self.announcer,
-            FrameObserver(shared.metrics, claimed=claimed, found=found, stalled=stalled),
+            FrameObserver(shared.metrics, claimed=claimed),
         )
         self.handle: Final = AnnouncerHandle(
             announcer=self.announcer,
@@ -62,6 +65,21 @@ class Interfaces:
     def interface_names(self) -> frozenset[str]:
         """Return the interfaces that are not excluded, whether up or not."""
         return frozenset(interface_names(self.links, self._excluded))
+
+    def ports(self) -> tuple[list[Port], dict[str, IPAddress]]:
+        """Return the usable interfaces as failover sees them, and their gateways by name."""
+        twins, gateways = self.announcer.twins, default_gateways()
+        links = [self.links[index] for index in twins.places]
+        numbers = {group: n for n, group in enumerate(sorted({*twins.groups.values()}, key=min), 1)}
+        groups = {index: numbers[group] for index, group in twins.groups.items()}
+        return (
+            [_port(link, groups.get(link.index, 0)) for link in links],
+            {link.name: gateways[link.index] for link in links if link.index in gateways},
+        )
+
+    def macs(self) -> frozenset[MacAddress]:
+        """Return the MAC addresses with which this node may answer other nodes."""
+        return node_macs(self.links, self._excluded)
 
     def is_excluded(self, link: Link) -> bool:
         """Return whether the exclusion file names a link."""
@@ -82,3 +100,8 @@ class Interfaces:
             existing={link.name for link in links.values()},
         )
         self._links_changed()
+
+
+def _port(link: Link, group: int) -> Port:
+    addresses = tuple(own for own in link.preferred() if own.network in link.subnets)
+    return Port(name=link.name, mac=link.mac, addresses=addresses, group=group)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import Claimed, DropReason, Found
 
 _FRAMES: Final = "packet sockets"
-_HEALTH_S: Final = 1.0
+_HEALTH_S: Final = 5.0
 """How often the probes' view of the sockets is renewed; kubelet asks every 10 s."""
 
 MAX_REPORTED: Final = 1024
@@ -33,13 +33,9 @@ class FrameObserver:
         metrics: SpeakerMetrics,
         *,
         claimed: Callable[[Claimed], bool],
-        found: Callable[[Found], None],
-        stalled: Callable[[], None],
     ) -> None:
         self._metrics = metrics
         self._claimed = claimed
-        self.found = found
-        self.stalled = stalled
         self._reported: set[IPAddress] = set()
         self.request_received = metrics.request_received
         self.answered = metrics.answered
@@ -49,6 +45,12 @@ class FrameObserver:
     def dropped(self, reason: DropReason) -> None:
         """A frame was not answered."""
         self._metrics.frame_dropped(reason.value)
+
+    def found(self, found: Found) -> None:
+        """Do nothing: the answers to probes go to the announcer's listener."""
+
+    def stalled(self) -> None:
+        """Do nothing: the records tell what has moved meanwhile."""
 
     def send_failed(self, ip: IPAddress) -> None:
         """A frame could not be sent."""

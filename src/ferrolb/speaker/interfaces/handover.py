@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from ferrolb.model import IPAddress
+    from ferrolb.model import IPAddress, ServiceKey
     from ferrolb.protocols.arp_ndp import Announcer
 
 HANDOVER_S: Final = 1.0
@@ -32,6 +32,7 @@ class Handover:
         """Answer until the successors do, or for a second; `leave` returns whether any exist."""
         # a successor speaks once within the time that there is
         self._announcer.report_anew()
+        self._silent.clear()
         with suppress(TimeoutError):
             async with asyncio.timeout(HANDOVER_S):
                 if await leave() and self._announcer.addresses:
@@ -40,6 +41,10 @@ class Handover:
     def on_claim(self, ip: IPAddress) -> None:
         """Another node has begun to announce the address."""
         for key in self._announcer.holders(ip):
-            self._announcer.withdraw(key, now=asyncio.get_running_loop().time())
+            self.release(key)
+
+    def release(self, key: ServiceKey) -> None:
+        """Stop answering for a Service that another node has taken."""
+        self._announcer.withdraw(key, now=asyncio.get_running_loop().time())
         if not self._announcer.addresses:
             self._silent.set()

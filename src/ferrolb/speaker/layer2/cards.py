@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from itertools import islice
+from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import same_subnet
-from ferrolb.protocols.arp_ndp import TwinWatch
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable
@@ -20,17 +20,8 @@ if TYPE_CHECKING:
 
     _User = tuple[IPAddress, ServiceKey, EventSubject]
 
-ROUND_S: Final = 1.0
-"""Between two checks whether the cards hear each other."""
-
-QUICK_ROUNDS: Final = 3
-SLOW_EVERY: Final = 15
-"""Cards that share neither a segment nor a subnet are checked so often after a change of the links.
-Later only in one of so many rounds, and only while addresses are announced: each check is a
-broadcast that wakes all other speakers. An own frame that comes back causes a check at once."""
-
-ECHO_S: Final = 0.1
-"""Time for a frame to get from one card to the other."""
+REPORT_S: Final = 1.0
+"""Between two updates of the events, while two cards share a subnet."""
 
 MAX_REPORTED: Final = 16
 """Services that get the event for one pair of cards; the cause is the same for all."""
@@ -45,70 +36,51 @@ class Cards:
         interfaces: Interfaces,
         *,
         users: Callable[[Collection[IPAddress]], Iterable[_User]],
+        twins_changed: Callable[[], None],
     ) -> None:
         """`users` returns the Services for which these addresses are announced here."""
         self._shared = shared
         self._interfaces = interfaces
         self._users = users
-        self._watch = TwinWatch()
-        self._usable = interfaces.usable
-        self._changed = asyncio.Event()
+        self._twins_changed = twins_changed
+        self._twins = interfaces.announcer.twins
+        self._wakes = asyncio.Event()
+        interfaces.announcer.seek_twins(self._wake)
 
-    def on_links(self) -> None:
-        """The node's links have changed; those of Pods cause no check."""
-        if self._interfaces.usable != self._usable:
-            self._usable = self._interfaces.usable
-            self._changed.set()
-
-    async def run(self) -> None:
-        """Follow the links until cancelled."""
-        rounds = 0
-        while True:
-            rounds = 0 if self._changed.is_set() else rounds + 1
-            self._changed.clear()
-            self._rank()
-            if self._is_due(rounds):
-                await self._listen()
-            self._report()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(ROUND_S if self._watch.indexes else None):
-                    await self._changed.wait()
-
-    def _is_due(self, rounds: int) -> bool:
-        announcer = self._interfaces.announcer
-        if announcer.take_own_frames() or self._watch.pairs or rounds < QUICK_ROUNDS:
-            return True
-        return rounds % SLOW_EVERY == 0 and bool(announcer.addresses)
-
-    def _rank(self) -> None:
-        """Prefer the card with the Node's address, then one with any: `rp_filter` may need it."""
+    def rank(self) -> None:
+        """Prefer the card with the Node's address; to be called when Node or links change."""
         interfaces = self._interfaces
         node = self._shared.watches.nodes.get(("", self._shared.node))
         own = frozenset(() if node is None else node.addresses)
-        links = sorted(
-            (interfaces.links[index] for index in interfaces.usable),
-            key=lambda link: (
-                own.isdisjoint(map(str, link.addresses)),
-                all(ip.is_link_local for ip in link.addresses),
-                link.index,
-            ),
-        )
-        self._watch.set_interfaces(interfaces.usable[link.index] for link in links)
+        links = (interfaces.links[index] for index in interfaces.usable)
+        preferred = {link.index for link in links if own.intersection(map(str, link.addresses))}
+        interfaces.announcer.prefer(preferred, now=self._shared.now())
+        self._wakes.set()
 
-    async def _listen(self) -> None:
-        announcer, frames = self._interfaces.announcer, self._interfaces.frames
-        frames.greet(self._watch.indexes)
-        await asyncio.sleep(ECHO_S)
-        self._watch.end_round(announcer.take_own_frames())
-        joined = [pair for pair, is_joined in self._watch.pairs.items() if is_joined]
-        announcer.set_twins(joined, now=self._shared.now())
-        frames.wake()
+    async def run(self) -> None:
+        """Send the greetings and report their results, until cancelled."""
+        twins, known = self._twins, None
+        while True:
+            self._wakes.clear()
+            self._interfaces.frames.greet(now=self._shared.now())
+            if known != (twins.groups, twins.places):
+                known = (twins.groups, twins.places)
+                self._twins_changed()
+            wait_s = twins.next_deadline() - self._shared.now()
+            if wait_s == inf:  # no check is under way
+                self._report()
+                wait_s = REPORT_S if twins.pairs else inf
+            with suppress(TimeoutError):
+                async with asyncio.timeout(wait_s if wait_s < inf else None):
+                    await self._wakes.wait()
+
+    def _wake(self) -> None:
+        """Wake the loop too: frames are read while it sleeps."""
+        asyncio.get_running_loop().call_soon_threadsafe(self._wakes.set)
 
     def _report(self) -> None:
         events = []
-        for pair, is_joined in self._watch.pairs.items():
-            if not pair.share_subnet:
-                continue  # a spare port is no mistake
+        for pair, is_joined in self._twins.pairs.items():
             note = same_subnet(pair, node=self._shared.node, is_silenced=is_joined)
             if ips := set(islice(self._interfaces.announcer.allowed_on(pair), MAX_REPORTED)):
                 users = islice(self._users(ips), MAX_REPORTED)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce import service_key
+from ferrolb.decisions.announce import addresses_of, service_key
 from ferrolb.model import NodeName
-from ferrolb.platform.kube import ServiceStatusWriter
+from ferrolb.platform.kube import ServiceStatusWriter, announced_service_from
 from ferrolb.speaker.layer2.cards import Cards
 from ferrolb.speaker.layer2.conflicts import Conflicts
 from ferrolb.speaker.layer2.fitness import FitnessReporter
@@ -15,6 +15,7 @@ from ferrolb.speaker.layer2.leftovers import Leftovers
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
 from ferrolb.speaker.layer2.unannounced import UnannouncedReporter
 from ferrolb.speaker.reports import Reports
+from ferrolb.speaker.rival_reports import RivalReports
 from ferrolb.speaker.service_status import ServiceStatusReconciler
 from ferrolb.speaker.service_status_plan import Share
 
@@ -25,13 +26,12 @@ if TYPE_CHECKING:
     from ferrolb.model import InterfaceRule, IPAddress, MacAddress, ServiceKey
     from ferrolb.protocols.arp_ndp import Claimed
     from ferrolb.speaker.interfaces.component import Interfaces
-    from ferrolb.speaker.layer2.services import Decide
     from ferrolb.speaker.members.component import OtherSpeakers
     from ferrolb.speaker.shared import Shared
 
 
 class Layer2:
-    """Has the interfaces answer for the addresses that `decide` gives this node, and reports."""
+    """Has the interfaces answer for the addresses that failover gives this node, and reports."""
 
     def __init__(
         self,
@@ -39,7 +39,6 @@ class Layer2:
         interfaces: Interfaces,
         speakers: OtherSpeakers,
         *,
-        decide: Decide,
         changed: Callable[[], None],
     ) -> None:
         """`changed` is called when this node begins or stops announcing a Service."""
@@ -48,7 +47,7 @@ class Layer2:
         self._speakers = speakers
         self._changed = changed
         self.services: Final = ServiceAnnouncer(
-            decide=decide,
+            decide=speakers.decide,
             services=shared.watches.services,
             endpoints=shared.endpoints,
             announcer=interfaces.handle,
@@ -62,6 +61,9 @@ class Layer2:
             ),
             life=shared.life,
         )
+        self.rivals: Final = RivalReports(
+            shared, announced=lambda key: own.addresses if (own := self.services.owned(key)) else ()
+        )
         self._statuses = ServiceStatusReconciler(
             node=shared.node,
             statuses=shared.watches.l2_statuses,
@@ -71,6 +73,7 @@ class Layer2:
             announced=self._status_of,
             stand_ins=speakers.stand_ins,
             shares=self._shares_of,
+            report_rivals=self.rivals.report,
             observer=shared.failures,
         )
         self._unannounced = UnannouncedReporter(
@@ -85,18 +88,18 @@ class Layer2:
             node=shared.node,
             announcer=interfaces.announcer,
             recorder=shared.recorder,
-            ask=interfaces.frames.probe_held,
+            ask=speakers.failover.check_held,
             users=self.services.users_of,
-            is_speaker=speakers.is_speaker,
+            is_speaker=speakers.is_node,
         )
-        self.cards: Final = Cards(shared, interfaces, users=self.services.users_of)
-        """It must run before the first address is announced."""
-        self.fitness: Final = FitnessReporter(
+        self.cards: Final = Cards(
             shared,
             interfaces,
-            speakers,
-            is_withholding=lambda: bool(self.services.unannounced_reasons()),
+            users=self.services.users_of,
+            twins_changed=speakers.failover.follow_ports,
         )
+        """It must run before the first address is announced."""
+        self.fitness: Final = FitnessReporter(shared, interfaces, speakers)
         self._leftovers = Leftovers(
             node=shared.node,
             services=shared.watches.services,
@@ -132,8 +135,6 @@ class Layer2:
         async with asyncio.TaskGroup() as group:
             group.create_task(self._conflicts.run(), name="conflicts")
             group.create_task(self.fitness.run(), name="fitness")
-            probing = self.services.probe_for_successors(self._interfaces.frames.probe_held)
-            group.create_task(probing, name="successors")
             group.create_task(self._leftovers.run(), name="leftovers")
             group.create_task(self._report_unannounced(), name="unannounced")
             await shared.decided.wait()  # until then, objects of an earlier run would be deleted
@@ -146,6 +147,17 @@ class Layer2:
             gauge.following(self.services.unannounced_reasons),
         ):
             await self._unannounced.run()
+
+    def recall_owners(self) -> None:
+        """Tell failover which nodes the ServiceL2Status objects name; once, before the passes."""
+        watches, machine = self._shared.watches, self._speakers.failover.machine
+        for status in watches.l2_statuses.values():
+            obj = None if status.labels is None else watches.services.get(status.labels.key)
+            if obj is None or status.labels is None or not status.status.node:
+                continue
+            ips, listed = addresses_of(announced_service_from(obj)), status.labels.addresses
+            for ip in (ip for ip in ips if str(ip) in listed.split(",")) if listed else ips[:1]:
+                machine.on_reported(ip, NodeName(status.status.node), now=self._shared.now())
 
     def subscribe(self) -> None:
         """Follow the Services from now on."""
@@ -166,6 +178,7 @@ class Layer2:
 
     def set_view(self, view: View) -> None:
         """Decide and report by this view from now on."""
+        self.cards.rank()
         self.services.set_view(view)
         self._unannounced.set_view(view)
         self.fitness.set_view(view)
@@ -187,7 +200,7 @@ class Layer2:
     def on_links(self) -> bool:
         """Follow the node's links; return whether each Service needs a pass."""
         interfaces = self._interfaces
-        self.cards.on_links()
+        self.cards.rank()
         self.fitness.publish()
         self._leftovers.set_links(interfaces.links, interfaces.usable)
         usable = frozenset(one.name for one in interfaces.usable.values())
@@ -195,13 +208,9 @@ class Layer2:
 
     def on_claim(self, claim: Claimed) -> bool:
         """Another host claims an address announced here; return whether it was given up."""
-        if given := self.services.on_claim(claim.ip):
-            for key in given:  # the pass finds out which node has it now
-                self._shared.passes.add(key)
-            return True
-        if not self._speakers.on_claim(claim):
-            self._conflicts.on_claim(claim.ip, claim.mac, now=self._shared.now())
         holders = self._interfaces.announcer.holders(claim.ip)
+        if holders:
+            self._conflicts.on_claim(claim.ip, claim.mac, now=self._shared.now())
         self._shared.passes.advance(map(service_key, holders))  # the claimant may be elected by now
         return not holders
 

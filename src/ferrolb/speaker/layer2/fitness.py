@@ -1,4 +1,4 @@
-"""Runs `announce.Reporter`: watches the own Node and its service proxy, and tells the gossip."""
+"""Runs `announce.Reporter`: watches Node, service proxy and Pod network, and tells the gossip."""
 
 from __future__ import annotations
 
@@ -7,7 +7,15 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce import HEAD_START_S, Awaited, Proxy, Reporter, proxy_not_healthy
+from ferrolb.decisions.announce import (
+    HEAD_START_S,
+    Awaited,
+    Pods,
+    Proxy,
+    Reporter,
+    pods_not_reached,
+    proxy_not_healthy,
+)
 from ferrolb.platform.net import (
     HEALTH_PORT,
     KUBELET_PORT,
@@ -16,10 +24,11 @@ from ferrolb.platform.net import (
     is_proxy_healthy,
 )
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.speaker.layer2.pod_network import sample_endpoints, way_to
 from ferrolb.speaker.maintenance import node_subject
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Iterable
 
     from ferrolb.decisions.announce import View
     from ferrolb.model import FailedInterface
@@ -38,6 +47,11 @@ has started, for all it knows, and claim every address."""
 RESTING_S: Final = 5.0
 """The same afterwards. A look then is one connection, to learn if the health port is open."""
 
+_WARNINGS: Final = (
+    (Awaited.PROXY, proxy_not_healthy(HEALTH_PORT), "the service proxy is not healthy"),
+    (Awaited.PODS, pods_not_reached(), "the Pod network is not ready"),
+)
+
 
 class FitnessReporter:
     """Publishes the node's readiness in the gossip; without gossip it does nothing."""
@@ -47,11 +61,9 @@ class FitnessReporter:
         shared: Shared,
         interfaces: Interfaces,
         speakers: OtherSpeakers,
-        *,
-        is_withholding: Callable[[], bool],
     ) -> None:
-        self._is_withholding = is_withholding
         self._has_kubelet = False
+        self._pods = Pods.ROUTED
         self._shared = shared
         self._interfaces = interfaces
         self._speakers = speakers
@@ -81,16 +93,9 @@ class FitnessReporter:
     def publish(self) -> None:
         """Tell the other speakers what is new."""
         report = self._reporter.report(None if self._view is None else self._view.index)
-        if (members := self._speakers.members) is not None and members.is_watching:
-            report = replace(
-                report,
-                stands_in=members.grace_s > 0,
-                is_withholding=self._is_withholding(),
-                knows_failback=True,
-                has_kubelet=self._has_kubelet,
-                attachments=self._interfaces.announcer.stand_ins.attachments(),
-            )
-        report = replace(report, knows_placement=True)
+        if (members := self._speakers.members) is not None:
+            protocol = members.report.protocol
+            report = replace(report, protocol=protocol, has_kubelet=self._has_kubelet)
         before, self._failed = self._failed, report.failed
         self._speakers.publish_report(report)
         for name in sorted({one.name for one in self._failed} - {one.name for one in before}):
@@ -111,22 +116,30 @@ class FitnessReporter:
 
     async def run(self) -> None:
         """Keep looking, until cancelled."""
+        took_s = 0.0
         while self._speakers.members is not None:
-            await asyncio.sleep(WAITING_S)
+            await asyncio.sleep(max(WAITING_S, min(took_s, RESTING_S)))
             if self._reporter.awaited is None:
                 # a speaker that returns needs a current answer about the proxy here
                 with suppress(TimeoutError):
                     async with asyncio.timeout(RESTING_S):
                         await self._members_changed.wait()
+            began, is_at_rest = self._shared.now(), not self._members_changed.is_set()
             self._members_changed.clear()
-            await self._look()
+            await self._look(is_at_rest=is_at_rest)
+            took_s = self._shared.now() - began
 
-    async def _look(self) -> None:
+    async def _look(self, *, is_at_rest: bool = False) -> None:
         reporter, node = self._reporter, self._shared.watches.nodes.get(("", self._shared.node))
+        self._speakers.failover.follow_ports()  # the gateway may have changed
         proxy = await self._proxy(node)
         self._has_kubelet = self._has_kubelet or await self._find_kubelet()
+        if not is_at_rest or self._is_decisive(Awaited.PODS):
+            self._pods = await self._way_to_pods()
         is_ready = node is not None and node.is_ready
-        reporter.on_health(is_node_ready=is_ready, proxy=proxy, now=self._shared.now())
+        reporter.on_health(
+            is_node_ready=is_ready, proxy=proxy, pods=self._pods, now=self._shared.now()
+        )
         self.publish()
         if reporter.awaited != self._logged:
             self._logged = reporter.awaited
@@ -136,6 +149,27 @@ class FitnessReporter:
                 get_logger().info("other nodes are preferred", waiting_for=reporter.awaited.value)
         if node is not None:
             self._warn(node)
+
+    def _is_decisive(self, what: Awaited) -> bool:
+        return self._reporter.awaited is not None or what in self._reporter.given_up
+
+    async def _way_to_pods(self) -> Pods:
+        """A node that is down or starting may be unreachable through no fault of this one."""
+        if (members := self._speakers.members) is None:
+            return Pods.ROUTED
+        skipped = members.missing | members.suspects
+        if self._view is not None:
+            skipped |= self._view.fitness.starting
+        own = {self._shared.node}
+        if not (endpoints := sample_endpoints(self._shared, skipped=skipped | own)):
+            # nothing to wait for, but the node's own Pods show whether this network has routes
+            endpoints = sample_endpoints(self._shared, skipped=skipped - own)
+            is_routed = await way_to(endpoints, sends_echoes=False) is Pods.ROUTED
+            return Pods.ROUTED if is_routed else Pods.ANSWERING
+        return await way_to(
+            endpoints,
+            sends_echoes=self._is_decisive(Awaited.PODS) and self._reporter.expects_pod_routes,
+        )
 
     async def _find_kubelet(self) -> bool:
         """Try the address that other speakers would check. The kubelet logs each connection."""
@@ -149,11 +183,19 @@ class FitnessReporter:
         host = await find_proxy(["127.0.0.1", *(own.intersection(node.addresses) if node else ())])
         if host is None:
             return Proxy.ABSENT
-        is_decisive = self._reporter.awaited is not None or self._reporter.has_given_up
-        is_healthy = not is_decisive or await is_proxy_healthy(host)
+        services = self._shared.watches.services
+        is_healthy = not self._is_decisive(Awaited.PROXY) or await is_proxy_healthy(
+            host,
+            used=_versions(entry.ip for obj in services.values() for entry in obj.ingress),
+            of_node=_versions(node.addresses if node else ()),
+        )
         return Proxy.HEALTHY if is_healthy else Proxy.UNHEALTHY
 
     def _warn(self, node: NodeObject) -> None:
-        events = [proxy_not_healthy(HEALTH_PORT)] if self._reporter.has_given_up else []
-        for note in self._shared.recorder.keep(self, node_subject(node), events):
-            get_logger().warning("the service proxy is not healthy", message=note.message)
+        events = {note: text for what, note, text in _WARNINGS if what in self._reporter.given_up}
+        for note in self._shared.recorder.keep(self, node_subject(node), [*events]):
+            get_logger().warning(events[note], message=note.message)
+
+
+def _versions(addresses: Iterable[str]) -> set[int]:
+    return {6 if ":" in text else 4 for text in addresses if text}

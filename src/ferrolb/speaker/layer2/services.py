@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
@@ -22,14 +21,13 @@ from ferrolb.model import InterfaceRule, ServiceKey
 from ferrolb.model.deadlines import earliest
 from ferrolb.platform.kube import RequeueAfter, announced_service_from, subject_of
 from ferrolb.platform.runtime import in_pieces
-from ferrolb.speaker.layer2.yielding import Yielding, patience_s
 from ferrolb.speaker.reports import Announced, Reports, log_announced, log_withdrawn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
     from ferrolb.decisions.announce import View, Withhold
-    from ferrolb.model import Endpoints, EventNote, IPAddress, Service
+    from ferrolb.model import Endpoints, EventNote, IPAddress, NodeName, Service
     from ferrolb.platform.kube import (
         AnnouncedServiceObject,
         Cache,
@@ -51,8 +49,7 @@ class ServiceAnnouncer:
     """Keeps the answered addresses, the metrics and the events equal to what `decide` returns.
 
     A pass does no I/O and never waits, so no Service delays another. Repeating it sends and reports
-    nothing. Until the view is known, nothing is announced or withdrawn. An address that has moved
-    to another node is answered for until that node announces it.
+    nothing. Until the view is known, nothing is announced or withdrawn.
 
     Each part of a Service is decided and announced by itself; what is reported is their sum.
     """
@@ -79,11 +76,9 @@ class ServiceAnnouncer:
         self._part_keys: dict[ServiceKey, tuple[ServiceKey, ...]] = {}
         self._parts: dict[ServiceKey, Announced] = {}
         # Services that have gone from here to other nodes since speakers met again
-        self._given: set[ServiceKey] = set()
+        self._given: dict[ServiceKey, NodeName | None] = {}
         # Services that this node is elected for, and withholds because of another host
         self._occupied: set[ServiceKey] = set()
-        self._yielding = Yielding()
-        self._is_yielding = asyncio.Event()
         # Services that another node is elected for, and that are announced here until it does
         self._passing: set[ServiceKey] = set()
         self.view: View | None = None
@@ -117,7 +112,7 @@ class ServiceAnnouncer:
 
     def kept(self) -> Iterator[ServiceKey]:
         """Return the Services with an address that is announced here and has no other owner."""
-        return (service_key(key) for key in self._parts if not self._yielding.is_going_on(key))
+        return (service_key(key) for key in self._parts if key not in self._passing)
 
     def part_keys(self, key: ServiceKey) -> Sequence[ServiceKey]:
         """Return the keys of a Service's parts."""
@@ -151,16 +146,11 @@ class ServiceAnnouncer:
         They may have done so all along, each the only one it knew of, and have nothing new to say:
         this node's name would be the last word.
         """
-        given, self._given = self._given, set()
+        given, self._given = self._given, {}
         async for key in in_pieces(given):
-            whole = service_key(key)
-            obj = self._services.get(whole)
-            if obj is None or (view := self.view) is None:
-                continue
-            if (part := keyed_parts(announced_service_from(obj), view).get(key)) is not None:
-                leader = self._decide(key, part, view).verdict.leader
-                if leader is not None and leader != self._node:
-                    self._reports.assigned(subject_of(obj), leader)
+            obj, leader = self._services.get(service_key(key)), given[key]
+            if obj is not None and leader is not None and leader != self._node:
+                self._reports.assigned(subject_of(obj), leader)
 
     async def reclaim(self) -> None:
         """Name this node once more for all it announces: meanwhile others have been named."""
@@ -168,23 +158,6 @@ class ServiceAnnouncer:
             obj = self._services.get((key.namespace, key.name))
             if obj is not None and key in self._announced:
                 self._reports.assigned(subject_of(obj), self._node)
-
-    async def probe_for_successors(self, probe: Callable[[IPAddress], None]) -> None:
-        """Probe for the new owners of what is still answered for here, until cancelled."""
-        while await self._is_yielding.wait():
-            while (due := self._yielding.next_deadline()) is not None:
-                await asyncio.sleep(due - self._announcer.now())
-                for ip in self._yielding.probes(now=self._announcer.now()):
-                    probe(ip)
-            self._is_yielding.clear()
-
-    def on_claim(self, ip: IPAddress) -> list[ServiceKey]:
-        """Another host has an address announced here; return the Services that waited for that."""
-        taken = self._yielding.on_claim(ip, now=self._announcer.now())
-        for key in taken:
-            self._withdraw(key, WithholdReason.NOT_OWNER)
-            self._report(service_key(key))
-        return [*map(service_key, taken)]
 
     async def reconcile(self, key: tuple[str, str]) -> RequeueAfter | None:
         """Make one pass."""
@@ -228,23 +201,19 @@ class ServiceAnnouncer:
     ) -> float | None:
         """Announce or withdraw a part, and add its warnings; return when to decide it again."""
         decision = self._decide(key, part, view)
-        recheck_at = decision.recheck_at
         self._occupied.discard(key)
-        if isinstance(decision, Announce) and part is not None:
-            self._yielding.end(key)
+        is_kept = isinstance(decision, Announce) and decision.successor is None
+        if key in self._given or (self._life.must_reassert and key in self._parts and not is_kept):
+            self._given[key] = self._node if is_kept else decision.verdict.leader
+        if not isinstance(decision, Announce):
+            self._withhold(key, decision)
+            self._set_passing(key, is_passing=False)
+        elif part is not None:
             failures += self._announce(key, part, decision)
-            self._set_passing(key, is_passing=decision.successor is not None)
-        elif not isinstance(decision, Announce):
-            if self._life.must_reassert and key in self._parts:
-                self._given.add(key)
-            until = self._go_on(key, part, decision)
-            if until is None:
-                self._withhold(key, decision)
-            self._set_passing(key, is_passing=until is not None)
-            recheck_at = earliest(recheck_at, until)
+            self._set_passing(key, is_passing=bool(decision.successor or decision.is_cut_off))
         for ip, mac in decision.occupied:
             failures.append(address_occupied(ip, mac, node=self._node))
-        return recheck_at
+        return decision.recheck_at
 
     def _decide(self, key: ServiceKey, part: Service | None, view: View) -> Announce | Withhold:
         self._announcer.announcer.reach.watch(key, () if part is None else addresses_of(part))
@@ -277,26 +246,12 @@ class ServiceAnnouncer:
             log_announced(part.key, now.addresses, decision.pool, protocol=PROTOCOL)
         return []
 
-    def _go_on(self, key: ServiceKey, part: Service | None, decision: Withhold) -> float | None:
-        """Return until when to answer in place of the new owner; None: there is no need to."""
-        announced, patience = self._parts.get(key), patience_s(decision, self._node)
-        if announced is None or part is None or not patience:
-            return None
-        if self._announcer.announcer.reach.is_stranded(announced.addresses, announced.interfaces):
-            return None  # no client hears it
-        if not set(announced.addresses) <= set(addresses_of(part)):
-            return None  # the Service has other ones now
-        now = self._announcer.now()
-        self._is_yielding.set()
-        return self._yielding.go_on(key, announced.addresses, patience_s=patience, now=now)
-
     def _withhold(self, key: ServiceKey, decision: Withhold) -> None:
         if decision.occupied:
             self._occupied.add(key)
         self._withdraw(key, decision.reason)
 
     def _withdraw(self, key: ServiceKey, reason: str) -> None:
-        self._yielding.end(key)
         self._announcer.withdraw(key)
         if (before := self._parts.pop(key, None)) is not None:
             log_withdrawn(service_key(key), before.addresses, reason, protocol=PROTOCOL)

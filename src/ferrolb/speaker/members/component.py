@@ -6,6 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import HEAD_START_S, Outages, is_recovery, service_key
+from ferrolb.model import NodeName
 from ferrolb.platform.net import addresses_of
 from ferrolb.platform.telemetry import (
     CrashMetrics,
@@ -13,7 +14,7 @@ from ferrolb.platform.telemetry import (
     follow_stand_ins,
     get_logger,
 )
-from ferrolb.speaker.members.failover import Failover
+from ferrolb.speaker.members.failover import Failover, FailoverCallbacks
 from ferrolb.speaker.members.mac_cache import MacCache
 from ferrolb.speaker.members.membership import MemberCallbacks, Members
 from ferrolb.speaker.members.partition_recovery import PartitionRecovery
@@ -21,23 +22,23 @@ from ferrolb.speaker.members.partition_recovery import PartitionRecovery
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
-    from ferrolb.decisions.announce import Announce, Withhold
+    from ferrolb.decisions.announce import Announce, View, Withhold
     from ferrolb.decisions.election import Report
-    from ferrolb.model import MacAddress, NodeName, ServiceKey
-    from ferrolb.protocols.arp_ndp import Claimed, Found
-    from ferrolb.speaker.decision_log import Inputs
+    from ferrolb.model import Endpoints, IPAddress, MacAddress, Service, ServiceKey
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.shared import Shared
 
 NODE_KNOWN_S: Final = 0.1
-"""How long `is_node` repeats an answer. Short, as a wrong "no" withholds an address."""
+"""How long the node at a MAC address is remembered. Short: a wrong "none" withholds an address."""
+
+SILENT_S: Final = 10.0
+"""How long a silent node counts as failed in the log. By then the gossip has its own verdict."""
 
 
 class OtherSpeakers:
     """Knows the other speakers.
 
-    `members` is None without gossip; `failover` also with MetalLB's timing. The methods work in
-    all three cases.
+    `members` is None without gossip. The methods work all the same.
     """
 
     def __init__(
@@ -48,29 +49,33 @@ class OtherSpeakers:
         changed: Callable[[Members], None],
         wake: Callable[[Collection[ServiceKey] | None], None],
         stood_in: Callable[[ServiceKey], None],
+        withheld: Callable[[], None],
     ) -> None:
-        """Take the callbacks besides the other components.
-
-        `changed` takes new members. `wake` asks for passes over Services, None being all.
-        `stood_in` takes each Service whose entry in `stand_ins` has changed.
-        """
+        """`changed` takes new members. The other callbacks are as in `FailoverCallbacks`."""
         self._shared = shared
         self._changed = changed
-        self._nodes_at = MacCache(self._is_node, keep_s=NODE_KNOWN_S)
+        self._interfaces = interfaces
+        self._handle = interfaces.handle
+        self._silent: dict[NodeName, float] = {}  # since when their kernels have not answered
         self.recovery: Final = PartitionRecovery(
-            shared.life, decided=shared.decided, reassert=interfaces.handle.reassert
+            shared.life, decided=shared.decided, reassert=self._reassert
         )
         self.members: Final = self._make_members()
         self._announcer = interfaces.announcer
-        self._outages = None if self.members is None else Outages(self.members.silent_since)
+        self._outages = Outages(self._unanswered_since)
         self._failover_times = failover_histogram(shared.registry)
         self._crashes = CrashMetrics(shared.registry, lifelines=self._count_lifelines)
-        self.failover: Failover | None = None
-        if self.members is not None and self.members.is_watching:
-            self.failover = Failover(
-                shared, interfaces, self.members, self.recovery, wake=wake, stood_in=stood_in
-            )
-        self.stand_ins: Final = {} if self.failover is None else self.failover.stand_ins
+        callbacks = FailoverCallbacks(
+            wake=wake,
+            node_at=MacCache(self._node_at, keep_s=NODE_KNOWN_S).get,
+            stood_in=stood_in,
+            withheld=withheld,
+            silent=self._on_silent,
+            claimed=lambda ip: self._outages.on_answer(ip, now=shared.now()),
+        )
+        self.failover: Final = Failover(shared, interfaces, self.members, callbacks)
+        self._machine = self.failover.machine
+        self.stand_ins: Final = self.failover.stand_ins
         """The Services, or parts, that this node answers for in another's name; a live view."""
         follow_stand_ins(shared.registry, self.stood_in_for)
 
@@ -91,20 +96,32 @@ class OtherSpeakers:
             heard=self._on_heard,
             crashed=self._on_crashed,
             suspected=self._on_suspected,
+            left=self._on_ended,
+            received=self._on_datagram,
+            described=self._on_described,
+            whole_mark=self._whole_mark,
         )
         members = Members(shared.client, shared.options, shared.options.gossip, callbacks)
-        shared.metrics.follow_gossip(members=members.count, drops=members.drops)
+        shared.metrics.follow_gossip(members=members.count, drops=lambda: self._drops(members))
+        shared.watches.nodes.subscribe(members.on_node)
         return members
 
     async def run(self) -> None:
-        """Gossip until cancelled. This needs no API server."""
-        if self.members is not None:
-            await self.members.run()
+        """Gossip and watch nodes, until cancelled. This needs no API server."""
+        async with asyncio.TaskGroup() as group:
+            group.create_task(self.failover.run(), name="failover")
+            if self.members is not None:
+                group.create_task(self.members.run(), name="gossip")
+                group.create_task(self.members.follow_address(self._is_local), name="own address")
 
-    async def check_nodes(self) -> None:
-        """Check the nodes of absent speakers, until cancelled."""
-        if self.failover is not None:
-            await self.failover.checks.run()
+    def on_links(self) -> None:
+        """The node's interfaces or addresses have changed."""
+        self.failover.follow_ports()
+        if self.members is not None:
+            self.members.on_links()
+
+    def _is_local(self, ip: IPAddress) -> bool:
+        return any(ip in link.addresses for link in self._interfaces.links.values())
 
     async def find(self) -> None:
         """List the other speakers' Pods and join them, until cancelled."""
@@ -112,13 +129,17 @@ class OtherSpeakers:
             await self.members.find()
 
     async def wait_for_members(self) -> None:
-        """Wait until the others are known or have had their time, and report them."""
+        """Wait until the others and their records are known, or have had their time."""
         if self.members is not None:
             await self.members.joined.wait()
             self.follow_members()
+        self._machine.on_joined(now=self._shared.now())
+        self.failover.act()
+        await self.failover.has_records.wait()
 
     async def leave(self) -> bool:
         """Say goodbye; return whether there is another speaker that can take over."""
+        self._machine.on_leaving()
         if self.members is None or len(self.members.names) <= 1:
             return False
         await self.members.leave()
@@ -152,80 +173,113 @@ class OtherSpeakers:
         """Return whether one of these nodes has or had a speaker; no other node is ever elected."""
         return self.members is None or not self.members.known.isdisjoint(nodes)
 
-    def is_speaker(self, mac: MacAddress) -> bool:
-        """Return whether a MAC address belongs to the node of a speaker."""
-        return self.members is not None and self.members.is_at(mac)
-
-    def is_member(self, mac: MacAddress) -> bool:
-        """Return whether a MAC address belongs to a living speaker; without gossip, to a node."""
-        if self.members is None:
-            return self.is_node(mac)
-        speaker = self.members.speaker_at(mac)
-        return speaker is not None and speaker.name in self.members.names
-
     def is_node(self, mac: MacAddress) -> bool:
-        """Return whether a MAC address belongs to a node, as far as the neighbour table shows."""
-        return self._nodes_at.get(mac)
+        """Return whether a MAC address is known to be a node's."""
+        return self._machine.node_at(mac) is not None
 
-    def _is_node(self, mac: MacAddress) -> bool:
-        ips = {str(ip) for ip in addresses_of(mac)}
-        nodes = self._shared.watches.nodes.values()
-        return any(not ips.isdisjoint(node.addresses) for node in nodes) or self.is_speaker(mac)
+    def _node_at(self, mac: MacAddress) -> NodeName | None:
+        ips = addresses_of(mac)
+        texts, nodes = set(map(str, ips)), self._shared.watches.nodes.values()
+        found = (NodeName(node.metadata.name) for node in nodes if texts & set(node.addresses))
+        return (self.members and self.members.speaker_at(ips)) or next(found, None)
 
-    def on_decision(self, key: ServiceKey, inputs: Inputs, decision: Announce | Withhold) -> None:
-        """Record a decision, and the duration of each failover that it completes."""
-        seconds = None
-        if self._outages is not None and key in self.stand_ins:
-            self._outages.forget(key)
-        elif self._outages is not None:
-            held, now = self._announcer.addresses, self._shared.now()
-            for seconds in self._outages.on_decision(key, decision, held=held, now=now):
-                self._failover_times.observe(seconds)
+    def foreign_hosts(self, *, is_replaceable: bool = False) -> dict[IPAddress, MacAddress]:
+        """Return the withheld addresses with their hosts: all, or those that may be replaced."""
+        every = (pair for hosts in self._machine.foreign_hosts.values() for pair in hosts.items())
+        return {ip: host.mac for ip, host in every if host.is_replaceable or not is_replaceable}
+
+    def decide(
+        self, key: ServiceKey, service: Service | None, endpoints: Endpoints, view: View
+    ) -> Announce | Withhold:
+        """Return what this node does about a part of a Service; log it, and time its failover."""
+        decision = self.failover.decide(key, service, endpoints, view)
+        seconds, held, now = None, self._announcer.addresses, self._shared.now()
+        for seconds in self._outages.on_decision(key, decision, held=held, now=now):
+            self._failover_times.observe(seconds)
+        owner = decision.verdict.leader
+        is_stranger = owner and view.members is not None and owner not in view.members
+        if is_stranger and service and not held.keys().isdisjoint(service.addresses_in_status):
+            self.recovery.on_merged()  # both have announced it, and events may name this node last
+        inputs = (service, endpoints, view)
         self._shared.decision_logger.on_layer2(key, inputs, decision, outage_s=seconds)
-
-    def on_claim(self, claim: Claimed) -> bool:
-        """Another host claims an address announced here; return whether failover settles it."""
-        return self.failover is not None and self.failover.on_claim(claim)
-
-    def on_found(self, found: Found) -> None:
-        """A host has answered a probe."""
-        if self._outages is not None:
-            self._outages.on_answer(found.ip, now=self._shared.now())
-        if self.failover is not None:
-            self.failover.on_found(found)
-
-    def on_stalled(self) -> None:
-        """This program stood still."""
-        if self.failover is not None:
-            self.failover.on_stalled()
+        return decision
 
     def follow_members(self) -> None:
         """Let the election use what the gossip knows now."""
         if self.members is None or self._shared.life.is_leaving:
             return
-        self._shared.decision_logger.on_members(
-            self.members.names,
-            failed=self.members.suspects | self.members.dead,
-            foreign=self.members.unmarked,
-            silent_since=self.members.silent_since,
-        )
+        self._log_members()
+        self._machine.on_members(self.members.speakers, now=self._shared.now())
+        self.failover.act()
         self._changed(self.members)
-        if self.failover is not None:
-            self.failover.on_members()
+
+    def _log_members(self) -> None:
+        if (members := self.members) is not None:
+            self._shared.decision_logger.on_members(
+                members.names,
+                failed=members.suspects.union(members.dead, self._silent),
+                foreign=members.unmarked,
+                silent_since=lambda name: self._silent.get(name) or members.silent_since(name),
+            )
+
+    def _unanswered_since(self, name: NodeName) -> float | None:
+        """An absent speaker alone is an outage only where no other one stands in."""
+        members = self.members
+        if name in self._silent or members is None:
+            return self._silent.get(name)
+        return members.silent_since(name) if self._machine.is_plain or not members.grace_s else None
+
+    def _on_silent(self, name: NodeName, since: float) -> None:
+        if name not in self._silent:
+            get_logger().warning("a node has been silent for the failover time", node=name)
+            self._silent[name] = since
+            self._log_members()
+            asyncio.get_running_loop().call_later(SILENT_S, self._end_silence, name, since)
+
+    def _end_silence(self, name: NodeName, since: float) -> None:
+        if self._silent.get(name) == since:
+            del self._silent[name]
+            self._log_members()
+
+    def _reassert(self) -> None:
+        """With records, a node that stops answering tells the owner, which announces again."""
+        if self._machine.is_plain:
+            self._handle.reassert()
 
     def _count_lifelines(self) -> int:
         return 0 if self.members is None else self.members.count_lifelines()
 
+    def _drops(self, members: Members) -> dict[str, int]:
+        refused = self._machine.refused
+        return {**members.drops(), **({"records": refused} if refused else {})}
+
+    def _whole_mark(self, name: NodeName) -> bytes:
+        facts = self._machine.facts.get(name)
+        return b"" if facts is None else facts.mark
+
+    def _on_described(self, mark: bytes) -> None:
+        self._machine.set_mark(mark)
+        self.failover.act()
+
+    def _on_datagram(self, data: bytes) -> None:
+        sender = self._machine.on_datagram(data, now=self._shared.now())
+        if sender is not None and sender in self._silent:
+            self._end_silence(sender, self._silent[sender])
+        self.failover.act()
+
     def _on_crashed(self, name: NodeName) -> None:
         self._crashes.on_crash()
         self._shared.decision_logger.on_crashed(name)
-        if self.failover is not None:
-            self.failover.on_crashed(name)
+        self._on_ended(name)
+
+    def _on_ended(self, name: NodeName) -> None:
+        self._machine.on_ended(name, now=self._shared.now())
 
     def _on_heard(self, name: NodeName) -> None:
-        if self.failover is not None:
-            self.failover.on_heard(name)
+        self._machine.on_echo_reply(name, None, by_kernel=False, now=self._shared.now())
+        self.failover.act()
 
     def _on_suspected(self) -> None:
-        if self.failover is not None:
-            self.failover.on_suspected()
+        """Speakers up to 0.5 take over from a suspect."""
+        if self._machine.is_plain:
+            self.recovery.on_merged()

@@ -1,212 +1,225 @@
-"""Runs `Takeover`: brings it events and the time, and carries out its actions."""
+"""Runs `Ownership`: brings it events and the time, and carries out its actions."""
 
 from __future__ import annotations
 
+import asyncio
 import random
-from typing import TYPE_CHECKING, Final
+from dataclasses import dataclass
+from math import inf
+from typing import TYPE_CHECKING, Final, assert_never
 
 from ferrolb.decisions.announce import service_key
 from ferrolb.decisions.failover import (
-    Action,
-    AnswerFor,
-    CheckNode,
+    AnnounceAgain,
+    CheckApi,
     Decide,
-    Listen,
-    Ping,
-    ProbeHeld,
-    ProbeNode,
-    ProbeUnheld,
-    ProbeUnicast,
-    Recover,
-    Repeat,
-    SendTest,
-    TakeBack,
-    Takeover,
-    Watch,
+    Mute,
+    NodeSilent,
+    Ownership,
+    Probe,
+    ReadMarks,
+    Send,
+    Speaker,
     Withdraw,
 )
 from ferrolb.platform.clock import Timer, now
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.protocols.arp_ndp import CLAIM_INTERVAL_S
-from ferrolb.speaker.members.mac_cache import MacCache
+from ferrolb.speaker.members.api_check import ApiCheck
 from ferrolb.speaker.members.node_checks import NodeChecks
+from ferrolb.speaker.options import DEFAULT_FAILOVER_TIME_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
     from ferrolb.decisions.announce import Announce, View, Withhold
-    from ferrolb.model import Endpoints, IPAddress, NodeName, Service, ServiceKey
-    from ferrolb.protocols.arp_ndp import Claimed, Found
+    from ferrolb.decisions.failover import Action, StandIn
+    from ferrolb.model import Endpoints, IPAddress, MacAddress, NodeName, Service, ServiceKey
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.members.membership import Members
-    from ferrolb.speaker.members.partition_recovery import PartitionRecovery
     from ferrolb.speaker.shared import Shared
 
 
-KNOWN_S: Final = 10.0
-"""How long the speaker at a MAC address is remembered."""
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FailoverCallbacks:
+    """What failover asks of the rest of the speaker, and reports to it."""
 
-ON_TIME_S: Final = 0.002
-"""A timer that is less late counts as on time. The event loop rounds each wait up to a millisecond,
-which would add up over twelve rounds of probes."""
+    wake: Callable[[Collection[ServiceKey] | None], None]
+    """Make passes over these Services first; None: over all."""
+    node_at: Callable[[MacAddress], NodeName | None]
+    """Return the node that the kernel knows at a MAC address."""
+    stood_in: Callable[[ServiceKey], None]
+    """The entry of a Service in `stand_ins` has changed."""
+    withheld: Callable[[], None]
+    """The machine's `foreign_hosts` have changed."""
+    silent: Callable[[NodeName, float], None]
+    """A node has been silent since this time, for longer than the failover time."""
+    claimed: Callable[[IPAddress], None]
+    """Another host has announced an address."""
 
 
 class Failover:
-    """Connects `Takeover`, which describes each event, to the gossip and the packet sockets."""
+    """Connects the machine to the gossip and the sockets. Call `act` after giving it an event."""
 
     def __init__(
-        self,
-        shared: Shared,
-        interfaces: Interfaces,
-        members: Members,
-        recovery: PartitionRecovery,
-        *,
-        wake: Callable[[Collection[ServiceKey] | None], None],
-        stood_in: Callable[[ServiceKey], None],
+        self, shared: Shared, interfaces: Interfaces, members: Members | None, on: FailoverCallbacks
     ) -> None:
-        """The callbacks are those of `OtherSpeakers`."""
-        self._announcer = interfaces.announcer
-        self._frames = interfaces.frames
+        """Without gossip, `members` is None, and the machine follows its plain rule."""
+        self._interfaces = interfaces
         self._members = members
-        self._recovery = recovery
-        self._wake = wake
-        self._takeover = Takeover(
+        self._on = on
+        gossip = shared.options.gossip
+        self.machine: Final = Ownership(
             shared.node,
+            failover_s=DEFAULT_FAILOVER_TIME_S if gossip is None else gossip.failover_time_s,
+            grace_s=0.0 if members is None else members.grace_s,
+            budget=interfaces.budget,
             chance=random.SystemRandom().random,
-            reach=self._announcer.reach,
-            wire=self._announcer.stand_ins,
-            grace_s=members.grace_s,
-            speaker_at=MacCache(members.speaker_at, keep_s=KNOWN_S).get,
-            answers_unicast=members.was_watching,
+            node_at=on.node_at,
+            now=now(),
         )
-        self.stand_ins: Final = self._takeover.stand_ins
-        self.checks: Final = NodeChecks(
-            shared.watches.nodes,
-            address_of=members.address_of,
-            going_down=self._on_going_down,
-            ended=self._on_ended,
-        )
-        self._stood_in = stood_in
-        self._timer = Timer(self._on_timer)
-        self._logged_at = float("-inf")
+        if members is None:
+            self.machine.on_members({shared.node: Speaker(protocol=0)}, now=now())
+        self.has_records: Final = asyncio.Event()
+        self.stand_ins: Final[dict[ServiceKey, StandIn]] = {}
+        """The parts that this node reports as answered for in the name of an absent speaker."""
+        self._checks = NodeChecks(shared, members, self.machine, act=self.act) if members else None
+        self._api = ApiCheck(shared.client, self._on_api)
+        self._timer = Timer(self.act)
+        self._is_scheduled = False
+        self._ports: object = None
+        self._macs: object = None
+        interfaces.announcer.set_listener(self)
+
+    async def run(self) -> None:
+        """Make the checks that the machine asks for, until cancelled."""
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(self._api.run(), name="API check")
+                if self._checks is not None:
+                    group.create_task(self._checks.run(), name="node checks")
+        finally:
+            self._timer.cancel()
 
     def decide(
         self, key: ServiceKey, service: Service | None, endpoints: Endpoints, view: View
     ) -> Announce | Withhold:
-        """Return what this node does about a Service."""
-        held = self._announcer.addresses
-        decision = self._takeover.decide(key, service, endpoints, view, held=held, now=now())
-        self._act()
+        """Return what this node does about a part of a Service."""
+        hosts = self.machine.foreign_hosts.get(key)
+        decision = self.machine.decide(key, service, endpoints, view, now=now())
+        if hosts != self.machine.foreign_hosts.get(key):
+            self._on.withheld()
+        self._stand_in(key, self.machine.stand_in(key))
+        self.act_soon()  # so the records of passes that run together share a datagram
         return decision
 
-    def on_members(self) -> None:
-        """The members have changed, or which of them are suspected."""
-        members = self._members
-        reports = dict.fromkeys(members.names) | members.reports
-        self._takeover.on_members(reports, suspects=members.suspects, dead=members.dead, now=now())
-        self._act()
+    def check_held(self, ip: IPAddress) -> None:
+        """Probe for other hosts with an address that is announced here."""
+        self.machine.check_held(ip, now=now())
+        self.act_soon()
 
-    def on_crashed(self, name: NodeName) -> None:
-        """A speaker's process has ended."""
-        self._takeover.on_crashed(name, now=now())
+    def follow_ports(self) -> None:
+        """Let the machine use the interfaces and gateways that the node has now."""
+        if (macs := self._interfaces.macs()) != self._macs:
+            self._macs = macs
+            self.machine.set_macs(macs)
+            self.act_soon()
+        if (ports := self._interfaces.ports()) != self._ports:
+            self._ports = ports
+            self.machine.set_ports(*ports, now=now())
+            self.act()
+            if self.machine.has_excess_facts:
+                get_logger().warning("too many interfaces to tell the other speakers: exclude some")
 
-    def on_heard(self, name: NodeName) -> None:
-        """A silent speaker has answered a ping."""
-        self._takeover.on_heard(name, now=now())
-        self._act()
+    def on_request(
+        self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
+    ) -> MacAddress | None:
+        """Return the MAC address to give a client as a stand-in, if any."""
+        machine = self.machine
+        mac = machine.on_request(interface, ip, client=client, is_broadcast=is_broadcast, now=now)
+        if machine.has_news:
+            self.act_soon()
+        return mac
 
-    def on_suspected(self) -> None:
-        """Other speakers have suspected this one."""
-        self._takeover.on_suspected(now=now())
-        self._act()
+    def on_frame(
+        self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
+    ) -> None:
+        """Another host has an address. What it has taken is withdrawn before the next frame."""
+        self.machine.on_frame(interface, ip, mac, is_answer=is_answer, now=now)
+        if not is_answer:
+            self._on.claimed(ip)
+        if self.machine.has_news:
+            self.act()
+            self.act_soon()
 
-    def on_stalled(self) -> None:
-        """This process stood still."""
-        self._takeover.on_stalled(now=now())
+    def act_soon(self) -> None:
+        """Call `act` in the next turn of the loop, and wake it: frames are read while it sleeps."""
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            asyncio.get_running_loop().call_soon_threadsafe(self._act_as_scheduled)
 
-    def on_found(self, found: Found) -> None:
-        """A host has answered a probe."""
-        self._takeover.on_answer(found, now=now())
-        self._act()
-
-    def on_claim(self, claim: Claimed) -> bool:
-        """Another host has an address announced here; return whether that is settled."""
-        is_settled = self._takeover.on_claimed(claim, self._announcer.holders(claim.ip), now=now())
-        self._act()
-        return is_settled
-
-    def _on_going_down(self, name: NodeName, sign: str) -> None:
-        get_logger().info("a node without a speaker may be shutting down", node=name, reason=sign)
-        self._takeover.on_going_down(name)
-        self._act()
-
-    def _on_ended(self, name: NodeName) -> None:
-        self._takeover.on_ended(name, now=now())
-
-    def _on_timer(self) -> None:
-        due = self._timer.deadline
-        self._takeover.on_deadline(now=due if now() - due < ON_TIME_S else now())
-        self._act()
-
-    def _act(self) -> None:
-        for action in self._takeover.take_actions():
+    def act(self) -> None:
+        """Do what the machine wants, and set the timer for its next deadline."""
+        for action in self.machine.take_actions(now=now()):
             self._carry_out(action)
-        self._timer.set_no_later_than(self._takeover.next_deadline())
+        if self._checks is not None:
+            self._checks.set_timer()
+        if self.machine.has_records:
+            self.has_records.set()
+        if (deadline := self.machine.next_deadline()) < inf:
+            self._timer.set_no_later_than(deadline)
+
+    def _act_as_scheduled(self) -> None:
+        self._is_scheduled = False
+        self.act()
+        if self._checks is not None:
+            self._checks.touch()
 
     def _carry_out(self, action: Action) -> None:  # noqa: C901, PLR0912 - a case for each action
+        announcer, frames = self._interfaces.announcer, self._interfaces.frames
         match action:
+            case Send(node, data):
+                if self._members is not None:
+                    self._members.send(node, data)
+            case ReadMarks():
+                if self._members is not None:
+                    self._members.on_whole_marks()
             case Decide(keys):
-                self._wake(keys and [*map(service_key, keys)])
-            case Listen(addresses):
-                self._announcer.seek(addresses)
-            case ProbeUnheld(ip):
-                self._frames.probe_unheld(ip)
-            case ProbeHeld(ip):
-                self._frames.probe_held(ip)
-            case ProbeUnicast(ip, mac):
-                self._frames.probe_unicast(ip, mac)
-            case Watch(names):
-                self._members.attend(names)
-            case Ping(name):
-                self._members.ping(name)
-            case Withdraw(keys):
-                self._withdraw(keys)
-            case Repeat(ips=ips):
-                for ip in ips:
-                    self._announcer.insist(ip, now=now())
-            case TakeBack(ip):
-                self._take_back(ip)
-            case AnswerFor(key, ips, paths):
-                self._announcer.stand_in(key, ips, paths)
-                self._frames.wake()
-                self._on_answering(key, ips)
-            case ProbeNode(path):
-                self._frames.probe_node(path)
-            case SendTest(path):
-                self._frames.send_test(path)
-            case CheckNode():
-                self.checks.add(action)
-            case Recover(was_replaced):
-                (self._recovery.on_revived if was_replaced else self._recovery.on_merged)()
+                self._on.wake(keys and [*map(service_key, keys)])
+            case Probe(interface, ip, mac, is_ordinary):
+                frames.probe_through(interface, ip, mac, is_ordinary=is_ordinary)
+            case Withdraw(key):
+                self._interfaces.handover.release(key)
+                frames.wake()
+            case AnnounceAgain(addresses):
+                for ip in addresses:
+                    announcer.insist(ip, now=now())
+                frames.wake()
+            case Mute(interfaces):
+                announcer.mute(interfaces, now=now())
+                frames.wake()
+            case CheckApi():
+                self._api.ask()
+            case NodeSilent(node, since):
+                self._on.silent(node, since)
+            case _:
+                assert_never(action)
 
-    def _on_answering(self, key: ServiceKey, ips: Collection[IPAddress]) -> None:
-        log, addresses = get_logger(service=str(service_key(key))), [str(ip) for ip in ips]
-        if ips:
-            log.info("standing in for a speaker", node=self.stand_ins[key].owner, ips=addresses)
-        else:
+    def _on_api(self, *, is_reachable: bool) -> None:
+        self.machine.set_api(is_reachable=is_reachable)
+        self.act()
+
+    def _stand_in(self, key: ServiceKey, stand_in: StandIn | None) -> None:
+        ips, names = ((), ()) if stand_in is None else (stand_in.addresses, stand_in.macs)
+        if self._interfaces.announcer.stand_in(key, ips, names):
+            self._interfaces.frames.wake()
+        reported = stand_in if stand_in is not None and stand_in.is_reporting else None
+        if reported == self.stand_ins.get(key):
+            return
+        log = get_logger(service=str(service_key(key)))
+        if reported is None:
+            del self.stand_ins[key]
             log.info("no longer standing in")
-        self._stood_in(service_key(key))
-
-    def _withdraw(self, keys: Collection[ServiceKey]) -> None:
-        get_logger().info("the owner is back", services=len(keys))
-        for key in keys:
-            self._announcer.withdraw(key, now=now())
-        self._frames.wake()
-        self._wake([*map(service_key, keys)])
-
-    def _take_back(self, ip: IPAddress) -> None:
-        self._announcer.take_back(ip, now=now())
-        self._frames.wake()
-        if now() - self._logged_at >= CLAIM_INTERVAL_S:  # once, however many addresses moved
-            self._logged_at = now()
-            get_logger().warning("addresses were claimed while this speaker was paused or cut off")
+        else:
+            self.stand_ins[key] = reported
+            log.info("standing in for a speaker", node=reported.owner, ips=[*map(str, ips)])
+        self._on.stood_in(service_key(key))

@@ -12,22 +12,25 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.connections import STARTING, with_offer
 from ferrolb.decisions.election import (
     DRAINS,
-    LIFELINES,
     MARK,
-    MARK_WATCHING,
+    PROTOCOL,
     Report,
+    completed,
     fitness_of,
-    is_watching,
+    is_shortened,
     keeps_lifelines,
     knows_draining,
     knows_preferences,
     lost_interfaces,
+    protocol_of,
+    read_report,
     reports_of,
+    shortened,
+    with_lost,
     with_report,
-    without_interfaces,
     working_sessions,
 )
-from ferrolb.decisions.failover import Rival
+from ferrolb.decisions.failover import Speaker
 from ferrolb.model import NodeName
 from ferrolb.platform.kube import ApiError, half_to_full, list_pods
 from ferrolb.platform.net import (
@@ -35,7 +38,6 @@ from ferrolb.platform.net import (
     GossipBindError,
     GossipDriver,
     Rejoin,
-    addresses_of,
     aes_gcm,
     source_address,
 )
@@ -63,17 +65,19 @@ from ferrolb.protocols.gossip import (
     SocketAddress,
     SuspectsChanged,
     SuspicionDenied,
+    UserMessage,
     derive_key,
     parse_settings,
 )
 from ferrolb.speaker.files import read_secret, read_tuning
+from ferrolb.speaker.members.renumbering import Renumbering
 from ferrolb.speaker.options import DEFAULT_FAILOVER_PROFILE, FailoverProfile
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
-    from ferrolb.model import Fitness, MacAddress
-    from ferrolb.platform.kube import ApiClient, PodObject
+    from ferrolb.model import Fitness, IPAddress
+    from ferrolb.platform.kube import ApiClient, Change, NodeObject, PodObject
     from ferrolb.protocols.gossip import Event, GossipSettings, Member
     from ferrolb.speaker.options import GossipOptions, SpeakerOptions
 
@@ -96,7 +100,7 @@ PEERS_REFRESH_S: Final = 300.0
 """How often the speakers' Pods are listed."""
 
 QUICK_REJOIN_S: Final = 5.0
-"""How often speakers that watch each other ask non-members: so long two nodes may
+"""How often speakers with fast failover ask non-members: so long two nodes may
 answer at most after a long partition."""
 
 MAX_DEAD: Final = 5_000
@@ -104,11 +108,14 @@ MAX_DEAD: Final = 5_000
 
 _NONCE_BYTES: Final = 12
 
-_FIRST: Final = Report(is_starting=True, knows_placement=True)
-
 _FALSE_FIN: Final = (
     "a proxy or firewall closed the connection to a running speaker: "
-    "its crash will be detected by missed pings only"
+    "its crash will be detected by the gossip's probes only"
+)
+
+_LOST_WORDS: Final = (
+    "some interfaces, BGP sessions or kept connections of this node do not fit into the gossip: "
+    "the others learn of them once all speakers have this version and fast failover"
 )
 
 _NO_ADDRESS: Final = "the own pod has no address yet to advertise to the other speakers"
@@ -125,9 +132,17 @@ class MemberCallbacks:
     revived: Callable[[], None]
     """This node counted as dead: others may have announced its addresses."""
     heard: Callable[[NodeName], None]
-    """A member that is suspected, or counts as dead, has answered."""
+    """A member has answered `ping`."""
     crashed: Callable[[NodeName], None]
     """A member's process has ended; `changed` follows."""
+    left: Callable[[NodeName], None]
+    """A member has said goodbye; `changed` follows."""
+    received: Callable[[bytes], None]
+    """Another speaker has sent these bytes with `send`."""
+    described: Callable[[bytes], None]
+    """This speaker has a new mark, which may be too long for the gossip."""
+    whole_mark: Callable[[NodeName], bytes]
+    """Returns the mark that a member has published with its records, or nothing."""
     suspected: Callable[[], None]
     """This node was suspected, and has refuted it."""
 
@@ -146,29 +161,33 @@ class Members:
         self._notifies_soon, self._rests_until = False, 0.0
         self._dead: dict[NodeName, Member] = {}  # in their last known state
         self._failed_at: dict[NodeName, float | None] = {}  # the same keys
-        self._former: dict[NodeName, SocketAddress] = {}  # also of those that left, oldest first
+        self._former: dict[NodeName, Member] = {}  # also of those that left, oldest first
         self._peers: tuple[SocketAddress, ...] = ()
         self._nodes: dict[SocketAddress, NodeName] = {}
         self._subnets: dict[NodeName, frozenset[str]] = {}
         self._failure = ""
+        self._renumbering, self._is_renumbered = Renumbering(), asyncio.Event()
         self._log = get_logger(component="Memberlist")
         bind = SocketAddress(gossip.bind_address, gossip.bind_port)
         settings = _settings(gossip)
-        self.is_watching = _is_watching(gossip, settings)
-        """Whether the members watch each other many times a second."""
-        self._mark = (MARK_WATCHING + LIFELINES if self.is_watching else MARK) + DRAINS
+        self.port: Final = gossip.bind_port
+        self.is_fast = _is_fast(gossip, settings)
+        """Whether this speaker keeps records and watches nodes, or has MetalLB's timing."""
+        self._indexed: tuple[Member, ...] = ()
+        self._by_name: dict[NodeName, Member] = {}
+        self._loses_words = False
         self._lost = self._sessions = frozenset[str]()
         self._offer = STARTING if options.keeps_connections else ""
-        self.grace_s = gossip.restart_grace_s if self.is_watching else 0.0
+        self.grace_s = gossip.restart_grace_s if self.is_fast else 0.0
         """The restart grace; 0 if this speaker stands in for no other."""
-        self.report = replace(_FIRST, stands_in=self.grace_s > 0, knows_failback=self.is_watching)
+        self.report = Report(is_starting=True, protocol=PROTOCOL if self.is_fast else 0)
         """What this speaker says about its node."""
         keyring = _keyring(gossip)
         self.is_encrypted = keyring is not None
         self._membership = self._make_membership(settings, bind, keyring)
         self._driver = GossipDriver(self._membership, on_event=self._on_event, bind=bind)
-        rejoin_s = QUICK_REJOIN_S if self.is_watching else REJOIN_S
-        self._rejoin = Rejoin(self._driver, peers=lambda: self._peers, interval_s=rejoin_s)
+        rejoin_s = QUICK_REJOIN_S if self.is_fast else REJOIN_S
+        self._rejoin = Rejoin(self._driver, peers=self._absent_peers, interval_s=rejoin_s)
         self._has_address = asyncio.Event()
         if not bind.ip.is_unspecified:
             self._has_address.set()
@@ -184,10 +203,9 @@ class Members:
             address=address,
             keyring=keyring,
             random=random.SystemRandom(),
-            meta=self._meta(),
+            meta=shortened(self._mark()),
         )
-        if self.is_watching:
-            membership.watch(is_watching)
+        if self.is_fast:
             membership.keep_lifelines(keeps_lifelines)
         return membership
 
@@ -210,7 +228,7 @@ class Members:
     @property
     def lost_interfaces(self) -> dict[NodeName, frozenset[str]]:
         """The interfaces that members say they cannot use, of those that advertisements name."""
-        told = ((one.name, lost_interfaces(one.meta)) for one in self._membership.members)
+        told = ((name, lost_interfaces(mark)) for name, mark in self._marks().items())
         return {name: lost for name, lost in told if lost}
 
     def tell_lost(self, interfaces: frozenset[str]) -> bool:
@@ -224,7 +242,7 @@ class Members:
     @property
     def reports(self) -> dict[NodeName, Report]:
         """What the members say about their nodes, if they know how to."""
-        return reports_of({one.name: one.meta for one in self._membership.members})
+        return reports_of(self._marks())
 
     @property
     def fitness(self) -> Fitness:
@@ -232,7 +250,7 @@ class Members:
 
         It has the last known subnets of absent speakers too: failover elects with and without them.
         """
-        fitness = fitness_of({one.name: one.meta for one in self._membership.members})
+        fitness = fitness_of(self._marks())
         known = self._subnets | {name: some for name, some in fitness.subnets.items() if some}
         self._subnets = {
             n: s for n, s in known.items() if n in fitness.subnets or n in self._former
@@ -253,8 +271,8 @@ class Members:
     @property
     def bgp_sessions(self) -> dict[NodeName, frozenset[str]]:
         """The working BGP sessions of the members that report them."""
-        members = self._membership.members
-        return {one.name: working_sessions(one.meta) for one in members if knows_draining(one.meta)}
+        marks = self._marks().items()
+        return {name: working_sessions(mark) for name, mark in marks if knows_draining(mark)}
 
     def publish_sessions(self, sessions: frozenset[str]) -> None:
         """Gossip this node's working BGP sessions."""
@@ -265,8 +283,8 @@ class Members:
     @property
     def working_marks(self) -> dict[NodeName, bytes]:
         """The marks of the other members that are not suspected."""
-        alive = (one for one in self._membership.members if one.state is MemberState.ALIVE)
-        return {one.name: one.meta for one in alive if one.name != self._options.node_name}
+        out = {*self.suspects, self._options.node_name}
+        return {name: mark for name, mark in self._marks().items() if name not in out}
 
     def publish_offer(self, word: str, *, is_urgent: bool) -> None:
         """Gossip which addresses this node carries connections for."""
@@ -274,14 +292,51 @@ class Members:
             self._offer = word
             self._describe(is_urgent=is_urgent)
 
-    def _meta(self) -> bytes:
-        mark = without_interfaces(self._mark, self._lost)
+    def _mark(self) -> bytes:
+        mark = with_lost(MARK + DRAINS, self._lost)
         return with_offer(with_report(mark, self.report, sessions=self._sessions), self._offer)
 
     def _describe(self, *, is_urgent: bool = False) -> None:
         now = asyncio.get_running_loop().time()
-        self._membership.describe(self._meta(), now=now, is_urgent=is_urgent)
+        self._membership.describe(shortened(mark := self._mark()), now=now, is_urgent=is_urgent)
         self._driver.wake()
+        self._on.described(mark)
+        self._warn_of_lost_words()
+
+    def _reads_whole_marks(self) -> bool:
+        """All speakers must elect by the same words, so an older one limits all to the gossip's."""
+        return all(protocol_of(member.meta) for member in self._membership.members)
+
+    def _marks(self) -> dict[NodeName, bytes]:
+        marks = {member.name: member.meta for member in self._membership.members}
+        if any(map(is_shortened, marks.values())) and self._reads_whole_marks():
+            marks = {name: completed(marks[name], self._on.whole_mark(name)) for name in marks}
+        return marks
+
+    def _warn_of_lost_words(self) -> None:
+        before, mark = self._loses_words, self._mark()
+        self._loses_words = shortened(mark) != mark and not self._reads_whole_marks()
+        if self._loses_words and not before:
+            lost = set(mark.split()).difference(shortened(mark).split())
+            self._log.warning(_LOST_WORDS, left_out=len(lost))
+
+    def on_whole_marks(self) -> None:
+        """The result of `MemberCallbacks.whole_mark` has changed for some member."""
+        if any(is_shortened(member.meta) for member in self._membership.members):
+            self._notify_soon()
+
+    @property
+    def speakers(self) -> dict[NodeName, Speaker]:
+        """The members as failover sees them."""
+        reports = ((member, read_report(member.meta)) for member in self._membership.members)
+        return {
+            member.name: Speaker(
+                protocol=report.protocol if report and self.is_fast else 0,
+                is_suspected=member.state is MemberState.SUSPECT,
+                is_starting=report is not None and report.is_starting,
+            )
+            for member, report in reports
+        }
 
     @property
     def suspects(self) -> frozenset[NodeName]:
@@ -310,37 +365,41 @@ class Members:
 
     def address_of(self, name: NodeName) -> SocketAddress | None:
         """Return where a member gossips, or a former one did."""
-        found = (one.address for one in self._membership.members if one.name == name)
-        return next(found, self._former.get(name))
+        member = self._find(name) or self._former.get(name)
+        return None if member is None else member.address
 
-    def was_watching(self, name: NodeName) -> bool:
-        """Return whether a member considered dead watched the others many times a second."""
-        return name in self._dead and is_watching(self._dead[name].meta)
+    def is_present(self, name: NodeName) -> bool:
+        """Return whether a node's speaker is a member, and not suspected."""
+        return (member := self._find(name)) is not None and member.state is MemberState.ALIVE
+
+    def had_kubelet(self, name: NodeName) -> bool:
+        """Return whether a speaker has last reported its kubelet's port as open."""
+        member = self._find(name) or self._former.get(name)
+        report = None if member is None else read_report(member.meta)
+        return report is not None and report.has_kubelet
+
+    def _find(self, name: NodeName) -> Member | None:
+        if (members := self._membership.members) is not self._indexed:
+            self._indexed, self._by_name = members, {member.name: member for member in members}
+        return self._by_name.get(name)
 
     def ping(self, name: NodeName) -> None:
-        """Ping a member that is attended, beside the beat."""
+        """Ping a member once."""
         self._membership.ping(name, now=asyncio.get_running_loop().time())
         self._driver.wake()
 
-    def attend(self, names: Iterable[NodeName]) -> None:
-        """Watch these besides the usual ones, dead or alive."""
-        self._membership.attend(names)
-        self._driver.wake()
+    def send(self, name: NodeName, data: bytes) -> None:
+        """Send a datagram to a member or a former one; to any other it is lost."""
+        if (address := self.address_of(name)) is not None:
+            self._membership.send_user(address, data)
+            self._driver.wake()
 
-    def speaker_at(self, mac: MacAddress) -> Rival | None:
-        """Return whose speaker has this MAC address, be it a member, dead, or only a Pod."""
-        ips = addresses_of(mac)
+    def speaker_at(self, ips: Collection[IPAddress]) -> NodeName | None:
+        """Return whose speaker has one of these addresses, be it a member, dead, or only a Pod."""
         for member in (*self._membership.members, *self._dead.values()):
             if member.address.ip in ips:
-                return Rival(member.name, gives_way=is_watching(member.meta))
-        found = (node for peer, node in self._nodes.items() if node and peer.ip in ips)
-        return next(map(Rival, found), None)
-
-    def is_at(self, mac: MacAddress) -> bool:
-        """Return whether a member, or a speaker's Pod that may rejoin, has this MAC address."""
-        known = {member.address.ip for member in self._membership.members}
-        known.update(peer.ip for peer in self._peers)
-        return not known.isdisjoint(addresses_of(mac))
+                return member.name
+        return next((node for peer, node in self._nodes.items() if node and peer.ip in ips), None)
 
     async def list_pods(self) -> tuple[PodObject, ...]:
         """Return the speakers' Pods.
@@ -386,6 +445,40 @@ class Members:
             while True:
                 await asyncio.sleep(PEERS_REFRESH_S)
                 await self._list_peers()
+
+    def on_node(self, change: Change[NodeObject]) -> None:
+        """Follow the addresses of the Nodes."""
+        name, old, new = NodeName(change.key.name), change.old, change.new
+        if new is None:
+            self._renumbering.forget(name)
+        elif old is not None and old.addresses != new.addresses and (used := self.address_of(name)):
+            self._renumbering.on_node(name, used.ip, old=old.addresses, new=new.addresses)
+            self.on_links()
+
+    def on_links(self) -> None:
+        """The addresses of this node may have changed."""
+        self._is_renumbered.set()
+
+    async def follow_address(self, is_local: Callable[[IPAddress], bool]) -> None:
+        """Move the gossip whenever this node has exchanged its address, until cancelled."""
+        while await self._is_renumbered.wait():
+            self._is_renumbered.clear()
+            former = self._membership.address.ip
+            successors = self._renumbering.successors(self._options.node_name, former)
+            if (ip := next(filter(is_local, successors), None)) is None or is_local(former):
+                continue
+            self._log.warning("the node has another address", old=str(former), new=str(ip))
+            try:
+                await self._driver.move(SocketAddress(ip, self.port))
+            except GossipBindError as error:
+                raise StartupError(str(error)) from error
+            self.rejoin()
+
+    def _absent_peers(self) -> Iterator[SocketAddress]:
+        for peer in self._peers:
+            if self._find(name := self._nodes[peer]) is None:
+                ips = (peer.ip, *self._renumbering.successors(name, peer.ip))
+                yield from (SocketAddress(ip, peer.port) for ip in ips)
 
     def rejoin(self) -> None:
         """Contact the peers that are not members now."""
@@ -466,6 +559,7 @@ class Members:
         loop = asyncio.get_running_loop()
         began = loop.time()
         self._on.changed()
+        self._warn_of_lost_words()
         ended = loop.time()
         self._rests_until = ended + REST_TIMES * (ended - began)
 
@@ -483,6 +577,8 @@ class Members:
             case MemberLeft(member=member):
                 self._log.info("node event - node left", node=member.name, state=member.state.name)
                 self._remember(member)
+                if member.state is MemberState.LEFT:
+                    self._on.left(member.name)
                 if member.state is MemberState.DEAD and len(self._dead) < MAX_DEAD:
                     self._dead[member.name] = member
                     self._failed_at[member.name] = self._membership.silent_since(member.name)
@@ -502,12 +598,14 @@ class Members:
 
     def _remember(self, member: Member) -> None:
         self._former.pop(member.name, None)
-        self._former[member.name] = member.address
+        self._former[member.name] = member
         if len(self._former) > MAX_DEAD:
             del self._former[next(iter(self._former))]
 
     def _on_evidence(self, event: Event) -> None:
-        if isinstance(event, MemberHeard):
+        if isinstance(event, UserMessage):
+            self._on.received(event.data)
+        elif isinstance(event, MemberHeard):
             self._on.heard(event.member.name)
         elif isinstance(event, SuspicionDenied):
             self._on.suspected()
@@ -528,11 +626,14 @@ def _peers(pods: Iterable[PodObject], port: int) -> Iterator[SocketAddress]:
             continue
 
 
-def _is_watching(gossip: GossipOptions, settings: GossipSettings) -> bool:
+def _is_fast(gossip: GossipOptions, settings: GossipSettings) -> bool:
     """Return whether the fast profile runs: asked for, or by default with memberlist's timing."""
     profile = gossip.failover_profile
     if profile is None:
         profile = DEFAULT_FAILOVER_PROFILE if settings == LAN else FailoverProfile.METALLB
+    if profile is FailoverProfile.FAST and settings.udp_buffer_size < LAN.udp_buffer_size:
+        get_logger().warning(f"fast failover is off: it needs UDPBufferSize {LAN.udp_buffer_size}")
+        return False
     return profile is FailoverProfile.FAST
 
 

@@ -180,6 +180,7 @@ def test_another_fault_during_the_outage_is_an_excuse():
 def test_bounds_follow_the_number_of_nodes():
     assert Bounds.of(3).failover_s == 10.0
     assert Bounds.of(4).failover_s == 30.0
+    assert Bounds.of(3, 20.0).failover_s == 30.0
 
 
 def test_what_nobody_watched_breaks_nothing():

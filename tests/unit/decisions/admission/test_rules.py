@@ -268,3 +268,14 @@ def test_dry_run_only_warns_about_an_overlap_but_rejects_an_invalid_pool(address
     decision = decide(rule, read_review(body), existing, namespace=NAMESPACE)
     assert decision.is_allowed is allowed
     assert any("overlaps" in text for text in decision.warnings) is allowed
+
+
+@pytest.mark.parametrize("kind", PLURALS)
+def test_an_annotation_without_effect_is_warned_of_once(kind: str) -> None:
+    spec = {"addresses": ["192.0.2.0/28"], "protocol": "layer2"} if "Pool" in kind else {}
+    new = made(kind, **(PEER if kind == "BGPPeer" else spec))
+    new["metadata"]["annotations"] = {"ferrolb.io/maintenance": "true"}
+    response = judged(new)
+    [warning] = response["warnings"]
+    assert response["allowed"]
+    assert warning.endswith('"ferrolb.io/maintenance" has no effect here: set it on the Node')

@@ -1,5 +1,6 @@
 """A node in maintenance: which node announces in its place, as each kind of speaker sees it."""
 
+from dataclasses import replace
 from itertools import product
 
 import pytest
@@ -20,7 +21,7 @@ from tests.support.builders import make_service
 from tests.support.routing import bgp_ad, parse_routing, peer_object
 
 from ferrolb.decisions.announce import Advertise, View, Withhold, decide_routes
-from ferrolb.model import Node, Service, is_maintenance
+from ferrolb.model import Fitness, Node, Service, is_maintenance
 
 SERVICES = tuple(make_service(status=f"10.20.30.{n}") for n in range(1, 40))
 
@@ -121,3 +122,17 @@ def test_routers_that_no_other_node_tells_still_are() -> None:
     assert route_of(make_view(nodes=nodes(A), members=[A]), peer_object(), bgp_ad()) == "told"
     local = make_service(status="10.20.30.1", local=True)
     assert route_of(make_view(nodes=nodes(A, B)), peer_object(), bgp_ad(), service=local) == "told"
+
+
+@pytest.mark.parametrize(
+    ("starting", "resting", "expected"),
+    [
+        ({A}, (), "nodeStarting"),
+        ({A}, (B, C), "nodeStarting"),
+        ({A, B, C}, (), "told"),
+        ({B, C}, (A,), "told"),
+    ],
+)
+def test_a_starting_node_is_the_last_to_draw_traffic(starting, resting, expected) -> None:
+    view = replace(make_view(nodes=nodes(*resting)), fitness=Fitness(starting=frozenset(starting)))
+    assert route_of(view, peer_object(), bgp_ad()) == expected

@@ -12,7 +12,7 @@ from tests.support.announcing import ad, ends, leader, make_node, make_view, rul
 from tests.support.builders import make_pool, make_service
 
 from ferrolb.decisions.announce import addresses_of, decide, guests_of, parts_of
-from ferrolb.decisions.election import MARK, Report, fitness_of, share_out, with_report
+from ferrolb.decisions.election import MARK, PROTOCOL, Report, fitness_of, share_out, with_report
 from ferrolb.decisions.failover import settle
 from ferrolb.model import Ingress, NodeName, PoolRules
 from ferrolb.protocols.arp_ndp import segment_of
@@ -21,11 +21,11 @@ NODES = [NodeName(f"n{number}") for number in range(1, 6)]
 N1, N2, N3 = NODES[:3]
 THREE = ("10.20.30.1", "10.20.30.2", "10.20.30.3")
 SPREAD, IN_SUBNET = {"placement": "spread"}, {"nodes": "in-subnet"}
-NEW = Report(knows_placement=True, knows_failback=True)
+NEW = Report(protocol=PROTOCOL)
 OLDER = {
     "MetalLB": b"",
     "FerroLB without reports": MARK,
-    "FerroLB without placement": with_report(MARK, Report(knows_failback=True)),
+    "FerroLB without placement": MARK + b" +failback +report",
 }
 
 
@@ -136,7 +136,7 @@ def test_spread_settles_evenly_and_moves_only_what_has_no_node():
 
 
 @pytest.mark.parametrize(
-    ("annotations", "nodes"), [({}, 3), ({"failback": "never"}, 1), (SPREAD, 1)]
+    ("annotations", "nodes"), [({}, 3), ({"failback": "never"}, 1), (SPREAD, 3)]
 )
 def test_siblings_on_one_node_part_unless_failback_is_never(annotations, nodes):
     every = verdicts(cluster(annotated(annotations)), having(*THREE))

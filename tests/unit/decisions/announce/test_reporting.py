@@ -6,11 +6,11 @@ from ipaddress import ip_address, ip_network
 import pytest
 from tests.support.announcing import A, B, C, ad, ends, make_node, make_view
 from tests.support.builders import make_service
-from tests.support.failover_world import interface_of
+from tests.support.frames import interface_of
 
-from ferrolb.decisions.announce import PROXY_WAIT_S, Awaited, Proxy, Reporter, decide
+from ferrolb.decisions.announce import PROXY_WAIT_S, Awaited, Pods, Proxy, Reporter, decide
 from ferrolb.decisions.election import MARK, Report, elect, fitness_of, read_report, with_report
-from ferrolb.decisions.election.marks import MAX_BYTES
+from ferrolb.decisions.election.marks import MAX_BYTES, shortened
 from ferrolb.model import FailedInterface
 from ferrolb.protocols.arp_ndp import Reach
 
@@ -85,6 +85,10 @@ def test_a_node_in_maintenance_is_better_than_one_that_cannot_serve():
     assert elected(CUT_OFF, WELL, ATTACHED, resting=[THIRD]) == 3
 
 
+def test_maintenance_moves_an_address_whose_interface_has_failed_on_all_nodes():
+    assert elected(CUT_OFF, CUT_OFF, CUT_OFF, resting=[FIRST]) == 2
+
+
 def test_a_starting_node_announces_at_once_what_no_other_may():
     local = make_service(status=IP, local=True)
     assert elected(STARTING, WELL, WELL, service=local, endpoints=ends(FIRST)) == 1
@@ -94,7 +98,7 @@ def test_a_report_survives_the_gossip_and_loses_its_least_important_words_first(
     card = replace(CARD, networks=(*CARD.networks, ip_network("fd00::/64")))
     report = Report(has_proxy=True, failed=(card,), segments=THERE, remembered={("n", card)})
     assert read_report(with_report(MARK, report)) == report
-    mark = with_report(MARK, report, sessions=[f"{n:08x}" for n in range(100)])
+    mark = shortened(with_report(MARK, report, sessions=[f"{n:08x}" for n in range(100)]))
     assert len(mark) <= MAX_BYTES
     assert read_report(mark).failed == (card,)
 
@@ -153,3 +157,37 @@ def test_a_restarted_speaker_learns_from_another_what_its_card_had_served(is_dow
     assert report.failed == ((CARD,) if is_down else ())
     other.on_members({A: report})
     assert not other.report(POOLS).remembered
+
+
+def as_heard(reporter):
+    return read_report(with_report(MARK, reporter.report(POOLS)))
+
+
+@pytest.mark.parametrize("there", Pods)
+@pytest.mark.parametrize("here", Pods)
+def test_it_waits_a_minute_for_pods_only_if_working_nodes_have_routes_to_them(here, there):
+    def look(reporter, pods, now):
+        reporter.on_health(is_node_ready=True, proxy=Proxy.ABSENT, pods=pods, now=now)
+        return reporter.awaited, reporter.given_up
+
+    other = Reporter(B, Reach())
+    assert look(other, there, 0) == (None, set())
+    reporter = started(others=as_heard(other), is_node_ready=False)
+    if (here, there) == (Pods.UNREACHED, Pods.ROUTED):
+        assert look(reporter, here, 0) == (Awaited.PODS, set())
+        assert look(reporter, here, PROXY_WAIT_S) == (None, {Awaited.PODS})
+        look(reporter, Pods.ROUTED, 100)
+    assert look(reporter, here, 101) == (None, set())
+
+
+def test_a_node_that_does_without_the_others_proxy_waits_only_at_its_first_start():
+    other = Reporter(B, Reach())
+    other.on_health(is_node_ready=True, proxy=Proxy.HEALTHY, now=0)
+    reporter = started(others=as_heard(other))
+    reporter.on_health(is_node_ready=True, proxy=Proxy.ABSENT, now=PROXY_WAIT_S)
+    for _ in range(2):
+        for members in ({A: as_heard(reporter)}, {}, {A: STARTING}):
+            other.on_members(members)
+        reporter = started(others=as_heard(other))
+        assert reporter.awaited is None
+    assert started(others=as_heard(other), proxy=Proxy.UNHEALTHY).awaited is Awaited.PROXY

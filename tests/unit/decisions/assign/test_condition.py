@@ -68,7 +68,7 @@ def test_before_adoption_the_condition_stays():
         ([{"classes": "other"}], Reason.NO_SUITABLE_POOL),
         ([{"classes": "other"}, {"retired": "true"}], Reason.POOL_RETIRED),
         ([{"retired": "true"}, {"max_per_namespace": "0"}], Reason.NAMESPACE_LIMIT),
-        ([{"max_per_namespace": "0"}, {"exclude": "10.0.0.1"}], Reason.NO_FREE_ADDRESS),
+        ([{"retired": "true"}, {"exclude": "10.0.0.1"}], Reason.EXCLUDED),
     ],
 )
 def test_after_a_search_the_reason_is_that_of_the_closest_pool(rules, reason):

@@ -211,7 +211,8 @@ def test_a_host_uses_the_address():
     w.queue |= w.engine.set_host(ip_address("10.0.0.0"), MacAddress(b"\x02\0\0\0\0\xbb"))
     assert w.run().told() == [
         "Warning AddressReplaced another host, with MAC address 02:00:00:00:00:bb, already uses "
-        '"10.0.0.0", so the Service gets another address. Take that one out of the address pool',
+        '"10.0.0.0", so the Service gets another address. Take that one out of the address pool, '
+        "as by ferrolb.io/exclude",
         'Normal IPAllocated Assigned IP ["10.0.0.1"]',
     ]
 

@@ -45,7 +45,7 @@ def test_an_excluded_address_is_not_shared_anew_nor_given_again():
 @pytest.mark.parametrize(
     ("rules", "refusal"),
     [
-        ({"exclude": RANGE}, Reason.NO_FREE_ADDRESS),
+        ({"exclude": RANGE}, Reason.EXCLUDED),
         ({"retired": "true"}, Reason.POOL_RETIRED),
         ({"max_per_namespace": "0"}, Reason.NAMESPACE_LIMIT),
         ({"classes": "other"}, Reason.CLASS_NOT_ADMITTED),

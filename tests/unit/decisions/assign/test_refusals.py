@@ -61,7 +61,7 @@ def single_stack(family):
 def dual_stack(annotation):
     return (
         f"the Service is dual-stack; request one IPv4 and one IPv6 address in {annotation}, "
-        "or set spec.ipFamilyPolicy to SingleStack"
+        "or set spec.ipFamilyPolicy to PreferDualStack"
     )
 
 

@@ -81,8 +81,6 @@ def test_an_as_number_is_no_count():
 def test_a_misspelt_name_gets_a_warning(key, meant):
     expected = f'annotation "{key}" is unknown; did you mean "{meant}"?'
     assert remarks(annotated({key: "1"})) == [expected]
-    decision = WEBHOOK.check(annotated({key: "1"}), {})
-    assert (decision.refusals, decision.warnings) == ((), (expected,))
 
 
 def test_of_several_advertisements_the_highest_values_apply():

@@ -1,15 +1,19 @@
 """The annotations `ferrolb.io/placement` and `ferrolb.io/nodes`, as people type them."""
 
+from math import inf
+
 import pytest
 from tests.support.announcing import ad
 
 from ferrolb.decisions.config import (
+    FAILBACK,
     NODES,
     PLACEMENT,
     AcceptedAdvertisements,
     AdvertisementObjects,
     parse_advertisements,
     read_placement,
+    stray_annotations,
 )
 
 
@@ -48,15 +52,30 @@ def test_a_wrong_value_is_reported_briefly_with_the_right_ones(value):
     ("key", "meant"), [("metallb.io/placement", PLACEMENT), ("ferrolb.io/node", NODES)]
 )
 def test_a_misspelt_name_is_reported_and_has_no_effect(key, meant):
-    is_spread, is_in_subnet, [remark] = read_placement(annotated({key: "spread"}))
+    is_spread, is_in_subnet, _ = read_placement(annotated({key: "spread"}))
+    [remark] = stray_annotations("L2Advertisement", [key])
     assert (is_spread, is_in_subnet) == (False, False)
     assert f'did you mean "{meant}"?' in remark.message
 
 
-@pytest.mark.parametrize(("failback", "count"), [("never", 0), ("10m", 1), ("immediate", 1)])
-def test_a_failback_that_spread_overrides_is_reported(failback, count):
-    remarks = read_placement(annotated({PLACEMENT: "spread", "ferrolb.io/failback": failback}))[2]
-    assert ["implies never" in one.message for one in remarks] == count * [True]
+def test_only_a_written_failback_evens_out_a_spread():
+    accepted = AcceptedAdvertisements()
+    for annotations, expected in (
+        ({}, (False, 0)),
+        ({FAILBACK: "?"}, (False, 0)),
+        ({FAILBACK: "immediate"}, (True, 0)),
+        ({FAILBACK: "never"}, (False, inf)),
+        ({FAILBACK: "10m"}, (True, 600)),
+        ({FAILBACK: "?"}, (True, 600)),
+        ({FAILBACK: "10m", PLACEMENT: "hash"}, (False, 600)),
+        ({}, (False, 0)),
+    ):
+        raw = annotated({PLACEMENT: "spread", **annotations})
+        objects = AdvertisementObjects(l2_advertisements=[raw])
+        config = parse_advertisements(objects, accepted=accepted)
+        accepted, [found] = config.accepted, config.defaults
+        assert (found.evens_out, found.failback_s) == expected, annotations
+        assert not read_placement(raw)[2]
 
 
 def test_the_last_valid_value_stays_in_force_until_the_annotation_is_removed():

@@ -51,8 +51,8 @@ def test_case_and_spaces_do_not_matter():
         ("reuse_after", "10m", "10", "such as 90s"),
         ("reuse_after", "10m", "-1m", "such as 90s"),
         ("max_per_namespace", "3", "-1", "whole number"),
-        ("retired", "false", "yes", 'write "true" or "false"'),
-        ("external_ips", "request", "true", 'write "request" or "ignore"'),
+        ("retired", "false", "soon", 'write "true" or "false"'),
+        ("external_ips", "request", "announce", 'write "request" or "ignore"'),
         ("classes", "a", " ", "remove it"),
         ("announce_classes", "a", "[a]", "not the name of a class"),
     ],
@@ -63,8 +63,9 @@ def test_an_unreadable_value_is_reported_and_the_last_valid_one_stays(rule, good
     (error,) = broken.errors
     assert remedy in error.text
     assert rules_of(broken) == rules_of(valid)
+    forbids = rule in ("exclude", "max_per_namespace", "retired", "classes")
     for before in (None, load()):
-        assert rules_of(load(before, **{rule: bad})).is_closed
+        assert rules_of(load(before, **{rule: bad})).is_closed is forbids
     assert not broken.pools.invalid
 
 
@@ -73,7 +74,7 @@ def test_rules_apply_while_the_last_valid_spec_is_in_force():
 
 
 def test_an_exclusion_outside_the_pool_gets_a_remark():
-    (remark,) = load(exclude="10.0.0.1, 10.0.1.1, 10.0.0.0/8").remarks
+    (remark,) = load(exclude="10.0.0.1, 10.0.1.1").remarks
     assert 'no effect for "10.0.1.1/32", which' in remark.message
 
 
@@ -98,3 +99,22 @@ def test_the_newest_freed_addresses_reach_a_controller_with_another_clock():
     read = read_freed(state, wall=wall + timedelta(seconds=30), now=0)
     assert 600 < len(read) < 2000
     assert read[-1] == Freed(ip=first + 1999, service=make_key("web"), at=-31)
+
+
+def test_yes_no_and_days_mean_what_they_say():
+    rules = rules_of(load(retired="Yes", external_ips="yes", reuse_after="1d"))
+    assert (rules.is_retired, rules.takes_external_ips, rules.reuse_after_s) == (True, True, 86400)
+    assert not rules_of(load(retired="no")).is_closed
+
+
+@pytest.mark.parametrize(
+    ("exclude", "is_all"),
+    [
+        ("10.0.0.1/8", True),
+        ("10.0.0.0-10.0.0.4, 10.0.0.5-10.0.0.7", True),
+        ("10.0.0.1-10.0.0.7", False),
+    ],
+)
+def test_an_exclusion_of_everything_gets_a_remark(exclude, is_all):
+    remarks = load(addresses="10.0.0.0/29", exclude=exclude).remarks
+    assert ["no IPv4 address" in remark.message for remark in remarks] == [True] * is_all

@@ -15,13 +15,14 @@ from ferrolb.decisions.connections import (
     Peers,
     Port,
     buckets_of,
+    filtered,
     offer_word,
     own_ports,
     passing_for,
     unreachable,
     with_offer,
 )
-from ferrolb.decisions.election import MARK, Report, read_report, with_report
+from ferrolb.decisions.election import MARK, Report, read_report, shortened, with_report
 
 IP, OTHER, SIX = map(ip_address, ("192.0.2.1", "192.0.2.2", "fd00::1"))
 NUMBERS = range(1, 7)
@@ -86,7 +87,21 @@ def test_only_neighbours_get_packets_and_only_of_their_addresses():
 def test_the_gossips_interface_is_offered_first_and_those_of_pods_never():
     ports = [port(n, f"10.0.{n}.1/24", index=n) for n in NUMBERS]
     chosen = own_ports([port(9, "fe80::9/64", index=9), *ports], main=ip_address("10.0.5.1"))
-    assert [one.index for one in chosen] == [5, 1, 2]
+    assert [one.index for one in chosen] == [5, 1, 2, 3, 4, 6]
+
+
+def test_all_ports_are_offered_and_the_first_ones_also_in_a_shortened_mark():
+    many = Offer(buckets=1, ports=tuple(map(port, range(1, 60))))
+    whole, peers = with_offer(MARK, offer_word(many)), Peers(limit_s=1)
+    peers.on_members({"n2": whole, "n3": shortened(whole).partition(b" <")[0]}, now=0)
+    assert (peers.offers["n2"], peers.offers["n3"].ports) == (many, many.ports[:3])
+
+
+def test_a_strict_filter_concerns_only_nodes_that_are_not_on_the_clients_segment():
+    own = [port(1, index=2), port(1, "192.0.2.101/24", index=3)]
+    offers = {"n2": offer(2), "n3": Offer(buckets=0, ports=(port(3), port(3, "192.0.2.103/24")))}
+    assert filtered(own, offers, strict={2, 3}, to_clients={3}) == {"n2"}
+    assert not filtered(own, offers, strict={3}, to_clients={3})
 
 
 def test_an_offer_changes_nothing_else_in_the_mark():
@@ -119,17 +134,17 @@ def test_an_offer_outlives_its_speaker_for_a_while(limit_s, lasts_s):
     assert (peers.offers, peers.absent) == ({}, [])
 
 
-def test_three_silences_in_a_row_end_an_offer_until_its_speaker_returns():
+def test_ten_seconds_of_silence_end_an_offer_until_its_speaker_returns():
     peers = Peers(limit_s=3600)
     peers.on_members({"n2": mark(2, IP)}, now=0)
     peers.on_members({}, now=1)
-    for is_answered in (False, False, True, False, False):
-        peers.on_probe("n2", is_answered=is_answered)
+    for second in range(2, 20):
+        peers.on_probe("n2", is_answered=second == 10, now=second)
     assert "n2" in peers.offers
-    peers.on_probe("n2", is_answered=False)
-    peers.on_probe("n2", is_answered=True)
+    peers.on_probe("n2", is_answered=False, now=20)
+    peers.on_probe("n2", is_answered=True, now=21)
     assert not peers.offers
-    peers.on_members({"n2": mark(2, IP)}, now=2)
+    peers.on_members({"n2": mark(2, IP)}, now=22)
     assert "n2" in peers.offers
 
 

@@ -4,14 +4,25 @@ from ferrolb.decisions.election import (
     DRAINS,
     MARK,
     MARK_WATCHING,
+    PROTOCOL,
+    Report,
+    completed,
+    fitness_of,
+    is_shortened,
     is_watching,
     knows_draining,
     knows_preferences,
     lost_interfaces,
+    protocol_of,
+    read_report,
+    shortened,
+    with_report,
     with_sessions,
     without_interfaces,
     working_sessions,
 )
+
+SESSIONS = {f"{number:08x}" for number in range(100)}
 
 
 @pytest.mark.parametrize("mark", [MARK, b"ferrolb/1", b"ferrolb/2", b"ferrolb/10"])
@@ -43,9 +54,56 @@ def test_a_mark_with_too_many_interfaces_names_what_finds_room():
 def test_sessions_and_lost_interfaces_share_a_mark_that_stays_within_the_limit() -> None:
     base = without_interfaces(MARK_WATCHING + DRAINS, {"eth1"})
     assert working_sessions(with_sessions(base, {"0a", "0b"})) == {"0a", "0b"}
-    full = with_sessions(base, {f"{number:08x}" for number in range(100)})
+    full = shortened(with_sessions(base, SESSIONS))
     assert len(full) <= 512
     assert lost_interfaces(full) == {"eth1"}
     assert is_watching(full)
     assert knows_draining(full)
     assert not any(map(knows_draining, (b"", MARK, MARK_WATCHING, b"ferrolb/2 -drain")))
+
+
+def long_mark(**report):
+    report = Report(protocol=PROTOCOL, segments=frozenset({"0a0b0c0d"}), **report)
+    return with_report(MARK + DRAINS, report, sessions=SESSIONS)
+
+
+@pytest.mark.parametrize("length", range(505, 525))
+def test_a_mark_is_cut_between_words_and_only_above_512_bytes(length):
+    mark = (MARK + b" -").ljust(length - 12, b"x") + b" =a =b =c =d"
+    short = shortened(mark)
+    assert len(short) <= 512
+    assert (short != mark) == is_shortened(short) == (length > 512)
+    assert set(short.split()) <= {*mark.split(), b"+more"}
+
+
+@pytest.mark.parametrize("is_starting", [True, False])
+def test_the_records_complete_a_mark_but_the_gossip_says_whether_it_has_started(is_starting):
+    current, other = long_mark(is_starting=is_starting), long_mark(is_starting=not is_starting)
+    mark = completed(shortened(current), other)
+    assert working_sessions(shortened(current)) < working_sessions(mark) == SESSIONS
+    assert read_report(mark) == read_report(current)
+    assert knows_draining(mark)
+
+
+def test_a_mark_stands_alone_if_it_fits_or_the_records_lack_it():
+    assert completed(MARK, long_mark()) == MARK
+    assert completed(shortened(long_mark()), b"") == shortened(long_mark())
+
+
+def test_release_0_5_reads_that_we_place_addresses_but_neither_ping_nor_stand_in_its_way():
+    name, *words = shortened(long_mark()).split()
+    assert name == b"ferrolb/1"
+    assert {b"+drain", b"+report", b"+place", b"#1"} <= set(words)
+    assert {b"+standin", b"+failback"}.isdisjoint(words)
+
+
+def test_beside_release_0_5_subnets_count_and_failback_does_not():
+    old = b"ferrolb/2 +drain +failback +place +report +standin @0a0b0c0d"
+    mixed = fitness_of({"n1": long_mark(), "n2": old})
+    assert (set(mixed.subnets), mixed.knows_failback) == ({"n1", "n2"}, False)
+    assert all(fitness_of({"n1": mark}).knows_failback for mark in (old, long_mark()))
+
+
+@pytest.mark.parametrize("word", [b"", b" #", b" #x", b" #-1", b" #\xff", b" #" + b"9" * 400])
+def test_a_speaker_without_a_readable_number_has_protocol_0(word):
+    assert protocol_of(MARK + word) == 0

@@ -94,13 +94,10 @@ def test_a_search_skips_what_it_is_told_to_among_free_shared_and_reserved_addres
     space.reserve(5)
     space.reserve(6, 2.0)
     space.reserve(7, 1.0)
-    order = [0, 1, 2, 3, 4, 7, 6, 5]
-    for count, position in enumerate(order):
-        assert (
-            space.find(terms, at_last=True, besides=order[:count])
-            == ip_address("10.0.0.0") + position
-        )
-    assert space.find(terms, besides=order[:5]) is None
-    assert space.find(terms, at_last=True, besides=order) is None
+    order = [ip_address("10.0.0.0") + position for position in (0, 1, 2, 3, 4, 7, 6, 5)]
+    for count, ip in enumerate(order):
+        assert space.find(terms, at_last=True, avoids=order[:count].__contains__) == ip
+    assert space.find(terms, avoids=order[:5].__contains__) is None
+    assert space.find(terms, at_last=True, avoids=order.__contains__) is None
     assert space.find_shared(terms, {1, 2}) == ip_address("10.0.0.1")
     assert space.find_shared(terms, {2}) is None

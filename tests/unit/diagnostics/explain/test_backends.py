@@ -5,6 +5,7 @@ import json
 import pytest
 from tests.support.checking import ask
 from tests.support.routing import bgp_ad, peer_object
+from tests.support.saved import ask_saved
 from tests.unit.diagnostics.explain.test_checks import DOWN, ETH0, OURS, assigned, facts, obj
 
 pytestmark = pytest.mark.rule("ASK-1")
@@ -33,8 +34,8 @@ def policy(*rules, name="limit", namespace="default", **spec):
 def findings(tmp_path):
     def run(*objects):
         items = [*OURS, web(8080), backend(HTTP), *objects]
-        (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": items}))
-        answer = json.loads(ask("explain", "default/web", "-ojson", f"--from={tmp_path}").text)
+        words = ("explain", "default/web", "-ojson", f"--from={tmp_path}")
+        answer = json.loads(ask_saved(tmp_path / "all.json", items, lambda: ask(*words)).text)
         return {one["code"]: one["severity"] for one in answer["findings"]}
 
     return run

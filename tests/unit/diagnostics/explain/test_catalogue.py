@@ -79,7 +79,7 @@ def test_a_detector_gives_each_field_of_the_entry_that_it_calls():
 
 def test_every_entry_is_reported_by_some_detector():
     used = {one for tree in DETECTORS for one in entries_in(tree)}
-    by_reason = set(CATALOGUE["Events"].values())
+    by_reason = {*CATALOGUE["Events"].values(), *catalogue.DECIDED.values()}
     assert [one.text for one in ENTRIES if one not in used | by_reason] == []
 
 
@@ -101,6 +101,7 @@ def warning(kind, name, namespace, reason, api="v1"):
         namespace or "default",
         type="Warning",
         reason=reason,
+        source={"component": "metallb-speaker"},
         message="m",
         involvedObject=about,
     )
@@ -171,6 +172,7 @@ def test_explain_service_has_what_status_and_preflight_know_of_its_path(run, obj
         ("restarted", restarted("speaker")),
         ("restarted", restarted("controller")),
         ("configurationRemark", advertisement(ipAddressPools=["lan", "gone"])),
+        ("podsNotReached", warning("Node", "n1", "", "podsNotReached")),
         ("proxyNotHealthy", warning("Node", "n1", "", "proxyNotHealthy")),
         ("warningEvent", warning("Service", "web", "default", "SyncLoadBalancerFailed")),
         (

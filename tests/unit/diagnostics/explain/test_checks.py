@@ -7,6 +7,7 @@ import pytest
 from tests.support.checking import ask, codes_of
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.routing import bgp_ad, peer_object
+from tests.support.saved import ask_saved
 
 from ferrolb.diagnostics.explain.checks.moves import recent_moves
 from ferrolb.diagnostics.snapshot import Decisions, Snapshot
@@ -110,8 +111,7 @@ def run(tmp_path):
     """Of two objects with one name, the later counts."""
 
     def run(objects, *words):
-        (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": objects}))
-        return ask(*words, f"--from={tmp_path}")
+        return ask_saved(tmp_path / "all.json", objects, lambda: ask(*words, f"--from={tmp_path}"))
 
     return run
 
@@ -137,7 +137,7 @@ def run(tmp_path):
 )
 def test_preflight_finds_nothing_in_a_healthy_cluster(run, objects):
     output = run(objects, "preflight", "--fail-on=warning")
-    assert (output.status, output.first[:16]) == (0, "Nothing is wrong"), output.text
+    assert (output.status, output.first[:14]) == (0, "No fault found"), output.text
 
 
 @pytest.mark.parametrize(
@@ -229,7 +229,7 @@ def test_status_of_a_healthy_cluster(run, objects, version):
     output = run(
         [*objects, waiting("theirs", loadBalancerClass="other")], "status", "--fail-on=warning"
     )
-    assert (output.status, output.first) == (0, "Nothing is wrong: 1 of 1 Service served.")
+    assert (output.status, output.first) == (0, "No fault found; traffic was not checked.")
     assert f"2 of 2 ready, {version}" in output.text
 
 
@@ -373,7 +373,7 @@ def test_a_pool_outside_the_subnets_is_not_known_until_one_of_its_addresses_is_a
 ):
     far = [*OURS, node("n2", **{EXCLUDE_LABEL: ""}), SECOND, *served("far", "10.1.0.9")]
     output = run(far, command, "--fail-on=warning", "-owide")
-    assert (output.status, output.first[:16]) == (0, "Nothing is wrong")
+    assert (output.status, output.first[:14]) == (0, "No fault found")
     assert "whether clients reach 10.1.0.8/30" in output.text
     assert run(far, "explain", "10.1.0.9").status == 2
     asked = [*far, facts("n2", questions=[{"address": "10.1.0.8", "asked": 1}])]

@@ -46,7 +46,7 @@ def status_of(node, *ips):
     return annotated(merge(made, {"status": {"node": node}}), addresses=",".join(ips))
 
 
-PLACING = Report(knows_failback=True, knows_placement=True)
+PLACING = Report(protocol=1)
 MODERN = [*OURS, lan(), modern("n1"), modern("n2")]
 WEB = annotated(holding("web", "10.0.0.8", "10.0.0.9"), address_count="2")
 APART = [*MODERN, WEB, status_of("n1", "10.0.0.8"), status_of("n2", "10.0.0.9")]
@@ -216,3 +216,75 @@ def test_plan_with_spread_moves_nothing_and_fills_the_empty_node(plan):
         "default/a": "n2",
         "default/b": "n2",
     }
+
+
+def test_plan_names_the_pools_when_they_cost_one_of_several_addresses(plan):
+    smaller = pool("lan", "10.0.0.8/32")
+    [change] = plan(APART, smaller)["changes"]
+    assert change["why"] == "no pool has 10.0.0.9 any more"
+    answer = plan(APART, smaller, pool("rest", "10.0.0.9-10.0.0.15"))
+    [change] = answer["changes"]
+    assert (answer["severity"], change["then"]["addresses"]) == ("error", ["10.0.0.8"])
+    assert '"10.0.0.9" is in pool "rest", but both must come from the same pool' in change["why"]
+
+
+@pytest.mark.parametrize(
+    ("applied", "code", "words"),
+    [
+        (annotated(waiting("web"), address_count="20"), "badRequest", "from 1 to 16"),
+        (waiting("web", loadBalancerIP="10.0.0.8,10.0.0.9"), "badRequest", "ferrolb.io/addresses"),
+        (annotated(waiting("web"), failback="no"), "annotationIgnored", "on the L2Advertisement"),
+        (annotated(waiting("web"), zzz="1"), "annotationIgnored", '"ferrolb.io/zzz" is unknown'),
+        (waiting("old", loadBalancerIP="10.9.9.8"), "stillWaiting", "10.9.9.8"),
+        (lan(exclude="10.0.0.9/29"), "configurationRemark", "leaves the pool no IPv4 address"),
+    ],
+)
+def test_plan_names_what_would_not_work(plan, applied, code, words):
+    answer = plan([*MODERN, waiting("old", loadBalancerIP="10.9.9.9")], applied)
+    assert (answer["code"], words in answer["verdict"]) == (code, True), answer
+
+
+def test_pool_that_is_all_excluded_is_not_called_full(ask):
+    objects = [*MODERN, lan(exclude="10.0.0.9/29")]
+    assert ask(objects, "status")["code"] == "poolExcluded"
+    assert ask(objects, "explain", "pool/lan")["code"] == "poolExcluded"
+    answer = ask([*objects, waiting("new")], "explain", "default/new")
+    assert 'ferrolb.io/exclude ("10.0.0.8/29") covers all' in answer["verdict"]
+
+
+def test_refused_sharing_is_not_called_a_full_pool(ask):
+    key = {"metadata": {"annotations": {"metallb.io/allow-shared-ip": "k"}}}
+    counted = pool("lan", "10.0.0.8/32") | {"status": {"assignedIPv4": 1, "availableIPv4": 0}}
+    objects = [*MODERN, counted, merge(waiting("new"), key)]
+    answer = ask(objects, "explain", "default/new")
+    assert "default/web has no annotation metallb.io/allow-shared-ip" in answer["verdict"]
+    answer = ask([*objects, merge(holding("web", "10.0.0.8"), key)], "explain", "default/new")
+    assert (answer["code"], "TCP/80" in answer["verdict"]) == ("portInUse", True)
+
+
+@pytest.mark.parametrize(
+    ("ip", "changed", "words"),
+    [
+        ("10.0.0.9", [lan(announce_classes="gw", exclude="10.0.0.9")], "ferrolb.io/exclude"),
+        ("10.0.0.9", [lan(announce_classes="[gw]")], "is invalid"),
+        (
+            "10.0.0.9",
+            [
+                merge(
+                    lan(announce_classes="gw"),
+                    {"spec": {"serviceAllocation": {"namespaces": ["x"]}}},
+                )
+            ],
+            "other namespaces",
+        ),
+        ("10.0.0.8", [], "default/web has 10.0.0.8 too"),
+        ("10.0.0.99", [], "in no pool"),
+        ("10.1.0.8", [SECOND], "does not list its class"),
+    ],
+)
+def test_gateway_that_nobody_announces_fails_the_status(run, ip, changed, words):  # noqa: F811
+    gateway = merge(holding("gateway", ip), {"spec": {"loadBalancerClass": "gw"}})
+    objects = [*MODERN, lan(announce_classes="gw"), gateway, *changed]
+    assert words in run(objects, "explain", "default/gateway").first
+    status = run(objects, "status", "-ojson")
+    assert (status.status, "classNotAnnounced" in status.text) == (1, True)

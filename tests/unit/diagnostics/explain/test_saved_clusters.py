@@ -9,6 +9,7 @@ import yaml
 from tests.support.cluster import advertisement, node, pool, service
 from tests.support.explaining import explain
 from tests.support.routing import bgp_ad, peer_object
+from tests.support.saved import ask_saved
 
 from ferrolb.decisions.config import (
     ClaimantFacts,
@@ -129,6 +130,7 @@ def event(reason, message, at="00:00"):
         namespace="default",
         type="Normal" if reason in {"nodeAssigned", "StatusSettled"} else "Warning",
         reason=reason,
+        source={"component": "metallb-speaker"},
         message=message,
         lastTimestamp=f"2026-01-01T{at}:00Z",
         involvedObject={"kind": "Service", "name": "web"},
@@ -161,8 +163,9 @@ def ask(tmp_path):
 
     def run(words, *changes, without=()):
         items = [one for one in (*HEALTHY, *changes) if one["kind"] not in without]
-        (tmp_path / "all.json").write_text(json.dumps({"kind": "List", "items": items}))
-        return explain(*words.split(), f"--from={tmp_path}")
+        return ask_saved(
+            tmp_path / "all.json", items, lambda: explain(*words.split(), f"--from={tmp_path}")
+        )
 
     return run
 

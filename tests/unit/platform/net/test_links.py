@@ -7,7 +7,7 @@ from ipaddress import IPv6Address, ip_address
 import pytest
 
 from ferrolb.model import MacAddress
-from ferrolb.platform.net import Link, interface_names, interfaces_for
+from ferrolb.platform.net import Link, interface_names, interfaces_for, node_macs
 from ferrolb.platform.net.links import LinkTable
 from ferrolb.platform.net.netlink import AddressMessage, LinkMessage
 from ferrolb.protocols.arp_ndp import Interface
@@ -30,6 +30,28 @@ def table(*messages):
 
 def address(text, flags=0x80, **more):
     return AddressMessage(index=3, address=ip_address(text), flags=flags, **more)
+
+
+@pytest.mark.parametrize(
+    ("kind", "namespace", "is_same"),
+    [
+        ("macvlan", None, True),
+        ("ipvlan", None, True),
+        ("veth", None, True),
+        ("vlan", None, False),
+        ("veth", 0, False),
+        ("macvlan", 0, False),
+    ],
+)
+def test_the_kind_of_a_link_says_whether_it_is_on_its_cards_segment(kind, namespace, is_same):
+    upper = replace(ETH0, index=4, name="upper", kind=kind, lower=3, lower_namespace=namespace)
+    interfaces = interfaces_for(table(ETH0, upper).links(), None)
+    assert (interfaces[3].stack == interfaces[4].stack) is is_same
+
+
+def test_the_nodes_mac_addresses_include_excluded_cards_but_no_pods():
+    pod = replace(LINK, index=4, name="cali1", kind="veth", mac=b"\2\0\0\0\0\4")
+    assert node_macs({3: LINK, 4: pod}, re.compile("eth|cali")) == {MAC}
 
 
 def test_preferred_addresses_are_the_lasting_ones_oldest_first():

@@ -216,19 +216,19 @@ def test_a_stall_between_two_frames_of_one_wake_up_makes_the_rest_stale(reader):
     assert askers(reader.sock.sent) == [2]
 
 
-@pytest.mark.parametrize(("is_taken", "silent_s"), [(False, 0), (True, RETURN_S)])
-def test_one_announcement_follows_the_questions_of_a_stall(reader, is_taken, silent_s):
-    """It waits only for a successor that has the address, and must give it back first."""
+@pytest.mark.parametrize("is_taken", [False, True])
+def test_one_announcement_follows_the_questions_of_a_stall(reader, is_taken):
+    """It waits a moment, in which the record of a successor may be read."""
     announcer = reader.announcer
     while (due := announcer.next_deadline()) is not None:
         announcer.frames_to_send(now=due)
     reader.observer.yields = lambda claimed: announcer.take_back(claimed.ip, now=reader.now)
-    reader.beat.at, reader.now = 10.0, 11.0
+    reader.beat.at, reader.now = 10.0, 10.0 + 2 * STALL_S
     reader.sock.waiting += [question(), question(3), *is_taken * [claim()], question()]
     reader.wake()
     assert reader.troubles
-    assert announcer.next_deadline() == reader.now + silent_s
-    request, reply = announcer.frames_to_send(now=reader.now + silent_s)
+    assert announcer.next_deadline() == reader.now + RETURN_S
+    request, reply = announcer.frames_to_send(now=reader.now + RETURN_S)
     assert request.ip == reply.ip == VIP
     assert announcer.frames_to_send(now=reader.now + 1) == []
 

@@ -4,10 +4,10 @@ from dataclasses import replace
 from ipaddress import ip_address, ip_network
 
 import pytest
-from tests.support.failover_world import interface_of, question_of_client
+from tests.support.frames import interface_of, question_of_client
 
 from ferrolb.model import InterfaceRule, ServiceKey
-from ferrolb.protocols.arp_ndp import Announcer, Reply, TwinWatch, gratuitous_arp
+from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Reply, gratuitous_arp
 
 WEB = ServiceKey("default", "web")
 VIP, VIP6 = ip_address("10.0.0.5"), ip_address("fd00::5")
@@ -24,7 +24,9 @@ class Node:
 
     def __init__(self, *cards, rule=ALL, addresses=(VIP, VIP6)):
         self.cards = cards
-        self.announcer, self.watch = Announcer(refresh_s=0), TwinWatch()
+        self.now, self.greeted, self.budget = 0.0, [], ArpBudget()
+        self.announcer = Announcer(refresh_s=0, budget=self.budget)
+        self.announcer.seek_twins(lambda: None)
         self.reach = self.announcer.reach
         self.unplug()
         self.reach.watch(WEB, addresses)
@@ -35,7 +37,6 @@ class Node:
         working = {one.index: one for one in self.cards if one.index not in indexes}
         down = [one for one in self.cards if one.index in indexes and not is_deleted]
         self.announcer.set_interfaces(working, now=0.0)
-        self.watch.set_interfaces(working.values())
         self.reach.follow(
             working.values(),
             down={one.name: one.subnets if keeps_subnets else frozenset() for one in down},
@@ -43,19 +44,24 @@ class Node:
         )
 
     def greet(self, *heard):
-        """Make one round in which these senders reach these receivers."""
-        for sender, receiver in heard:
-            (greeting,) = self.announcer.greetings([sender])
-            self.announcer.on_frame(receiver, greeting.frame, now=0.0)
-        self.watch.end_round(self.announcer.take_own_frames())
-        joined = [pair for pair, is_joined in self.watch.pairs.items() if is_joined]
-        self.announcer.set_twins(joined, now=0.0)
+        """Let ten seconds pass, in which these senders reach these receivers."""
+        for _ in range(10):
+            for greeting in self.announcer.greetings(now=self.now):
+                self.greeted.append(greeting.index)
+                for receiver in (to for sender, to in heard if sender == greeting.index):
+                    self.announcer.on_frame(receiver, greeting.frame, now=self.now)
+            self.now += 1
         return self
+
+    def announcing(self):
+        return {frame.index for frame in self.announcer.frames_to_send(now=self.now)}
 
     def ask(self, *indexes, ip=VIP):
         """Return the cards that answer a client's request."""
         frame = question_of_client(ip)
-        return {n for n in indexes if isinstance(self.announcer.on_frame(n, frame, now=0.0), Reply)}
+        return {
+            n for n in indexes if isinstance(self.announcer.on_frame(n, frame, now=self.now), Reply)
+        }
 
     def failed_for(self, ip=VIP):
         return [one.name for one in self.reach.failed(lambda _: True) if one.serves([ip])]
@@ -69,7 +75,63 @@ def test_a_twin_is_silent_only_while_both_hear_each_other():
     node = Node(card(1, "10.0.0.0/24"), card(2, "10.0.0.0/24"))
     assert node.greet((1, 2)).ask(1, 2) == {1, 2}
     assert node.greet(*JOINED).ask(1, 2) == {1}
-    assert [node.greet().ask(1, 2) for _ in range(3)] == [{1}, {1}, {1, 2}]
+    assert [node.greet().ask(2) for _ in range(3)] == [set(), set(), {2}]
+
+
+@pytest.mark.parametrize(("heard", "asked"), [(JOINED, (2, 1)), ((), (1,))])
+def test_greetings_end_although_clients_keep_asking(heard, asked):
+    node = Node(card(1, "10.0.0.0/24"), card(2, "10.0.0.0/24"))
+    for _ in range(9):
+        node.greet(*heard).ask(*asked)
+    assert sorted(node.greeted) == [1, 1, 1, 2, 2, 2]
+
+
+def test_only_cards_that_could_answer_for_an_address_greet():
+    cards = (card(1), card(2), card(3), card(4, base=(None, 1)))
+    assert Node(*cards, addresses=()).greet().greeted == []
+    rule = InterfaceRule(frozenset({"eth1", "eth2", "eth4"}))
+    assert set(Node(*cards, rule=rule).greet().greeted) == {1, 2}
+
+
+def test_a_greeting_waits_for_room_in_the_budget():
+    node = Node(card(1), card(2))
+    node.budget.take("eth1", frames=8, is_probe=False, now=0.0)
+    assert [frame.index for frame in node.announcer.greetings(now=0.0)] == [2]
+    assert node.greet(*JOINED).ask(1, 2) == {1}
+
+
+@pytest.mark.parametrize(("heard", "later"), [(JOINED, {1}), ((), {1, 2})])
+def test_the_second_card_announces_only_after_the_greetings(heard, later):
+    node = Node(card(1), card(2))
+    assert node.announcing() == {1}
+    assert node.greet(*heard).announcing() == later
+
+
+@pytest.mark.rule("W-20")
+@pytest.mark.parametrize(("subnets", "answers"), [((), 2), (("10.9.0.0/24",), 1)])
+def test_of_a_card_and_its_macvlan_one_answers_without_greetings(subnets, answers):
+    node = Node(card(1, *subnets, base=(None, 2)), card(2))
+    assert node.announcing() == node.ask(1, 2) == {answers}
+    assert node.greet().greeted == []
+
+
+@pytest.mark.parametrize(("rule", "answers"), [(ALL, 1), (InterfaceRule(frozenset({"eth2"})), 2)])
+def test_the_mac_address_of_a_virtual_router_is_used_only_by_name(rule, answers):
+    shared = card(2, "10.0.0.0/24", mac=bytes.fromhex("00005e000133"))
+    node = Node(card(1), shared, rule=rule).greet()
+    assert (node.announcing(), node.ask(1, 2), node.greeted) == ({answers}, {answers}, [])
+
+
+@pytest.mark.parametrize("subnets", [(), ("10.0.0.0/24",)], ids=str)
+def test_a_failure_ends_when_a_new_interface_gets_the_requests(subnets):
+    node = Node(card(1, "10.9.0.0/24"), card(2, *subnets))
+    node.ask(2)
+    node.unplug(2, is_deleted=True)
+    node.cards = (node.cards[0], card(3))
+    node.unplug()
+    assert node.failed_for() == ["eth2"]
+    node.ask(3)
+    assert node.failed_for() == []
 
 
 @pytest.mark.rule("W-20")
@@ -147,7 +209,8 @@ def test_frames_of_other_speakers_are_no_requests(ip):
 
 def test_a_spare_port_that_overheard_requests_has_not_served_them():
     for unplugged, failed in (2, []), (1, ["eth1"]):
-        node = Node(card(1, "10.9.0.0/24"), card(2)).greet(*JOINED)
+        node = Node(card(1, "10.9.0.0/24"), card(2))
+        node.announcer.withdraw(WEB, now=0.0)
         node.ask(1, 2)
         node.unplug(unplugged)
         assert node.failed_for() == failed
@@ -163,13 +226,3 @@ def test_many_requested_addresses_are_described_by_few_prefixes():
     assert len(failed.networks) <= 4
     assert all(failed.serves([ip]) for ip in addresses)
     assert not failed.serves([ip_address("10.1.0.0")])
-
-
-def test_a_node_is_stranded_only_while_no_working_card_serves_the_address():
-    node = Node(card(1, "10.9.0.0/24"), card(2, "10.0.0.0/24"))
-    assert not node.reach.is_stranded([VIP], ALL)
-    node.unplug(2)
-    assert node.reach.is_stranded([VIP], ALL)
-    node.ask(1)
-    assert not node.reach.is_stranded([VIP], ALL)
-    assert node.reach.is_stranded([VIP], InterfaceRule(frozenset({"eth2"})))

@@ -260,3 +260,11 @@ def test_two_hours_with_5_percent_loss_cause_no_flap_at_an_ordinary_router():
             assert (packet.state, now < expires_at) == (UP, True)
             if chance.random() > 0.05:
                 expires_at = now + 0.3 * packet.detect_mult
+
+
+@pytest.mark.parametrize(("diagnostic", "lost_at"), [(1, None), (2, 0.1)])
+def test_the_peers_lost_echo_is_remembered_when_the_session_is_up_again(diagnostic, lost_at):
+    session = session_in(UP)
+    hear(session, 0.1, state=DOWN, diagnostic=diagnostic)
+    hear(session, 0.2, state=INIT)
+    assert (session.state, session.peer_lost_echo_at) == (UP, lost_at)

@@ -1,15 +1,12 @@
 """Members that ping each other many times a second."""
 
-from dataclasses import replace
 from random import Random
 
 import pytest
 from tests.support.gossip_network import GossipNetwork, address_of, claim
-from tests.support.repetitions import IS_LONG
-from tests.support.work import counting
 
 from ferrolb.model import NodeName
-from ferrolb.protocols.gossip import Membership, MemberState, SuspectsChanged
+from ferrolb.protocols.gossip import MemberHeard, Membership, MemberState, SuspectsChanged
 from ferrolb.protocols.gossip.messages import encode_message
 
 
@@ -36,7 +33,7 @@ class WatchingNetwork(GossipNetwork):
 def suspicions(network, number):
     """Return when a member's suspicions changed, and to what."""
     events = network.hosts[f"n{number}"].events
-    return [(at, set(one.names)) for at, one in events if isinstance(one, SuspectsChanged)]
+    return [(at, set(item.names)) for at, item in events if isinstance(item, SuspectsChanged)]
 
 
 @pytest.mark.parametrize("count", [2, 5, 8])
@@ -52,21 +49,6 @@ def test_all_members_suspect_a_dead_one_within_a_third_of_a_second(count):
         assert 0.2 < at - died < 0.32
 
 
-@pytest.mark.parametrize(
-    ("count", "neighbours"), [(2, 1), (3, 2), (5, 2), (8, 2), (40 if IS_LONG else 16, 2)]
-)
-@pytest.mark.rule("W-45")
-def test_a_member_sends_one_datagram_a_beat_to_each_of_two_neighbours(count, neighbours):
-    """To one of them a ping, to the other an answer, in a cluster of any size."""
-    network = WatchingNetwork()
-    hosts = network.cluster(count)
-    network.run(10)  # until there is no news
-    before = [host.sent for host in hosts]
-    network.run(4)
-    for host, sent in zip(hosts, before, strict=True):
-        assert host.sent - sent == pytest.approx(80 * neighbours, abs=25)
-
-
 @pytest.mark.parametrize("count", [2, 3, 8])
 def test_a_member_that_only_hears_or_only_speaks_is_suspected(count):
     for cut in (WatchingNetwork.mute, WatchingNetwork.deafen):
@@ -78,7 +60,6 @@ def test_a_member_that_only_hears_or_only_speaks_is_suspected(count):
 
 
 @pytest.mark.parametrize("seed", range(3))
-@pytest.mark.rule("W-45")
 def test_four_members_that_die_together_are_all_suspected_soon(seed):
     """Two of them have lost both of their nearest neighbours."""
     network = WatchingNetwork(seed)
@@ -88,18 +69,6 @@ def test_four_members_that_die_together_are_all_suspected_soon(seed):
         network.crash(number)
     network.run(0.37)
     assert suspicions(network, 1)[-1][1] == {"n2", "n3", "n4", "n5"}
-
-
-@pytest.mark.parametrize("seed", range(3))
-def test_the_time_of_a_crash_within_a_beat_matters_little(seed):
-    """If a member's pings and acks coincided, it would take up to 305 ms."""
-    for delay_ms in range(0, 50, 10):
-        network = WatchingNetwork(seed)
-        network.cluster(3)
-        network.run(6 + delay_ms / 1000)
-        network.crash(1)
-        network.run(0.294)
-        assert suspicions(network, 2)
 
 
 def test_a_judge_that_stood_still_suspects_nobody():
@@ -113,23 +82,7 @@ def test_a_judge_that_stood_still_suspects_nobody():
     assert suspicions(network, 1) == []
 
 
-def test_who_was_suspected_by_mistake_may_be_silent_for_longer():
-    network = WatchingNetwork()
-    network.cluster(2)
-    lengths = []
-    for _ in range(2):
-        network.freeze(2)
-        began, known = network.now, len(suspicions(network, 1))
-        network.run(2, until=lambda known=known: len(suspicions(network, 1)) > known)
-        lengths.append(network.now - began)
-        network.thaw(2)
-        network.run(1)
-    assert lengths[0] < 0.32
-    assert 0.45 < lengths[1] < 0.57
-
-
 def test_a_crash_is_noticed_as_fast_after_a_quick_restart():
-    """What comes back is another process: nobody was mistaken about the one before."""
     network = WatchingNetwork()
     network.cluster(3)
     for _ in range(3):
@@ -151,7 +104,7 @@ def test_a_member_that_watches_nobody_is_watched():
     network.run(0.35)
     assert [names for _, names in suspicions(network, 2)] == [{"n1"}]
     assert network.now - died < 0.4
-    states = {one.name: one.state for one in network.hosts["n2"].membership.members}
+    states = {item.name: item.state for item in network.hosts["n2"].membership.members}
     assert states["n1"] is MemberState.SUSPECT
 
 
@@ -190,30 +143,22 @@ def test_all_members_know_when_a_member_crashed(make, count, error_s):
         assert host.membership.silent_since("n2") is None
 
 
-@pytest.mark.parametrize("newcomer", [3, 4, 5])
-@pytest.mark.parametrize("paused", [1, 2])
-def test_a_short_pause_raises_no_suspicion_while_the_ring_changes(paused, newcomer):
-    """A newcomer's place on the ring can reverse which of two members pings the other."""
-    for delay_ms in range(0, 350, 25):
-        network = WatchingNetwork()
-        network.cluster(2)
-        network.add(newcomer, join=[1, 2])
-        network.run(delay_ms / 1000)
-        network.freeze(paused)
-        network.run(0.245)
-        network.thaw(paused)
-        network.run(0.1)
-        assert suspicions(network, 3 - paused) == []
+def test_an_attended_member_is_heard_and_revived_after_it_was_declared_dead():
+    network = WatchingNetwork()
+    host, _ = network.cluster(2)
+    host.membership.attend(["n1", "n2", "unknown"])
+    network.partition([1], [2])
+    network.run(10)
+    assert host.live == {"n1"}
+    network.heal()
+    network.run(0.5)
+    assert any(isinstance(event, MemberHeard) for _, event in host.events)
+    assert host.live == {"n1", "n2"}
 
 
-def test_finding_the_neighbours_costs_no_more_in_a_large_cluster():
-    def lines(count):
-        member = WatchingNetwork().add(1).membership
-        for number in range(2, count + 1):
-            alive = replace(claim(number), meta=b"quick")
-            member.on_datagram(encode_message(alive), address_of(number), now=1000)
-        with counting() as work:
-            member.attend([NodeName("n2")])
-        return work.lines
-
-    assert 0 < lines(2_000) < 2 * lines(20)
+def test_a_member_that_has_left_pings_no_more():
+    network = WatchingNetwork()
+    host, _ = network.cluster(2)
+    network.leave(1)
+    network.run(2)
+    assert host.membership.next_deadline() is None

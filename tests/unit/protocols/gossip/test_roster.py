@@ -66,12 +66,19 @@ def test_death_and_leaving_end_a_membership_once():
     assert [type(e) for e in member.say(alive(2, 2))] == [MemberJoined]
 
 
+def test_a_dead_member_may_outbid_its_death_from_another_address():
+    member = LoneMember()
+    member.say(alive(2), dead(2))
+    (event,) = member.say(alive(2, 2, address=address_of(77)))
+    assert event.member.address == address_of(77)
+
+
 def test_known_name_with_another_address_is_a_conflict():
     member = LoneMember()
     moved = alive(2, 5, address=address_of(77))
     assert [type(e) for e in member.say(alive(2), moved)] == [MemberJoined]
     member.say(dead(2))
-    assert member.say(moved) == []
+    assert member.say(alive(2, 1, address=address_of(77))) == []
     assert member.machine.drops == {"address_conflict": 2}
     member.say(alive(2, 2), dead(2, "n2", incarnation=2))
     (event,) = member.say(alive(2, 1, address=address_of(77)))

@@ -48,4 +48,12 @@ REPORTED: Final = {
 }
 """By the reason in a Service's condition: what a reader gets who may not repeat the decision."""
 
-__all__ = ["CATALOGUE", "REPORTED", "Entry", "Finding", "Kind", "Path"]
+DECIDED: Final = {
+    entry.code: entry
+    for table in (of_services, of_pools)
+    for entry in vars(table).values()
+    if isinstance(entry, Entry) and entry.text == "{why}"
+}
+"""By the reason of a refusal: the entries that print the decision's own words."""
+
+__all__ = ["CATALOGUE", "DECIDED", "REPORTED", "Entry", "Finding", "Kind", "Path"]

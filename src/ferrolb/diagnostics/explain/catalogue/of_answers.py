@@ -11,11 +11,14 @@ WORKS = Entry(
     (),
     "{addresses}, {summary}; it is normal that ping fails",
     meaning=(
-        'Nothing is wrong. A Service "works" only after `--connect` has succeeded; otherwise '
+        'No fault was found. A Service "works" only after `--connect` has succeeded; otherwise '
         'it "is announced".'
     ),
 )
-NOTHING_WRONG = WORKS.variant("Nothing is wrong: {served} of {services} served{ignored}")
+NO_FAULT = WORKS.variant("no fault found; traffic was not checked{ignored}")
+CONNECTED = WORKS.variant(
+    "no fault found; {connected} of {services} accepted a connection from here{ignored}"
+)
 POOL_VALID = WORKS.variant("{usage}")
 NODE_ANNOUNCES = WORKS.variant("it announces {counts}")
 PEER_CONNECTED = WORKS.variant("the session is up on {count}")

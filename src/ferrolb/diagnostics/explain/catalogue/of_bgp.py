@@ -41,7 +41,7 @@ NOT_REACHED = Entry(
     "the router {router} is not reached on port {port}",
     (
         "check that the router runs BGP and that no firewall blocks TCP port {port}",
-        ByHand("check peerAddress, password and ebgpMultiHop"),
+        ByHand("check peerAddress, sourceAddress, password and ebgpMultiHop"),
     ),
     meaning="There is no TCP connection with the router.",
     remedy="Check address, firewall and password.",
@@ -77,7 +77,12 @@ REJECTED = Entry(
     "the router {router} rejects the session: {message}",
     ("check that the router has the node as an enabled neighbor, and read its log",),
     meaning="The router ends the session.",
-    remedy="Make the node an enabled neighbor, and read the router's log.",
+    remedy="Make the node's source address an enabled neighbor, and read the router's log.",
+)
+REJECTED_FROM_SOURCE = REJECTED.variant(
+    REJECTED.text,
+    "check that the router has {source}, from which {node} connects, as an enabled neighbor",
+    "or set sourceAddress to the address that it knows. If that is right, read its log",
 )
 
 NO_SESSION = Entry(
@@ -88,6 +93,25 @@ NO_SESSION = Entry(
     ("read the logs of the router and of the speaker",),
     meaning="The session is down for another reason.",
     remedy="Read the logs of both sides.",
+)
+LINK_LOCAL_PEER = NO_SESSION.variant(
+    "the link-local address {router} cannot be reached without its interface",
+    ByHand("replace peerAddress by the field interface, which names the link to the router"),
+)
+
+FLAPPING = Entry(
+    "sessionFlaps",
+    Severity.WARNING,
+    _SESSION,
+    "the session with the router {router} keeps ending: {why}",
+    ("read the router's log, and check the link and the timers of both sides",),
+    meaning="Three sessions were lost within ten minutes. While it is down, this is an error.",
+    remedy="Remove the named cause. For BFD echo, [let the node forward it](bfd.md#limits).",
+)
+ECHO_LOST = FLAPPING.variant(
+    "the session with the router {router} keeps ending: its BFD echo packets do not return",
+    "let the node forward UDP port 3785 back to the router: check its firewall and forwarding",
+    "or switch off BFD echo on the router",
 )
 
 RIVAL_SESSION = Entry(
@@ -160,4 +184,23 @@ CONFLICTING = Entry(
     (ByHand("make them agree"),),
     meaning="Advertisements give one route different values of `localPref`.",
     remedy="Make them agree.",
+)
+
+SUMMARY_WITH_LOCAL = Entry(
+    "summaryWithPolicyLocal",
+    Severity.WARNING,
+    (Kind.SERVICE,),
+    (
+        "its policy is Local, and {node} draws its requests without having a Pod of it: by "
+        "aggregationLength it announces the summary {prefix} to {router}, for {other}"
+    ),
+    (
+        "give that router host routes too, by a BGPAdvertisement without aggregationLength",
+        Run("or give up the policy Local, so that Pods no longer see client addresses"),
+    ),
+    meaning=(
+        "A router gets only a summary route to a Service with `externalTrafficPolicy: Local`, "
+        "also from a node without its Pods. That node drops the requests."
+    ),
+    remedy="Announce host routes too, or use the policy `Cluster`.",
 )

@@ -171,6 +171,15 @@ PROXY_NOT_HEALTHY = Entry(
     remedy="Check kube-proxy, or its replacement, on the node.",
 )
 
+PODS_NOT_REACHED = Entry(
+    "podsNotReached",
+    Severity.OK,
+    (Kind.NODE,),
+    _DATED,
+    meaning="A starting speaker stopped waiting for the Pod network.",
+    remedy="Check the network plugin on the node.",
+)
+
 OTHER_WARNING = Entry(
     "warningEvent",
     Severity.OK,

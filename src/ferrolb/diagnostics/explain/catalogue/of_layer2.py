@@ -90,6 +90,30 @@ STRICT_RP_FILTER_TO_ROUTER = replace(
     STRICT_RP_FILTER, concerns=(Kind.PEER, Kind.NODE), impairs=False, is_suspect=True
 )
 
+RP_FILTER_WITHOUT_ADDRESS = Entry(
+    "rpFilterWithoutAddress",
+    Severity.WARNING,
+    (Kind.POOL, Kind.LAYER2, Kind.NODE),
+    (
+        "rp_filter is on for the interface {name:q}, which has no IPv4 address: even in loose "
+        "mode it drops clients whose replies are routed through another interface"
+    ),
+    (
+        "on these nodes: give {name} an IPv4 address outside the pools, with rp_filter=2",
+        "or: sysctl -w net/ipv4/conf/all/rp_filter=0 net/ipv4/conf/{name}/rp_filter=0",
+    ),
+    meaning=(
+        "On an interface without an IPv4 address, Linux treats a loose `rp_filter` as strict. "
+        "If requests may also arrive elsewhere, it is a warning only if `--connect` fails."
+    ),
+    remedy="Give the interface an address, or set `rp_filter` to 0 for it and for `all`.",
+    impairs=True,
+)
+MAYBE_RP_FILTER_WITHOUT_ADDRESS = replace(RP_FILTER_WITHOUT_ADDRESS, impairs=False, is_suspect=True)
+RP_FILTER_WITHOUT_ADDRESS_TO_ROUTER = replace(
+    MAYBE_RP_FILTER_WITHOUT_ADDRESS, concerns=(Kind.PEER, Kind.NODE)
+)
+
 NO_FORWARDING = Entry(
     "noForwarding",
     Severity.WARNING,
@@ -193,8 +217,17 @@ SEVERAL_ANNOUNCERS = Entry(
         "on port 7946"
     ),
     ("open the memberlist port for TCP and UDP between all nodes",),
-    meaning="Several nodes report that they announce the address.",
+    meaning=(
+        "Several nodes report that they announce the address. For `status` this is an error "
+        "once it has lasted for 5 s."
+    ),
     remedy="Open port 7946 for TCP and UDP between all nodes.",
+)
+ANNOUNCED_TWICE = replace(
+    SEVERAL_ANNOUNCERS,
+    severity=Severity.ERROR,
+    text="{node:some} keep announcing {ips:some} at the same time, so connections break",
+    impairs=True,
 )
 
 PLACEMENT_NOT_IN_FORCE = Entry(
@@ -211,6 +244,19 @@ SPREAD_NOT_IN_FORCE = PLACEMENT_NOT_IN_FORCE.variant(
     "start the speakers with --ml-bindaddr, and without --failover-profile=metallb",
 )
 
+UNEVEN_SPREAD = Entry(
+    "unevenSpread",
+    Severity.WARNING,
+    (Kind.LAYER2,),
+    (
+        "the addresses of L2Advertisement {layer2:q} are spread unevenly: "
+        "{fullest} has {most} and {emptiest} has {fewest}"
+    ),
+    (Run(cost="this evens them out, and may break the connections of those that move"),),
+    meaning="With `spread`, a node has at least two addresses more than one that could take some.",
+    remedy="Write `ferrolb.io/failback` on the L2Advertisement, as `immediate` or a time.",
+)
+
 GOSSIP_BLOCKED = Entry(
     "gossipBlocked",
     Severity.WARNING,
@@ -225,6 +271,26 @@ GOSSIP_BLOCKED = Entry(
         "where layer 2 is used."
     ),
     remedy="Open port 7946 for TCP and UDP, and give all speakers one key.",
+)
+GOSSIP_KEYS_DIFFER = GOSSIP_BLOCKED.variant(
+    (
+        "the speakers on {first} and {second} have different memberlist keys, so both halves "
+        "may announce the same address"
+    ),
+    "give all speakers the same memberlist Secret, and restart them: they read it at their start",
+)
+
+NO_ECHO = Entry(
+    "noEcho",
+    Severity.WARNING,
+    (Kind.LAYER2, Kind.NODE),
+    (
+        "ICMP echo from {watchers:some} to {node:some} is dropped, so a pause of the speaker there "
+        "looks like the node's death"
+    ),
+    ("allow ICMP echo between the nodes, or raise --failover-time of the speakers",),
+    meaning="A node answers no ICMP echo, so a pause of its speaker moves its addresses.",
+    remedy="Allow ICMP echo between the nodes, or raise `--failover-time`.",
 )
 
 NO_GOSSIP = Entry(

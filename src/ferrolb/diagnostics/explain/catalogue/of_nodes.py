@@ -84,10 +84,14 @@ STARTING = Entry(
     "the speaker on {node} has started, and its Node is not ready yet",
     ("if this lasts, check the kubelet and the service proxy of {node}",),
     meaning="The node has [just started](failover.md#when-a-node-returns), and is not ready.",
-    remedy="If this lasts, check its kubelet and service proxy.",
+    remedy="If this lasts, check its kubelet, service proxy and network plugin.",
 )
 PROXY_STARTING = STARTING.variant(
     "the speaker on {node} has started, and its service proxy is not healthy yet", *STARTING.do
+)
+PODS_STARTING = STARTING.variant(
+    "the speaker on {node} has started, and has no way to the Pods of other nodes yet",
+    "if this lasts, check the network plugin of {node}",
 )
 
 NOT_ANNOUNCED_YET = Entry(

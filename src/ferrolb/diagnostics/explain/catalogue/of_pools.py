@@ -34,6 +34,15 @@ NO_FREE_ADDRESS = Entry(
 REQUESTED_POOL_FULL = NO_FREE_ADDRESS.variant(
     "pool {pool:q} is full, and it asks for that pool", *_ADD_ADDRESSES
 )
+NONE_LEFT = NO_FREE_ADDRESS.variant("pool {pool:q} has none left for it: {why}", *_ADD_ADDRESSES)
+NOT_SHARED = NO_FREE_ADDRESS.variant(
+    "in pool {pool:q}, {why}",
+    "let the Services share: the same key, different ports, and compatible traffic policies",
+    *_ADD_ADDRESSES,
+)
+ALL_EXCLUDED = NO_FREE_ADDRESS.variant(
+    "in pool {pool:q}, {why}", ByHand("correct ferrolb.io/exclude")
+)
 FAMILY_FULL = NO_FREE_ADDRESS.variant(
     "it is full: no IPv{version} address is free",
     ByHand("add addresses"),
@@ -149,6 +158,16 @@ RULE_UNREADABLE = Entry(
     remedy="Correct it.",
 )
 
+NOTHING_TO_ASSIGN = Entry(
+    "poolExcluded",
+    Severity.WARNING,
+    (Kind.POOL,),
+    "ferrolb.io/exclude covers all IPv{version} addresses of pool {pool:q}",
+    (ByHand("correct the annotation; ferrolb.io/retired closes a pool on purpose"),),
+    meaning="`ferrolb.io/exclude` leaves the pool no address of an IP family.",
+    remedy="Correct it: `192.0.2.1/24` means the whole subnet.",
+)
+
 RULE_BROKEN = Entry(
     "ruleBroken",
     Severity.OK,
@@ -183,9 +202,9 @@ NODE_IN_POOL = Entry(
     Severity.WARNING,
     (Kind.POOL,),
     "pool {pool:q} contains addresses of nodes: {addresses:some}",
-    (ByHand("leave only unused addresses"),),
+    (ByHand("leave only unused addresses, or list these in ferrolb.io/exclude"),),
     meaning="A pool contains a node's address.",
-    remedy="Take it out of the pool.",
+    remedy="Take it out of the pool, or list it in `ferrolb.io/exclude`.",
 )
 
 INVALID = Entry(

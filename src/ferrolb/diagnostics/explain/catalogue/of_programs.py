@@ -74,6 +74,22 @@ SPEAKER_WITHOUT_POD = SPEAKER_STOPPED.variant(
     Run(),
     "check its nodeSelector and tolerations, and that Pod Security admits it",
 )
+SPEAKERS_NOT_INSTALLED = SPEAKER_STOPPED.variant(
+    "no speaker is installed",
+    "install the speakers: apply the manifest again, or set speaker.enabled with Helm",
+    "or, if another program announces the addresses, delete the advertisements",
+)
+
+ONLY_ASSIGNING = Entry(
+    "noSpeakers",
+    Severity.UNKNOWN,
+    (Kind.SERVICE,),
+    "no speakers are installed, and it is not known whether another program announces it",
+    ("check the routes to it; --connect on a client's machine tries it",),
+    meaning="There are neither speakers nor advertisements, so FerroLB only assigns addresses.",
+    remedy="None if another program announces them. Otherwise install the speakers.",
+    is_doubt=True,
+)
 
 RESTARTED = Entry(
     "restarted",

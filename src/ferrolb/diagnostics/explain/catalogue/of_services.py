@@ -33,6 +33,22 @@ OTHER_CLASS = Entry(
 SERVED_BY_OTHER = OTHER_CLASS.variant(
     "it has {has}, so another load balancer serves it", severity=Severity.UNKNOWN
 )
+CLASS_NOT_LISTED = OTHER_CLASS.variant(
+    "it has {has}, which ferrolb.io/announce-classes of pool {pool:q} does not list, so it is "
+    "left to another load balancer",
+    ByHand("if none announces the address, add the class there"),
+    severity=Severity.UNKNOWN,
+)
+
+CLASS_NOT_ANNOUNCED = Entry(
+    "classNotAnnounced",
+    Severity.ERROR,
+    (Kind.SERVICE,),
+    "no node announces it: {why}",
+    ("change that, or give the Gateway another address",),
+    meaning="`ferrolb.io/announce-classes` lists the Service's class, but its address is refused.",
+    remedy="Meet [the conditions](gateways.md#addresses-that-another-controller-writes).",
+)
 
 NO_CLUSTER_IP = Entry(
     "noClusterIP",
@@ -127,7 +143,7 @@ ADDRESS_EXCLUDED = Entry(
     (Kind.SERVICE,),
     "{why}",
     _ANOTHER,
-    meaning="`ferrolb.io/exclude` of the pool has the requested address.",
+    meaning="`ferrolb.io/exclude` of the pool has the requested address, or all.",
     remedy="Request another address, or take it out of the annotation.",
 )
 ADDRESS_LEFT_OUT = ADDRESS_EXCLUDED.variant(
@@ -270,7 +286,8 @@ EXTERNAL_IP = Entry(
     (
         (
             "unless another program announces it: use the type LoadBalancer, and request it by "
-            "the annotation {annotation}. That replaces its present address"
+            "the annotation {annotation}, or by ferrolb.io/external-ips=request on its pool. That "
+            "replaces its present address"
         ),
     ),
     meaning="The address is only in `externalIPs`, which request nothing.",
@@ -372,6 +389,6 @@ NOT_CONNECTED = Entry(
     (Kind.SERVICE,),
     "from here {result}",
     ("check that the Pods listen on targetPort, and routes and firewalls from here",),
-    meaning="`--connect` failed, and no cause was found.",
+    meaning="`--connect` failed, and no cause was found. For `status` this is an error.",
     remedy="[Look further](layer2.md#when-an-address-does-not-answer).",
 )

@@ -52,7 +52,7 @@ def as_causes(findings: Iterable[Finding]) -> tuple[Cause, ...]:
 
 
 def unread(snapshot: Snapshot) -> str:
-    """Return why a kind could not be read without which "nothing is wrong" would be a guess."""
+    """Return why a kind could not be read without which "no fault found" would be a guess."""
     kinds = ["Node", "Pod"]
     if snapshot.installation.is_found:
         kinds += (
@@ -66,7 +66,9 @@ def unknown(decisions: Decisions) -> tuple[str, ...]:
     snapshot, installation = decisions.snapshot, decisions.snapshot.installation
     lines = sorted(set(snapshot.unread.values()))
     about = "interfaces, gossip and BGP sessions"
-    if installation.is_metallb:
+    if decisions.only_assigns:
+        lines.append("whether another program announces the addresses: no speakers are installed")
+    elif installation.is_metallb:
         lines.append(f"{about}, which MetalLB's speakers do not publish")
     elif nodes := sorted(installation.speakers.keys() - decisions.facts.keys()):
         lines.append(f"{about} of {name_some(nodes)}")
@@ -79,4 +81,6 @@ def unknown(decisions: Decisions) -> tuple[str, ...]:
 
 def may_use_layer2(decisions: Decisions) -> bool:
     """Return whether layer 2 is configured, or no protocol has been chosen yet."""
+    if decisions.only_assigns:
+        return False
     return any(decisions.view.advertisements.values()) or not decisions.view.routed_pools

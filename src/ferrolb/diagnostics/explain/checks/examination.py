@@ -5,10 +5,12 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.diagnostics.explain.checks.announcers import ANNOUNCERS
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
 from ferrolb.diagnostics.explain.checks.health import HEALTH, LEADER, POOL_USAGE
-from ferrolb.diagnostics.explain.checks.network import NETWORK
+from ferrolb.diagnostics.explain.checks.network import NETWORK, POSSIBLE_RP_FILTER
+from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.configuration import broken_rules, configuration_remarks
 from ferrolb.diagnostics.explain.events import REVIEWED_KINDS, other_warnings
 from ferrolb.diagnostics.explain.programs import program_remarks
@@ -21,13 +23,16 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
 
 PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK)
-STATUS: Final = (*HEALTH, LEADER, STRICT_ARP)
-"""`status` adds the Services, `POOL_USAGE`, and those findings of the others that impair."""
+STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP)
+"""`status` adds the Services, `POOL_USAGE`, `SPREAD`, and the others' findings that impair."""
 
 _EVERY: Final = (
     *PREFLIGHT,
+    ANNOUNCERS,
     LEADER,
     POOL_USAGE,
+    SPREAD,
+    POSSIBLE_RP_FILTER,
     Check("programs' remarks", program_remarks),
     Check("remarks", configuration_remarks, REVIEWED_KINDS),
     Check("rules of pools", broken_rules),

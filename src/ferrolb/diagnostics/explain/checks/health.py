@@ -53,7 +53,9 @@ def _controller(decisions: Decisions) -> Iterator[Finding | None]:
 
 
 def _speakers(decisions: Decisions) -> list[Finding]:
-    """A node without a speaker may be intended, as long as there is any speaker."""
+    """A node without a speaker may be intended, as long as there is any speaker or no need."""
+    if decisions.only_assigns:
+        return []
     snapshot = decisions.snapshot
     nodes = sorted({*snapshot.installation.speakers, *decisions.facts} or snapshot.nodes)
     return on_nodes((node, _speaker(decisions, node)) for node in nodes)
@@ -119,6 +121,8 @@ def _keeping_obstacle(facts: ConnectionFacts) -> str:
         return f"connections are not kept on {name_some(facts.nodes_without)}"
     if facts.nodes_elsewhere:
         return f"there is no subnet in common with {name_some(facts.nodes_elsewhere)}"
+    if facts.nodes_filtered:
+        return f"strict rp_filter may drop the packets from {name_some(facts.nodes_filtered)}"
     return ""
 
 
@@ -149,9 +153,11 @@ def _full_pools(decisions: Decisions) -> Iterator[Finding]:
             continue
         size = max(map(sum, decisions.assigner.counters.get(name, {}).values()), default=0)
         fill = fill_of(decisions, name)
-        if fill >= NEARLY_FULL and size > 1:  # a pool of one address is meant to be full
+        ref = kubectl.own_ref(decisions.snapshot, POOL_KIND, name)
+        if versions := pool.excluded_versions:
+            yield of_pools.NOTHING_TO_ASSIGN(pool=name, version=versions[0], ref=ref)
+        elif fill >= NEARLY_FULL and size > 1:  # a pool of one address is meant to be full
             entry = of_pools.POOL_FULL if fill == 1 else of_pools.POOL_NEARLY_FULL
-            ref = kubectl.own_ref(decisions.snapshot, POOL_KIND, name)
             yield entry(pool=name, usage=usage_of(decisions, name), ref=ref)
 
 

@@ -35,6 +35,8 @@ class _Node:
 
     def __init__(self, decisions: Decisions, name: NodeName, facts: NodeFacts) -> None:
         view = decisions.view
+        self._decisions = decisions
+        self._name = name
         self._facts = facts
         self._addresses = decisions.snapshot.node_addresses.get(name, ())
         self._has_no_protocol = not (view.routed_pools or any(view.advertisements.values()))
@@ -68,6 +70,8 @@ class _Node:
 
     def rp_filter(self) -> Iterator[Finding]:
         """The default route is assumed to use the interface with the Node's address."""
+        for name, pools in self._filtered(is_certain=True).items():
+            yield of_layer2.RP_FILTER_WITHOUT_ADDRESS(node=self._facts.node, pool=pools, name=name)
         if not any(map(self._is_main, self._facts.interfaces)):
             return
         for one, pools in self._used():
@@ -78,6 +82,40 @@ class _Node:
                 yield of_layer2.STRICT_RP_FILTER_TO_ROUTER(
                     node=self._facts.node, peer=peer, name=one.name
                 )
+
+    def possible_rp_filter(self) -> Iterator[Finding]:
+        """Yield the interfaces without an IPv4 address on which requests may or may not be lost."""
+        node, filtering = self._name, self._facts.filtering_interfaces
+        for name, pools in self._filtered(is_certain=False).items():
+            yield of_layer2.MAYBE_RP_FILTER_WITHOUT_ADDRESS(node=node, pool=pools, name=name)
+        is_known = node in self._decisions.snapshot.nodes
+        for peer in self._decisions.bgp(node).peers if filtering and is_known else ():
+            if peer.interface in filtering:
+                yield of_layer2.RP_FILTER_WITHOUT_ADDRESS_TO_ROUTER(
+                    node=node, peer=peer.name, name=peer.interface
+                )
+
+    def _filtered(self, *, is_certain: bool) -> dict[str, set[str]]:
+        """Return by filtering interface the IPv4 pools that it serves and no subnet accounts for.
+
+        It `is_certain` that requests arrive there if the advertisement admits no other interface.
+        """
+        filtering = self._facts.filtering_interfaces
+        found: dict[str, set[str]] = {}
+        for pool, advertisement in self._served if filtering else ():
+            named = advertisement.interfaces
+            others = [
+                interface
+                for interface in self._facts.interfaces
+                if interface.name not in filtering and (not named or interface.name in named)
+            ]
+            subnets = _networks(text for interface in others for text in interface.subnets)
+            ipv4 = [prefix for prefix in pool.prefixes if prefix.version == 4]
+            if ipv4 and not _overlap(ipv4, subnets) and is_certain == bool(named and not others):
+                for name in filtering:
+                    if not named or name in named:
+                        found.setdefault(name, set()).add(pool.name)
+        return found
 
     def forwarding(self) -> Iterator[Finding]:
         node = self._facts.node
@@ -167,7 +205,7 @@ def _node_addresses(decisions: Decisions) -> Iterator[Finding]:
 
 
 def _advertisements(decisions: Decisions) -> Iterator[Finding]:
-    for name in decisions.view.pools.pools:
+    for name in () if decisions.only_assigns else decisions.view.pools.pools:
         if not is_advertised(decisions, name):
             found = unadvertised(decisions, name)
             if found.code == of_pools.NO_ADVERTISEMENT.code:  # the others have their own check
@@ -189,6 +227,10 @@ def _gossip_settings(decisions: Decisions) -> Iterator[Finding]:
     )
 
 
+def _echo(decisions: Decisions) -> Iterator[Finding | None]:
+    yield segment.dropped_echo(decisions, decisions.snapshot.nodes)
+
+
 def _networks(texts: Iterable[str]) -> list[IPNetwork]:
     found = []
     for text in texts:
@@ -203,6 +245,9 @@ def _overlap(some: Iterable[IPNetwork], others: list[IPNetwork]) -> bool:
     )
 
 
+POSSIBLE_RP_FILTER: Final = _of_each_node("possible rp_filter", _Node.possible_rp_filter)
+"""Only `explain` shows it: most nodes with a spare card have no fault."""
+
 NETWORK: Final = (
     Check("advertisements", _advertisements, _RULES, needs_installation=True),
     Check("node addresses", _node_addresses, (POOL_KIND, "Node"), needs_installation=True),
@@ -213,4 +258,5 @@ NETWORK: Final = (
     _of_each_node("rp_filter", _Node.rp_filter),
     _of_each_node("forwarding", _Node.forwarding),
     Check("gossip settings", _gossip_settings, needs_facts=True),
+    Check("ICMP echo", _echo, ("Node",), needs_facts=True),
 )

@@ -25,14 +25,14 @@ from ferrolb.model import (
     JsonObject,
 )
 
-_LIKE_OURS: Final = re.compile(r"meta?l+[-_.]?l?b|ferrolb", re.IGNORECASE)
+LIKE_OUR_ANNOTATIONS: Final = re.compile(r"meta?l+[-_.]?l?b|ferrolb", re.IGNORECASE)
 """Matches the names of our annotations, also with the usual misspellings of the prefix."""
 
 FENCE: Final = "ferrolb.io/fence"
 """A new leader writes this annotation only to change the resourceVersion of a Service."""
 
 _MAX_UNKNOWN: Final = 5
-"""Unknown annotations that are kept per Service; more do not fit into one event."""
+"""Unknown annotations that are kept per object; more do not fit into one event."""
 
 
 class Identity(msgspec.Struct, frozen=True, gc=False):
@@ -171,6 +171,13 @@ class ServiceObject(msgspec.Struct, frozen=True, gc=False):
         return self.status.loadBalancer.ingress or ()
 
     @property
+    def requested_addresses(self) -> str:
+        """The text of the first field or annotation that requests addresses; "" if none does."""
+        marks = self.metadata.annotations or ServiceAnnotations()
+        listed = marks.load_balancer_ips or marks.load_balancer_ips_legacy or marks.addresses
+        return listed or ("" if self.spec is None else self.spec.loadBalancerIP)
+
+    @property
     def conditions(self) -> tuple[ServiceCondition, ...]:
         """The conditions of all programs."""
         return () if self.status is None else self.status.conditions or ()
@@ -185,6 +192,8 @@ class NamespaceObject(msgspec.Struct, frozen=True, gc=False):
     """One Namespace: its name and labels are what pools select by."""
 
     metadata: ObjectMeta = ObjectMeta()
+    unknown_annotations: tuple[str, ...] = ()
+    """Not a field of the API: names that look like ours; none is read on a Namespace."""
 
 
 class RawObject(msgspec.Struct, frozen=True, gc=False):
@@ -199,18 +208,26 @@ class _MetaOnly(msgspec.Struct, frozen=True, gc=False):
 
 
 class _AllAnnotations(msgspec.Struct, frozen=True, gc=False):
-    annotations: dict[str, msgspec.Raw] = {}
+    annotations: dict[str, msgspec.Raw] | None = None
 
 
 class _AnnotationsOnly(msgspec.Struct, frozen=True, gc=False):
-    metadata: _AllAnnotations
+    metadata: _AllAnnotations = _AllAnnotations()
 
 
 _annotations_decoder = msgspec.json.Decoder(_AnnotationsOnly)
 _service_decoder = msgspec.json.Decoder(ServiceObject)
-_namespace_decoder = msgspec.json.Decoder(NamespaceObject)
 _meta_decoder = msgspec.json.Decoder(_MetaOnly)
 _content_decoder = msgspec.json.Decoder(dict[str, Any])
+
+
+def unknown_annotations(data: bytes | msgspec.Raw, known: tuple[str, ...] = ()) -> tuple[str, ...]:
+    """Return the first names of an object's annotations that look like ours and are not known."""
+    names = _annotations_decoder.decode(data).metadata.annotations or ()
+    unknown = sorted(
+        name for name in names if name not in known and LIKE_OUR_ANNOTATIONS.search(name)
+    )
+    return tuple(unknown[:_MAX_UNKNOWN])
 
 
 def decode_service(data: bytes | msgspec.Raw) -> ServiceObject:
@@ -222,14 +239,10 @@ def decode_service(data: bytes | msgspec.Raw) -> ServiceObject:
     service = _service_decoder.decode(data)
     if service.metadata.annotations is None:
         return service
-    unknown = sorted(
-        name
-        for name in _annotations_decoder.decode(data).metadata.annotations
-        if name not in ServiceAnnotations.__struct_encode_fields__ and _LIKE_OURS.search(name)
-    )[:_MAX_UNKNOWN]
+    unknown = unknown_annotations(data, ServiceAnnotations.__struct_encode_fields__)
     if not unknown:
         return service
-    metadata = msgspec.structs.replace(service.metadata, unknown_annotations=tuple(unknown))
+    metadata = msgspec.structs.replace(service.metadata, unknown_annotations=unknown)
     return msgspec.structs.replace(service, metadata=metadata)
 
 
@@ -239,7 +252,7 @@ def decode_namespace(data: bytes | msgspec.Raw) -> NamespaceObject:
     Raises:
         msgspec.DecodeError: not JSON, or a field has a type that the API does not allow.
     """
-    return _namespace_decoder.decode(data)
+    return NamespaceObject(_meta_decoder.decode(data).metadata, unknown_annotations(data))
 
 
 def decode_raw(data: bytes | msgspec.Raw) -> RawObject:

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 NODE_LABEL: Final = "metallb.io/node"
 SERVICE_LABEL: Final = "metallb.io/service-name"
 NAMESPACE_LABEL: Final = "metallb.io/service-namespace"
+CONTESTED_ANNOTATION: Final = "ferrolb.io/contested"
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +52,8 @@ class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
     namespace: str
     addresses: str = ""
     """An annotation, only if the Service has several parts: the node's addresses, with commas."""
+    is_contested: bool = False
+    """An annotation: another node's object has come back while this node announces."""
 
     @property
     def key(self) -> ServiceKey:
@@ -125,6 +128,7 @@ class _WireLabels(msgspec.Struct, frozen=True, gc=False):
 
 class _WireAnnotations(msgspec.Struct, frozen=True, gc=False):
     addresses: str = msgspec.field(default="", name=ADDRESSES_ANNOTATION)
+    contested: str = msgspec.field(default="", name=CONTESTED_ANNOTATION)
 
 
 class _WireOwner(msgspec.Struct, frozen=True, gc=False):
@@ -213,9 +217,13 @@ def _service(status: _WireStatus, labels: ServiceStatusLabels | None) -> str:
 
 
 def _labels(meta: _WireMeta) -> ServiceStatusLabels | None:
-    wire, addresses = meta.labels, meta.annotations.addresses if meta.annotations else ""
+    wire, annotations = meta.labels, meta.annotations or _WireAnnotations()
     if wire is None or wire.node is None or wire.service is None or wire.namespace is None:
         return None
     return ServiceStatusLabels(
-        sys.intern(wire.node), wire.service, sys.intern(wire.namespace), addresses
+        sys.intern(wire.node),
+        wire.service,
+        sys.intern(wire.namespace),
+        annotations.addresses,
+        is_contested=annotations.contested == "true",
     )

@@ -26,7 +26,7 @@ from ferrolb.model import (
     is_maintenance,
     parse_address,
 )
-from ferrolb.platform.kube.decoding.objects import Identity
+from ferrolb.platform.kube.decoding.objects import Identity, unknown_annotations
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -95,6 +95,8 @@ class NodeObject(msgspec.Struct, frozen=True, gc=False):
     addresses: tuple[str, ...] = ()
     """`status.addresses` as written, without host names."""
     is_cordoned: bool = False
+    unknown_annotations: tuple[str, ...] = ()
+    """Names that look like ours and are not read on a Node."""
 
 
 _node_decoder: Final = msgspec.json.Decoder(_NodeWire)
@@ -116,6 +118,7 @@ def decode_node(data: bytes | msgspec.Raw) -> NodeObject:
         is_ready=stated.get("Ready", "True") == "True",
         addresses=tuple(one.address for one in status.addresses or () if one.type in _IP_TYPES),
         is_cordoned=bool(wire.spec and wire.spec.unschedulable),
+        unknown_annotations=unknown_annotations(data, _NodeAnnotations.__struct_encode_fields__),
     )
 
 
@@ -135,6 +138,9 @@ def node_from(
 
 # EndpointSlices
 
+_SAMPLES: Final = 4
+"""Addresses that are kept of a slice, however many it has."""
+
 
 class _SliceLabels(msgspec.Struct, frozen=True, gc=False):
     service: str | None = msgspec.field(default=None, name="kubernetes.io/service-name")
@@ -153,6 +159,7 @@ class _EndpointConditions(msgspec.Struct, frozen=True, gc=False):
 class _Endpoint(msgspec.Struct, frozen=True, gc=False):
     nodeName: str | None = None
     conditions: _EndpointConditions | None = None
+    addresses: tuple[str, ...] | None = None
 
 
 class _SliceWire(msgspec.Struct, frozen=True, gc=False):
@@ -173,6 +180,8 @@ class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
     """Those of them whose usable endpoints are all terminating."""
     unready: tuple[str, ...] = ()
     """Those of them without a ready endpoint."""
+    samples: str = ""
+    """An endpoint's address on each of the first few `nodes`, separated by spaces."""
 
     @property
     def key(self) -> ServiceKey | None:
@@ -195,11 +204,14 @@ def decode_endpoint_slice(data: bytes | msgspec.Raw) -> EndpointSliceObject:
     nodes = {sys.intern(endpoint.nodeName) for endpoint in usable if endpoint.nodeName}
     staying = [one for one in usable if not (one.conditions and one.conditions.terminating)]
     ready = [one for one in staying if _is_ready(one.conditions)]
+    addresses = {each.nodeName: each.addresses[0] for each in usable if each.addresses}
+    ordered = tuple(sorted(nodes))
     return EndpointSliceObject(
         metadata=Identity(meta.name, sys.intern(meta.namespace), meta.resourceVersion),
         service=(labels.service or "") if labels is not None else "",
         has_usable=bool(usable),
-        nodes=tuple(sorted(nodes)),
+        nodes=ordered,
+        samples=" ".join(addresses.get(node, "") for node in ordered[:_SAMPLES]).rstrip(),
         terminating=tuple(sorted(nodes.difference(one.nodeName for one in staying))),
         unready=tuple(sorted(nodes.difference(one.nodeName for one in ready))),
     )

@@ -8,7 +8,7 @@ from ferrolb.platform.kube.decoding.speaker_objects import endpoints_from
 from ferrolb.platform.kube.watch.cache import ApiObject, key_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     from ferrolb.model import Endpoints, ServiceKey
     from ferrolb.platform.kube.decoding.speaker_objects import EndpointSliceObject
@@ -66,6 +66,11 @@ class EndpointIndex:
     def endpoints(self, key: ServiceKey) -> Endpoints:
         """Return what all slices of a Service say together."""
         return endpoints_from(self._slices.get(key))
+
+    def samples(self, key: ServiceKey) -> Iterator[tuple[str, str]]:
+        """Yield node and address of a few usable endpoints of a Service, as they are written."""
+        for found in self._slices.get(key):
+            yield from zip(found.nodes, found.samples.split(" "), strict=False)
 
     def on_change(self, change: Change[EndpointSliceObject]) -> None:
         """Follow the cache; `changed` is called where the endpoints differ from before."""

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.model import ADDRESSES_ANNOTATION
 from ferrolb.platform.kube.api.client import decode_answer
 from ferrolb.platform.kube.decoding.service_status_objects import (
+    CONTESTED_ANNOTATION,
     NAMESPACE_LABEL,
     NODE_LABEL,
     SERVICE_LABEL,
@@ -79,8 +80,8 @@ class ServiceStatusWriter:
     ) -> ServiceStatusObject | None:
         """Set the three labels and, if there is one, the only owner; None if the object is gone."""
         metadata: JsonObject = {"uid": obj.metadata.uid, **_metadata(labels, owner)}
-        if obj.labels is not None and obj.labels.addresses and not labels.addresses:
-            metadata["annotations"] = {ADDRESSES_ANNOTATION: None}
+        if obj.labels is not None and (former := _annotations(obj.labels)):
+            metadata["annotations"] = {**dict.fromkeys(former), **_annotations(labels)}
         change: JsonObject = {"metadata": metadata}
         return await self._write(self._client.patch(self._path(obj), change))
 
@@ -131,8 +132,13 @@ def _metadata(labels: ServiceStatusLabels, owner: PodOwner | None) -> JsonObject
             NAMESPACE_LABEL: labels.namespace,
         }
     }
-    if labels.addresses:
-        metadata["annotations"] = {ADDRESSES_ANNOTATION: labels.addresses}
+    if annotations := _annotations(labels):
+        metadata["annotations"] = annotations
     if owner is not None:
         metadata["ownerReferences"] = [owner.to_json()]
     return metadata
+
+
+def _annotations(labels: ServiceStatusLabels) -> JsonObject:
+    found: JsonObject = {ADDRESSES_ANNOTATION: labels.addresses} if labels.addresses else {}
+    return {**found, CONTESTED_ANNOTATION: "true"} if labels.is_contested else found

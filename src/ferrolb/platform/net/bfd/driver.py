@@ -146,9 +146,12 @@ class Driver:
         """Return the current state."""
         is_multihop = self._is_multihop
         status = status_of(self._session, self._packets, is_multihop=is_multihop, error=self._error)
-        failed_after = self._session.failed_after
         return BfdReport(
-            path=self.path, status=status, failed_after=failed_after, fault=self._fault
+            path=self.path,
+            status=status,
+            failed_after=self._session.failed_after,
+            peer_lost_echo_at=self._session.peer_lost_echo_at,
+            fault=self._fault,
         )
 
     def _open(self, route: Route) -> None:

@@ -87,5 +87,7 @@ class BfdReport(msgspec.Struct, frozen=True, kw_only=True):
     status: BfdStatus
     failed_after: float | None = None
     """Monotonic time at which the peer was last heard before the latest failure."""
+    peer_lost_echo_at: float | None = None
+    """Monotonic time at which the peer last ended the session for lack of its echo packets."""
     fault: str = ""
     """Why the session cannot run on this node."""

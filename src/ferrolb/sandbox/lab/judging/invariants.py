@@ -56,9 +56,9 @@ class Bounds:
     """How long an owner may go on after the next one has spoken: it has to hear of it."""
 
     @classmethod
-    def of(cls, nodes: int) -> Bounds:
-        """Return the bounds for a lab of so many nodes."""
-        return cls(failover_s=10.0 if nodes <= 3 else 30.0)
+    def of(cls, nodes: int, failover_time_s: float | None = None) -> Bounds:
+        """Return the bounds for a lab of so many nodes, with this `--failover-time`."""
+        return cls(failover_s=(10.0 if nodes <= 3 else 30.0) + (failover_time_s or 0.0))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

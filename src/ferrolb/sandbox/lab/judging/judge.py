@@ -36,7 +36,9 @@ class Judge:
         """Judge from now on; `expect` has each address asked for once in `interval_s`."""
         self._lab = lab
         self._interval_s = interval_s
-        self._nodes = frozenset(NodeName(node.name) for node in lab.status().nodes)
+        status = lab.status()
+        self._failover_time_s = status.failover_time_s
+        self._nodes = frozenset(NodeName(node.name) for node in status.nodes)
         self.witness = Witness(lab.folder)
         self.start = time.monotonic()
         self._eligible: dict[IPAddress, list[Eligibility]] = {}
@@ -136,7 +138,7 @@ class Judge:
 
     @property
     def _bounds(self) -> Bounds:
-        return Bounds.of(len(self._nodes))
+        return Bounds.of(len(self._nodes), self._failover_time_s)
 
     def _evidence(self) -> Evidence:
         spans = self.witness.timeline(self.start)

@@ -1,7 +1,7 @@
 """A client that holds TCP connections to a lab's Pods open, and counts those that break.
 
-As a script with the arguments ADDRESS and COUNT, it runs in the client's namespace until its input
-ends. Each connection repeats a request. One more is a download: it has so many requests
+As a script with the arguments ADDRESS, COUNT and SECONDS, it runs in the client's namespace until
+its input ends. Each connection repeats a request. One more is a download: it has so many requests
 outstanding that its answers flow all the time.
 """
 
@@ -49,13 +49,17 @@ class Held:
 
 
 @contextlib.contextmanager
-def holding(lab: Lab, ip: IPAddress | str, count: int, *, host: str = "client") -> Iterator[Held]:
+def holding(
+    lab: Lab, ip: IPAddress | str, count: int, *, host: str = "client", answer_s: float = ANSWER_S
+) -> Iterator[Held]:
     """Hold connections to port 80 of an address while the block runs.
 
     Raises:
         LabError: they cannot be opened.
     """
-    argv = lab.enter_argv(host, [sys.executable, "-P", __file__, str(ip), str(count - 1)])
+    argv = lab.enter_argv(
+        host, [sys.executable, "-P", __file__, str(ip), str(count - 1), str(answer_s)]
+    )
     held, pipe = Held(count), subprocess.PIPE
     with subprocess.Popen(argv, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as client:
         try:
@@ -72,9 +76,9 @@ def holding(lab: Lab, ip: IPAddress | str, count: int, *, host: str = "client") 
 _Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
-async def _ask(stream: _Stream, requests: int = 1) -> None:
+async def _ask(stream: _Stream, requests: int = 1, *, answer_s: float = ANSWER_S) -> None:
     reader, writer = stream
-    async with asyncio.timeout(ANSWER_S):
+    async with asyncio.timeout(answer_s):
         writer.write(requests * _REQUEST)
         for _ in range(requests):
             await reader.readuntil(_END_OF_ANSWER)
@@ -88,7 +92,13 @@ async def _open(address: str, turn: asyncio.Semaphore) -> _Stream:
 
 
 async def _talk(
-    stream: _Stream, end: asyncio.Future[str], *, delay_s: float, pause_s: float, requests: int = 1
+    stream: _Stream,
+    end: asyncio.Future[str],
+    *,
+    delay_s: float,
+    pause_s: float,
+    answer_s: float,
+    requests: int = 1,
 ) -> float | None:
     """Return the longest wait; None if the connection broke. Its last request follows the end."""
     longest, is_last = 0.0, False
@@ -96,7 +106,7 @@ async def _talk(
     try:
         while not is_last:
             is_last, began = end.done(), time.monotonic()
-            await _ask(stream, requests)
+            await _ask(stream, requests, answer_s=answer_s)
             longest = max(longest, time.monotonic() - began)
             await asyncio.sleep(0 if is_last else pause_s)
     except (OSError, EOFError):
@@ -104,7 +114,7 @@ async def _talk(
     return longest
 
 
-async def _main(address: str, count: int) -> None:
+async def _main(address: str, count: int, answer_s: float) -> None:
     turn = asyncio.Semaphore(_OPENED_AT_ONCE)
     download, *others = await asyncio.gather(*(_open(address, turn) for _ in range(count + 1)))
     sys.stdout.write("open\n")
@@ -112,9 +122,9 @@ async def _main(address: str, count: int) -> None:
     end = asyncio.get_running_loop().run_in_executor(None, sys.stdin.read)
     pause_s = max(MIN_PAUSE_S, count / MAX_RATE)
     waits = await asyncio.gather(
-        _talk(download, end, delay_s=0, pause_s=0.01, requests=_DOWNLOAD_WINDOW),
+        _talk(download, end, delay_s=0, pause_s=0.01, answer_s=answer_s, requests=_DOWNLOAD_WINDOW),
         *(
-            _talk(one, end, delay_s=pause_s * number / count, pause_s=pause_s)
+            _talk(one, end, delay_s=pause_s * number / count, pause_s=pause_s, answer_s=answer_s)
             for number, one in enumerate(others)
         ),
     )
@@ -124,4 +134,4 @@ async def _main(address: str, count: int) -> None:
 
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, 2 * resource.getrlimit(resource.RLIMIT_NOFILE)[1:])
-    asyncio.run(_main(sys.argv[1], int(sys.argv[2])))
+    asyncio.run(_main(sys.argv[1], int(sys.argv[2]), float(sys.argv[3])))

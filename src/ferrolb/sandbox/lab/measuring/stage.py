@@ -221,7 +221,7 @@ class Stage:
         Raises:
             LabError: the witness has missed frames, so that nothing can be said.
         """
-        bounds = bounds or Bounds.of(len(self.status.nodes))
+        bounds = bounds or Bounds.of(len(self.status.nodes), self.status.failover_time_s)
         self.stir()
         end = time.monotonic() + bounds.failover_s + _JUDGED_S
         while time.monotonic() < end:

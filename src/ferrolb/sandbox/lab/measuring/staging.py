@@ -68,7 +68,7 @@ def _change(kubeconfig: Path, rate: float, seconds: float) -> None:
         start = time.monotonic()
         while time.monotonic() < start + seconds:
             changes += 1
-            patch = {"metadata": {"annotations": {"ferrolb.io/change": str(changes)}}}
+            patch = {"metadata": {"annotations": {"example.org/change": str(changes)}}}
             connection.request("PATCH", path, json.dumps(patch), headers)
             answer = connection.getresponse()
             body = answer.read()

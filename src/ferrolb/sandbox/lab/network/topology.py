@@ -95,6 +95,8 @@ class Topology:
     service_networks: tuple[IPNetwork, ...]
     has_real_pods: bool = False
     """Pods have interfaces of their own; else their addresses are their node's."""
+    has_overlay: bool = False
+    """The routes to other nodes' Pods are those of `overlay`."""
     client: Host = Host(name=CLIENT, number=_CLIENT_NUMBER)
     router: Host = Host(name=ROUTER, number=_ROUTER_NUMBER)
     rogue: Host = Host(name=ROGUE, number=_ROGUE_NUMBER)
@@ -119,7 +121,11 @@ class Topology:
 
 
 def plan(
-    nodes: int, service_networks: Sequence[IPNetwork], *, has_real_pods: bool = False
+    nodes: int,
+    service_networks: Sequence[IPNetwork],
+    *,
+    has_real_pods: bool = False,
+    has_overlay: bool = False,
 ) -> Topology:
     """Return the topology of a lab with `nodes` nodes, n1 to nN."""
     return Topology(
@@ -129,6 +135,7 @@ def plan(
         ),
         service_networks=tuple(service_networks),
         has_real_pods=has_real_pods,
+        has_overlay=has_overlay,
     )
 
 
@@ -212,7 +219,7 @@ def _routes(topology: Topology, host: Host) -> Iterator[str]:
             # every address of the prefix is the node's own: a pod needs no command
             yield f"route add local {ipv4} dev lo"
             yield f"route add local {ipv6} dev lo"
-        else:
+        elif not topology.has_overlay:
             yield f"route add {ipv4} via {node.ipv4}"
             yield f"route add {ipv6} via {node.ipv6}"
 

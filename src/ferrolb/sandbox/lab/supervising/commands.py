@@ -82,6 +82,7 @@ class Commands:
             f"--ml-secret-key-path={self._folder / SECRET_FOLDER}",
             f"--log-level={self._options.log_level}",
             *(["--keep-connections"] if self._options.keeps_connections else []),
+            *([f"--failover-time={time_s}s"] if (time_s := self._options.failover_time_s) else []),
             *self._options.speaker_arguments,
         ]
         command = [*self._options.speaker_command] or ferrolb_argv("speaker")

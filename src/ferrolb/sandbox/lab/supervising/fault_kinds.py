@@ -30,6 +30,8 @@ class Where(Enum):
     """The way to the API server; the target is a node or `all`."""
     ADDRESS = auto()
     """An address on a host's interface; the target is a host."""
+    OVERLAY = auto()
+    """The VXLAN device of a node."""
     POWER = auto()
     """All that runs on a real node, and its cable."""
 
@@ -70,6 +72,11 @@ FAULT_KINDS: Final[dict[str, FaultKind]] = {
             where=Where.ADDRESS,
             says="let the host's kernel answer for an address",
             value="ADDRESS",
+        ),
+        FaultKind(
+            name="no-overlay",
+            where=Where.OVERLAY,
+            says="the Pod network is missing, as after a boot",
         ),
         FaultKind(
             name="power-off", where=Where.POWER, says="a real node loses power; healed: boots"

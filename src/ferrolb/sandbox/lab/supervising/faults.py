@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.sandbox.lab.errors import RefusedError
 from ferrolb.sandbox.lab.network.namespaces import must_run, run_in
-from ferrolb.sandbox.lab.network.topology import INTERFACE, SWITCH, Host, Topology
+from ferrolb.sandbox.lab.network.overlay import join_overlay, leave_overlay
+from ferrolb.sandbox.lab.network.topology import INTERFACE, SWITCH, Host, NodeHost, Topology
 from ferrolb.sandbox.lab.status import FaultEffect
 from ferrolb.sandbox.lab.supervising.fault_kinds import (
     OPPOSITES,
@@ -121,6 +122,8 @@ class Faults:
                     await (relay.close() if fault.kind.name == "api-stop" else _freeze(relay))
             case Where.ADDRESS:
                 await self._address(fault, "add")
+            case Where.OVERLAY:
+                await leave_overlay(self._overlay_node(fault.target))
             case Where.POWER:
                 node = self._node(fault.target)
                 await self._set_port(node.host, "down")
@@ -142,6 +145,8 @@ class Faults:
                     await relay.open()
             case Where.ADDRESS:
                 await self._address(fault, "delete")
+            case Where.OVERLAY:
+                await join_overlay(self._topology, self._overlay_node(fault.target))
             case Where.POWER:
                 node = self._node(fault.target)
                 if ("port-down", fault.target) not in self._active:
@@ -204,6 +209,13 @@ class Faults:
         if target not in self._nodes:
             raise RefusedError(f"no node {target!r}; there are {', '.join(self._nodes)}")
         return self._nodes[target]
+
+    def _overlay_node(self, target: str) -> NodeHost:
+        if not self._topology.has_overlay:
+            raise RefusedError("this lab has no overlay: start it with --overlay")
+        if (node := self._topology.node(target)) is None:
+            raise RefusedError(f"{target!r} is not a node")
+        return node
 
     def _program(self, target: str) -> Program:
         for name in (f"speaker-{target}", target):

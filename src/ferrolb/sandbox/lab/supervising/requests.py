@@ -77,7 +77,7 @@ class Cluster(Protocol):
 class Requests:
     """Answers what a client asks of a lab that is up."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - all but the folder by keyword
         self,
         folder: Path,
         *,
@@ -86,6 +86,7 @@ class Requests:
         faults: Faults,
         cluster: Cluster,
         server: str,
+        failover_time_s: float | None = None,
     ) -> None:
         self._folder = folder
         self._topology = topology
@@ -93,6 +94,7 @@ class Requests:
         self._faults = faults
         self._cluster = cluster
         self._server = server
+        self._failover_time_s = failover_time_s
         self._began = time.monotonic()
 
     def commands(self) -> Mapping[str, Command]:
@@ -122,6 +124,7 @@ class Requests:
                 nodes=tuple(self._node(node) for node in self._topology.nodes),
                 programs=tuple(program.status() for program in self._programs.values()),
                 faults=self._faults.active(),
+                failover_time_s=self._failover_time_s,
             )
         )
 

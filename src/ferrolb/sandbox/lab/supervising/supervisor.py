@@ -17,6 +17,7 @@ from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.folders import KUBECONFIG_NAME, NODE_KUBECONFIG
 from ferrolb.sandbox.lab.judging.witness import WITNESS_SOCKET, witness_argv
 from ferrolb.sandbox.lab.network.namespaces import build_network, keep_private, run
+from ferrolb.sandbox.lab.network.overlay import join_overlay
 from ferrolb.sandbox.lab.network.relay import ApiRelay
 from ferrolb.sandbox.lab.network.topology import CLIENT, SWITCH, plan
 from ferrolb.sandbox.lab.nodes.cluster import RealCluster
@@ -81,7 +82,12 @@ class _Supervisor:
         self._folder = folder
         self._commands = Commands(options, folder)
         is_real = options.kubelet is KubeletKind.REAL
-        self._topology = plan(options.nodes, options.service_networks, has_real_pods=is_real)
+        self._topology = plan(
+            options.nodes,
+            options.service_networks,
+            has_real_pods=is_real,
+            has_overlay=options.has_overlay,
+        )
         self._real: RealCluster | None = None
         if is_real:
             self._real = RealCluster(options, self._topology, folder, self._commands)
@@ -125,6 +131,8 @@ class _Supervisor:
                 await self._add(SERVERS[self._options.api], argv, environment=environment)
             # while the server starts
             await asyncio.to_thread(build_network, self._topology)
+            for node in self._topology.nodes if self._topology.has_overlay else ():
+                await join_overlay(self._topology, node)
             nodes = len(self._topology.nodes)
             # in a namespace of the lab's, so that it may go from there to the others and back
             await self._add("witness", witness_argv(self._folder, self._topology), SWITCH)
@@ -248,6 +256,7 @@ class _Supervisor:
             faults=faults,
             cluster=cluster,
             server=access.server,
+            failover_time_s=self._options.failover_time_s,
         )
         self._control.register(requests.commands())
 

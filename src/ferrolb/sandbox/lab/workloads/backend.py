@@ -22,7 +22,7 @@ _IPV6_FREEBIND: Final = 78
 
 _MAX_HEAD_BYTES: Final = 16 * 1024
 """Of a request; curl's is a hundred."""
-_REQUEST_S: Final = 10.0
+_REQUEST_S: Final = 60.0
 _RECEIVE_BUFFER_BYTES: Final = 4 << 20
 """Some 10,000 requests, which wait there while the supervisor is busy or gets no CPU. The kernel
 grants at most `net.core.rmem_max`."""

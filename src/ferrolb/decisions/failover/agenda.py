@@ -1,0 +1,44 @@
+"""What events have left to do, until the machine's caller takes it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ferrolb.decisions.failover.actions import Decide
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ferrolb.decisions.failover.actions import Action
+    from ferrolb.model import ServiceKey
+
+
+class Agenda:
+    """Collects actions, and joins repeated requests for a decision. It is true unless empty."""
+
+    def __init__(self) -> None:
+        self._actions: list[Action] = []
+        self._undecided: dict[ServiceKey, None] = {}
+        self.must_decide_all = False
+        self.must_review = True
+        """Whether the speaker's own facts, or the nodes that it watches, may be out of date."""
+
+    def __bool__(self) -> bool:
+        return bool(self._actions or self._undecided or self.must_decide_all or self.must_review)
+
+    def add(self, *actions: Action) -> None:
+        """Ask the caller for these actions."""
+        self._actions += actions
+
+    def decide_again(self, keys: Iterable[ServiceKey]) -> None:
+        """Ask for new decisions about these parts."""
+        self._undecided |= dict.fromkeys(keys)
+
+    def take(self) -> list[Action]:
+        """Return the actions in their order, and forget them."""
+        if self._undecided:
+            self.add(Decide(tuple(self._undecided)))
+        if self.must_decide_all:
+            self.add(Decide(None))
+        actions, self._actions, self._undecided, self.must_decide_all = self._actions, [], {}, False
+        return actions

@@ -1,0 +1,141 @@
+"""What one speaker knows about the other nodes: its elections among them, and its duties."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.announce import judge
+from ferrolb.model import InterfaceRule
+from ferrolb.protocols.records import answering_ports
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+
+    from ferrolb.decisions.announce import Judgement, View
+    from ferrolb.decisions.failover.parts import Pass
+    from ferrolb.decisions.failover.speakers import Speakers
+    from ferrolb.model import IPAddress, IPNetwork, MacAddress, NodeName
+    from ferrolb.protocols.records import Facts, Port
+
+NEIGHBOURS: Final = 2
+"""So many speakers watch each owner, and so many stand in for it on each segment."""
+
+MAX_VIEWS: Final = 64
+"""Derived views that are kept; one is needed for each absent owner."""
+
+
+class Cluster:
+    """Answers from the members and their facts, cached until `on_changed`."""
+
+    def __init__(
+        self,
+        node: NodeName,
+        speakers: Speakers,
+        facts: Mapping[NodeName, Facts],
+        *,
+        node_at: Callable[[MacAddress], NodeName | None],
+    ) -> None:
+        """`node_at` is asked for MAC addresses that no facts name."""
+        self._node = node
+        self._speakers = speakers
+        self._facts = facts
+        self._look_up = node_at
+        self._view: View | None = None
+        self._views: dict[object, View] = {}
+        self._by_mac: dict[MacAddress, NodeName] | None = None
+        self._stands_in: dict[tuple[NodeName, str], int] = {}
+
+    def on_changed(self) -> None:
+        """The members or their facts have changed."""
+        self._views, self._by_mac, self._stands_in = {}, None, {}
+
+    def on_macs_changed(self) -> None:
+        """Only the MAC addresses in some facts may have changed."""
+        self._by_mac = None
+
+    def elect(
+        self, run: Pass, *, owner: NodeName | None = None, without: Collection[NodeName] = ()
+    ) -> Judgement:
+        """Hold the election among the members that are not suspected.
+
+        An `owner` takes part even if its speaker is absent. While its grace lasts, it does not
+        count as starting: its node has been serving all along.
+        """
+        speakers = self._speakers
+        if run.view is not self._view or len(self._views) > MAX_VIEWS:
+            self._view, self._views = run.view, {}
+        if owner in speakers.running and not self._is_returning(owner):
+            owner = None
+        is_kept = owner is not None and run.now < speakers.grace_end(owner, now=run.now)
+        key = (owner, is_kept, frozenset(without))
+        if key not in self._views:
+            waiting = speakers.present - speakers.running
+            waiting = waiting.union(filter(self._is_returning, speakers.running))
+            present = speakers.present.intersection(run.view.members or ())
+            self._views[key] = replace(
+                run.view,
+                members=present.difference(without).union([owner] if owner else []),
+                fitness=replace(
+                    run.view.fitness,
+                    starting=waiting - {owner} if is_kept else waiting,
+                    knows_failback=True,
+                ),
+            )
+        return judge(run.service, run.endpoints, self._views[key], now=run.now)
+
+    def node_at(self, mac: MacAddress) -> NodeName | None:
+        """Return the node that has a MAC address, if that is known."""
+        if self._by_mac is None:
+            every = self._facts.items()
+            self._by_mac = {known: name for name, facts in every for known in facts.macs}
+            self._by_mac |= {port.mac: name for name, facts in every for port in facts.ports}
+        return self._by_mac.get(mac) or self._look_up(mac)
+
+    def shared_segments(
+        self, ports: Sequence[Port], node: NodeName, rule: InterfaceRule, ip: IPAddress
+    ) -> Iterator[tuple[Port, Port]]:
+        """Yield the interfaces through which a node answers, each after one of these beside it."""
+        others, usable = self._ports(node), answering_ports(ports, InterfaceRule(), ip)
+        for other in answering_ports(others, rule, ip):
+            there = _segments(other, others)
+            yield from ((own, other) for own in usable if there & _segments(own, ports))
+
+    def neighbour(self, port: Port) -> IPAddress | None:
+        """Return the address of a running speaker's node on the segment of an interface."""
+        names = sorted(self._speakers.running - {self._node})
+        others = (other for name in names for other in self._ports(name))
+        found = (other.address_beside(own.ip) for other in others for own in port.addresses)
+        local = {own.ip for own in port.addresses}  # each node may have the same local bridge
+        return next((ip for ip in found if ip is not None and ip not in local), None)
+
+    def watches(self, owner: NodeName) -> bool:
+        """Return whether this speaker is one of the watchers of a node."""
+        return len([*islice(self._speakers.after(owner), NEIGHBOURS)]) < NEIGHBOURS
+
+    def stand_ins_before(self, owner: NodeName, port: Port) -> int:
+        """Return how many speakers come before this one as a node's stand-ins on a segment."""
+        if (owner, port.name) not in self._stands_in:
+            before = (
+                name
+                for name in self._speakers.after(owner)
+                if any(port.segments & other.segments for other in self._ports(name))
+            )
+            self._stands_in[owner, port.name] = len([*islice(before, NEIGHBOURS)])
+        return self._stands_in[owner, port.name]
+
+    def _ports(self, node: NodeName) -> Sequence[Port]:
+        return self._facts[node].ports if node in self._facts else ()
+
+    def _is_returning(self, node: NodeName | None) -> bool:
+        return node is not None and node in self._facts and self._facts[node].is_returning
+
+
+def _segments(port: Port, ports: Sequence[Port]) -> frozenset[IPNetwork | str]:
+    """Return the subnets of a port and its twins, or else their names."""
+    if not port.group:
+        return port.segments
+    twins = [twin for twin in ports if twin.group == port.group]
+    known = [twin for twin in twins if twin.addresses] or twins
+    return port.segments.union(*(twin.segments for twin in known))

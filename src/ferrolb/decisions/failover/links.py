@@ -1,0 +1,145 @@
+"""This node's own interfaces, and the hosts that can show that they are connected.
+
+A carrier proves little: with spanning tree or LACP, the switch forwards only many seconds later.
+And other nodes may have taken the addresses meanwhile. So an interface that has lost its carrier is
+*muted* until it is connected again and this speaker has caught up with the records.
+Interfaces that are stacked on each other are connected, and muted, together.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.failover.needs import Question
+from ferrolb.model import is_virtual_router
+from ferrolb.protocols.records import answering_ports
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping
+
+    from ferrolb.model import InterfaceRule, IPAddress, MacAddress
+    from ferrolb.protocols.records import Port
+
+RETURN_S: Final = 60.0
+"""An interface whose carrier has returned counts as connected after so long, even if no host has
+answered. Classic spanning tree takes up to 50 s."""
+
+CATCH_UP_S: Final = 2.0
+"""How long a connected interface waits for the records. The other speakers may be gone."""
+
+MAX_LOST: Final = 64
+"""Interfaces that are remembered as lost; those of Pods never return."""
+
+
+class Links:
+    """The working interfaces by name. `now` is monotonic seconds."""
+
+    def __init__(self) -> None:
+        self.ports: dict[str, Port] = {}
+        self.gateways: Mapping[str, IPAddress] = {}
+        self._clients: dict[str, IPAddress] = {}  # the last that has asked through each
+        self._lost: dict[str, MacAddress] = {}
+        self._heard: set[str] = set()  # returned ones through which a client has asked
+        self._returned_at: dict[str, float] = {}
+        self._muted_until: dict[str, float] = {}
+
+    def set_ports(
+        self, ports: Iterable[Port], gateways: Mapping[str, IPAddress], *, now: float
+    ) -> None:
+        """Take the interfaces that have a carrier, and the gateway of those that have one."""
+        connected = self.ports.keys() - self.muted
+        before, self.ports = self.published(), {port.name: port for port in ports}
+        self.gateways = gateways
+        for name in self._lost.keys() & self.ports:
+            if self._lost[name] != self.ports[name].mac:  # a new one, which may lead elsewhere
+                self._clients.pop(name, None)
+            if not any(twin.name in connected for twin in self._twins(name)):
+                self._returned_at[name] = now
+        lost = self._lost | {port.name: port.mac for port in before}
+        self._lost = dict(
+            [entry for entry in lost.items() if entry[0] not in self.ports][-MAX_LOST:]
+        )
+        self._returned_at = {
+            n: at for n, at in sorted(self._returned_at.items()) if n in self.ports
+        }
+        self._clients = {n: ip for n, ip in self._clients.items() if n in self.ports or n in lost}
+
+    def on_client(self, interface: str, ip: IPAddress) -> bool:
+        """A client has asked for a Service's address; return whether that is news."""
+        is_first = interface not in self._clients
+        self._clients[interface] = ip
+        if interface in self._returned_at:
+            self._heard.add(interface)
+        return is_first or interface in self._heard
+
+    def published(self) -> tuple[Port, ...]:
+        """Return the interfaces with an address, a twin or a client. Others may lead to Pods."""
+        ports = self.ports.values()
+        return tuple(p for p in ports if p.addresses or p.group or p.name in self._clients)
+
+    def admitted(self, rule: InterfaceRule, *ips: IPAddress) -> list[Port]:
+        """Return the interfaces through which this node would answer for any of these addresses."""
+        every = (port for ip in ips for port in answering_ports(self.ports.values(), rule, ip))
+        return [*{port.name: port for port in every}.values()]
+
+    def witness(self, interface: str) -> IPAddress | None:
+        """Return a host that should answer through an interface: its gateway, or a client."""
+        return self.gateways.get(interface) or self._clients.get(interface)
+
+    def open_questions(
+        self,
+        *,
+        is_answered: Callable[[Question], bool],
+        neighbour: Callable[[Port], IPAddress | None],
+        now: float,
+    ) -> list[Question]:
+        """Return the questions of each interface that has returned and is not yet connected.
+
+        `neighbour` returns the address of another node on the segment of an interface. It is
+        asked beside a client, which may be gone.
+        """
+        questions = {}
+        for name, since in self._returned_at.items():
+            if name in self._heard or name != self._asker(name):
+                continue
+            other = None if name in self.gateways else neighbour(self.ports[name])
+            asked = [Question(name, host, since) for host in (self.witness(name), other) if host]
+            if asked and now < since + RETURN_S and not any(map(is_answered, asked)):
+                questions[name] = asked
+        self._heard.clear()
+        self._muted_until = {name: at for name, at in self._muted_until.items() if now < at}
+        self._muted_until |= dict.fromkeys(self._returned_at.keys() - questions, now + CATCH_UP_S)
+        self._returned_at = {name: self._returned_at[name] for name in questions}
+        return [question for asked in questions.values() for question in asked]
+
+    @property
+    def muted(self) -> frozenset[str]:
+        """The interfaces that are lost, not yet connected, or waiting for `on_caught_up`."""
+        waiting = (*self._returned_at, *self._muted_until)
+        twins = (twin.name for name in waiting for twin in self._twins(name))
+        return frozenset((*self._lost, *waiting, *twins))
+
+    @property
+    def is_catching_up(self) -> bool:
+        """Whether an interface waits for `on_caught_up`."""
+        return bool(self._muted_until)
+
+    def on_caught_up(self) -> None:
+        """Another speaker has sent all records that this one lacked."""
+        self._muted_until.clear()
+
+    def next_deadline(self) -> float:
+        """Return when `open_questions` gives up a question, or the wait for the records."""
+        unanswered = min(self._returned_at.values(), default=inf) + RETURN_S
+        return min((unanswered, *self._muted_until.values()))
+
+    def _twins(self, name: str) -> list[Port]:
+        """Return the working interfaces on the segment of this one, the preferred one first."""
+        group = self.ports[name].group if name in self.ports else 0
+        return [p for p in self.ports.values() if p.name == name or (group and p.group == group)]
+
+    def _asker(self, name: str) -> str | None:
+        """Return which of the twins that have returned together asks for all."""
+        twins = (twin for twin in self._twins(name) if twin.name in self._returned_at)
+        return next((twin.name for twin in twins if not is_virtual_router(twin.mac)), None)

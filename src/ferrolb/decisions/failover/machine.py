@@ -1,0 +1,516 @@
+"""Whether this node answers for a layer-2 address: first use, handover, failover and standing in.
+
+Three questions have three sources. *Who has an address* is a record that the speakers exchange
+(`protocols.records`); its node is the *owner*. *Whether a node lives*, its kernel says (`watch`).
+*Whether its speaker runs*, the gossip says (`speakers`). A frame on the segment can stop a takeover
+or reveal a foreign host, but no rule depends on hearing one: switches may hide any of them.
+
+**1. An address leaves its owner only for one of four reasons.** Only a new record moves it, and
+`rules` writes one in the place of another only if:
+
+- the owner has consented. It does so if its own view agrees, so two views cannot outbid each other;
+- the owner's kernel has been silent for the failover time;
+- the owner's speaker is absent, and its node shuts down or cannot serve any more;
+- the owner's speaker is absent, and its grace is over.
+
+In the last three cases the owner's speaker has a veto, and a witness must show that this node is
+not the one that is cut off (`takeovers`). So a pause, a restart or a fault of the gossip moves
+nothing, alone or together.
+
+**2. Speakers that reach each other announce one MAC address.** A node announces only while it has
+the record, and all copies come to the same one. A new owner sends its record to the former one
+until that acknowledges it. Whoever stops answering tells the owner, which announces again, so its
+frame is the last one. Stand-ins give the MAC address of the record, so they need no agreement.
+
+**3. An address is answered for.** A former owner answers until the new one has the record. Two
+stand-ins answer while the owner's speaker is absent, and otherwise every repeated request. A client
+that keeps asking despite them ends the grace. Two nodes watch each owner, and three its successors.
+
+Limits: without a witness, a successor announces but writes no record, and stops when the owner
+answers. Speakers that the gossip does not connect end a double announcement only if they hear each
+other on the segment. On a node that never answers an echo, a paused speaker looks like a death.
+
+While any member keeps no records, all follow the *plain rule*: the first member in the election
+announces. They still write records, which count again once that member has been gone for the grace.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import starmap
+from math import inf
+from typing import TYPE_CHECKING, Final, assert_never
+
+from ferrolb.decisions.announce import (
+    Announce,
+    Withhold,
+    WithholdReason,
+    addresses_of,
+    decide,
+    unfit_reason,
+)
+from ferrolb.decisions.election import PROTOCOL
+from ferrolb.decisions.failover.actions import (
+    Mute,
+    NodeSilent,
+    Probe,
+    Send,
+)
+from ferrolb.decisions.failover.agenda import Agenda
+from ferrolb.decisions.failover.cluster import Cluster
+from ferrolb.decisions.failover.first_use import FirstUse
+from ferrolb.decisions.failover.inbox import Inbox
+from ferrolb.decisions.failover.links import Links
+from ferrolb.decisions.failover.needs import Needs, Owner, Question, Takeover, Target
+from ferrolb.decisions.failover.parts import Part, Parts, Pass
+from ferrolb.decisions.failover.plan import Plan
+from ferrolb.decisions.failover.prober import Prober
+from ferrolb.decisions.failover.rules import Rules, rank
+from ferrolb.decisions.failover.speakers import Speakers
+from ferrolb.decisions.failover.takeovers import Takeovers
+from ferrolb.decisions.failover.watch import Health, Watch
+from ferrolb.model.deadlines import earliest
+from ferrolb.protocols.records import (
+    Facts,
+    Record,
+    Replica,
+    Silent,
+    Withdrawn,
+    fits,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping
+
+    from ferrolb.decisions.announce import View
+    from ferrolb.decisions.failover.actions import Action, Echo
+    from ferrolb.decisions.failover.needs import Need
+    from ferrolb.decisions.failover.parts import ForeignHost, StandIn
+    from ferrolb.decisions.failover.speakers import Speaker
+    from ferrolb.model import Endpoints, IPAddress, MacAddress, NodeName, Service, ServiceKey
+    from ferrolb.protocols.arp_ndp import ArpBudget
+    from ferrolb.protocols.records import Port
+
+RECORDS_S: Final = 10.0
+"""How long a starting speaker waits for the records of the members that it does not suspect."""
+
+
+class Ownership:
+    """The machine of one speaker. Events come in with the time; `take_actions` follows each."""
+
+    def __init__(  # noqa: PLR0913 - settings and sources, all by name
+        self,
+        node: NodeName,
+        *,
+        failover_s: float,
+        grace_s: float,
+        budget: ArpBudget,
+        chance: Callable[[], float],
+        node_at: Callable[[MacAddress], NodeName | None],
+        now: float,
+    ) -> None:
+        """Start without records.
+
+        Args:
+            node: this node.
+            failover_s: how long a node may be silent before its addresses move.
+            grace_s: how long a node keeps its addresses while its speaker is absent.
+            budget: shared with the announcer.
+            chance: returns a number from 0 to below 1.
+            node_at: returns the node with a MAC address that no speaker has published, if known.
+            now: monotonic seconds, as in all methods.
+        """
+        self._node = node
+        self._budget = budget
+        self._now, self._joined_at = now, inf
+        self._parts = Parts()
+        self._needs = Needs(begin=self._begin, end=self._end)
+        self._replica = Replica(node, rank=lambda one: rank(one.node, one.ip), chance=chance)
+        self._speakers = Speakers(node, grace_s=grace_s)
+        self._cluster = Cluster(node, self._speakers, self._replica.facts, node_at=node_at)
+        self._links = Links()
+        self._watch = Watch(failover_s=failover_s)
+        self._prober = Prober(budget, addresses_of=self._addresses_of)
+        self._plan = Plan()
+        self._takeovers = Takeovers(self._links, self._watch, self._prober)
+        self._agenda = Agenda()
+        self._rules = Rules(
+            node=node,
+            parts=self._parts,
+            replica=self._replica,
+            speakers=self._speakers,
+            cluster=self._cluster,
+            links=self._links,
+            watch=self._watch,
+            prober=self._prober,
+            plan=self._plan,
+            takeovers=self._takeovers,
+            first_use=FirstUse(self._parts, self._prober, node_at=self._cluster.node_at),
+            act=self._agenda.add,
+        )
+        self._inbox = Inbox(self._rules, self._needs, self._agenda)
+        # the events of the segment, which make the machine an announcer's listener
+        self.on_request, self.on_frame = self._inbox.on_request, self._inbox.on_frame
+        self.has_records = False
+        """Whether it has the other speakers' records, or has waited long enough for them."""
+        self.foreign_hosts: Final[dict[ServiceKey, Mapping[IPAddress, ForeignHost]]] = {}
+        """The hosts for whose sake this node withholds addresses."""
+        self.has_excess_facts = False
+        """Whether this node's interfaces and mark are too many bytes to be published."""
+        self._mark = b""
+        self._macs: frozenset[MacAddress] = frozenset()
+        self._peers: list[NodeName] = []  # the other members; if there are none, the last ones
+        self._owners: set[NodeName] = set()
+        self._watched: list[NodeName] = []
+        self._inherited: set[IPAddress] = set()  # what an earlier process announced here
+        self._arp_users: dict[ServiceKey, int] = {}
+        self._replica.publish(Facts(), now=now)
+
+    # What it knows
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether the plain rule is in force."""
+        return self._rules.is_plain
+
+    @property
+    def records(self) -> Mapping[IPAddress, Record]:
+        """This speaker's copy, by the first address of each election."""
+        return self._replica.records
+
+    @property
+    def facts(self) -> Mapping[NodeName, Facts]:
+        """What the speakers have published about their nodes."""
+        return self._replica.facts
+
+    @property
+    def refused(self) -> int:
+        """How many datagrams were malformed, or entries found no room."""
+        return self._replica.refused
+
+    @property
+    def has_news(self) -> bool:
+        """Whether a frame, an echo or its reply has left something for `take_actions`."""
+        return bool(self._agenda or self._prober.changed or self._watch.has_news)
+
+    def absent_owners(self) -> dict[NodeName, bool]:
+        """Return the nodes to check, each with whether its speaker is known to have ended.
+
+        If it is, look for a reason to call `on_going_down`; otherwise for one to call `on_ended`.
+        """
+        speakers = self._speakers
+        return {
+            name: speakers.has_ended(name)
+            for name in self._owners - speakers.running
+            if (name == self._node or Target(name) in self._watch)
+            and self._now < speakers.grace_end(name, now=self._now)
+        }
+
+    def nodes_without_echo(self) -> list[NodeName]:
+        """Return the watched nodes that answer only the gossip's pings."""
+        return self._watch.without_echo()
+
+    def node_at(self, mac: MacAddress) -> NodeName | None:
+        """Return the node that has a MAC address, if that is known."""
+        return self._cluster.node_at(mac)
+
+    def stand_in(self, key: ServiceKey) -> StandIn | None:
+        """Return how this node stands in for a part, by the last decision."""
+        part = self._parts.by_key.get(key)
+        return None if part is None else part.stand_in
+
+    # The decision
+
+    def decide(
+        self,
+        key: ServiceKey,
+        service: Service | None,
+        endpoints: Endpoints,
+        view: View,
+        *,
+        now: float,
+    ) -> Announce | Withhold:
+        """Return what this node does about one of the `keyed_parts` of a Service."""
+        self._now = now
+        self.foreign_hosts.pop(key, None)
+        is_fit = service is not None and unfit_reason(service, view) is None
+        part = self._follow(key, addresses_of(service) if service and is_fit else ())
+        if part is None or service is None:
+            return decide(service, endpoints, view, node=self._node, now=now)
+        if not self.has_records:
+            return Withhold(reason=WithholdReason.NOT_OWNER)
+        run, part.stand_in = Pass(part, service, endpoints, view, now), None
+        part.may_be_announced |= service.allocated_from in view.routed_pools
+        record = self.records.get(part.ip)
+        rules = self._rules
+        decision = rules.by_plain_rule(run) if self.is_plain else rules.by_record(run)
+        written = self.records.get(part.ip)
+        if written is not record:
+            self._inbox.on_record(part.ip)
+        if run.foreign_hosts:
+            self.foreign_hosts[key] = run.foreign_hosts
+        answering = decision if isinstance(decision, Announce) else None
+        has_answered = part.answering is not None or part.ip in self._inherited
+        self._inherited.discard(part.ip)
+        if has_answered and not answering and written and written.node != self._node:
+            self._replica.channel.send(written.node, (Withdrawn(part.ip),), now=now)
+        part.answering = answering
+        self._needs.set(key, run.needs)
+        is_busy = answering or any(isinstance(need, Question | Takeover) for need in run.needs)
+        self._count_arp(key, part.addresses if is_busy else ())
+        return replace(decision, recheck_at=earliest(decision.recheck_at, run.recheck_at))
+
+    def check_held(self, ip: IPAddress, *, now: float) -> None:
+        """Probe once for other hosts with an address that this node announces."""
+        for part in self._parts.having(ip):
+            if part.answering:
+                for port in self._links.admitted(part.answering.interfaces, ip):
+                    self._prober.send_once(Probe(port.name, ip, None), now=now)
+
+    def on_joined(self, *, now: float) -> None:
+        """The gossip has found the other speakers, or has given up for now."""
+        self._joined_at = min(self._joined_at, now)
+
+    def on_reported(self, ip: IPAddress, node: NodeName, *, now: float) -> None:
+        """A ServiceL2Status names a node. At the start, that stands in for a missing record."""
+        self._now = now
+        if node == self._node:
+            self._inherited.add(ip)
+        if ip not in self.records and self._replica.merge(Record(ip, 0, node), now=now):
+            self._inbox.on_record(ip)
+
+    def on_decided(self) -> None:
+        """Every Service has been decided since `has_records`; from now on it may take addresses."""
+        self._rules.has_decided = self._rules.may_acquire = True
+        self._agenda.must_decide_all |= not self.is_plain
+
+    def on_leaving(self) -> None:
+        """This speaker is about to stop, so it takes no more addresses."""
+        self._rules.may_acquire = False
+
+    def set_api(self, *, is_reachable: bool) -> None:
+        """Say whether this speaker's view of the cluster is current."""
+        self._agenda.must_decide_all |= is_reachable != self._rules.has_api
+        self._rules.has_api = is_reachable
+
+    # Events of this node and of the gossip
+
+    def set_ports(
+        self, ports: Iterable[Port], gateways: Mapping[str, IPAddress], *, now: float
+    ) -> None:
+        """Take the interfaces that can send, and the gateway of those that have one."""
+        self._links.set_ports(ports, gateways, now=now)
+        self._inbox.on_cluster_changed()
+
+    def set_macs(self, macs: frozenset[MacAddress]) -> None:
+        """Take the MAC addresses of this node, so that no speaker takes it for a foreign host."""
+        self._macs, self._agenda.must_review = macs, True
+
+    def set_mark(self, mark: bytes) -> None:
+        """Take this speaker's whole mark, to publish it with its facts."""
+        self._mark, self._agenda.must_review = mark, True
+
+    def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
+        """Take the members of the gossip, this speaker included."""
+        speakers, replica = self._speakers, self._replica
+        if members == speakers.members:
+            return
+        for name in speakers.members.keys() - members.keys() - self._owners - {self._node}:
+            replica.release(name, now=now)
+        for name in members:
+            replica.use(name)
+        speakers.on_members(members, owners=self._owners, now=now)
+        others = [name for name, one in members.items() if one.protocol >= PROTOCOL]
+        others = sorted(name for name in others if name != self._node)
+        self._peers = sorted(others, key=lambda name: name not in speakers.running) or self._peers
+        replica.on_members(others, started=speakers.running, now=now)
+        self._inbox.on_cluster_changed()
+
+    def on_ended(self, node: NodeName, *, now: float) -> None:
+        """A speaker's process has ended: it said goodbye, or its kernel has closed its sockets."""
+        self._speakers.on_ended(node, now=now)
+        self._agenda.decide_again(self._needs.users(Owner(node)))
+
+    def on_going_down(self, node: NodeName) -> None:
+        """The node of an absent speaker is shutting down, or may be about to."""
+        if self._speakers.end_grace(node):
+            self._agenda.decide_again(self._needs.users(Owner(node)))
+
+    def on_datagram(self, data: bytes, *, now: float) -> NodeName | None:
+        """Take a user message of the gossip, whatever it holds; return its sender."""
+        sender, news = self._replica.on_datagram(data, now=now)
+        if sender is not None:
+            self._speakers.on_heard(sender, now=now)
+            for entry in news:
+                self._inbox.on_entry(sender, entry, now)
+        return sender
+
+    def on_echo_reply(
+        self, node: NodeName, address: IPAddress | None, *, by_kernel: bool, now: float
+    ) -> None:
+        """A node has answered an `Echo`, or its speaker the ping that went with it."""
+        self._watch.on_reply(Target(node, address), by_kernel=by_kernel, now=now)
+        for owner in self._takeovers.on_echo_reply(now=now):
+            self._agenda.decide_again(self._needs.users(Takeover(owner)))
+
+    # Time and actions
+
+    def next_echo(self) -> float:
+        """Return when `take_echoes` has to be called at the latest."""
+        return self._watch.next_deadline()
+
+    def take_echoes(self, *, now: float) -> list[Echo]:
+        """Return the echoes that are due. At rest, that is all: see `has_news`."""
+        return self._watch.echoes_to_send(now=now)
+
+    def next_deadline(self) -> float:
+        """Return when `take_actions` has to be called at the latest."""
+        timed = (self._replica, self._speakers, self._prober, self._plan)
+        own = min(inf if self.has_records else self._records_deadline(), self._review_deadline())
+        return min(own, *(component.next_deadline() for component in timed))
+
+    def take_actions(self, *, now: float) -> list[Action]:
+        """Do what is due, and return what the caller has to do, in order. Harmless at any time."""
+        self._now = now
+        watch, prober, replica = self._watch, self._prober, self._replica
+        if not self.has_records and (replica.is_complete or now >= self._records_deadline()):
+            self.has_records = replica.is_complete = True
+            self._agenda.must_decide_all = True
+        if self._agenda.must_review or prober.changed or now >= self._review_deadline():
+            self._review(now)
+        replica.on_deadline(now=now)
+        self._agenda.add(*prober.probes_to_send(now=now))
+        if silent := [Silent(name) for name in self._watched if watch.must_report(name, now=now)]:
+            replica.tell_all(silent, now=now)
+        owners = {target.node for target in watch.changed}
+        for name in owners:
+            if name in watch.silent:
+                self._agenda.add(NodeSilent(name, watch.silent_since(name)))
+            is_doubted = watch.health(Target(name)) is not Health.ANSWERING
+            self._speakers.on_doubted(name, is_doubted=is_doubted, now=now)
+        owners.update(self._speakers.take_overdue(now=now))
+        changed: tuple[Need, ...] = (*watch.changed, *prober.changed, *map(Owner, sorted(owners)))
+        for need in changed:
+            self._agenda.decide_again(self._needs.users(need))
+        watch.changed, prober.changed = [], []
+        for ip in self._plan.take_changes(now=now):
+            self._agenda.decide_again(part.key for part in self._parts.of_record(ip))
+        self._agenda.add(*starmap(Send, replica.channel.datagrams_to_send(now=now)))
+        return self._agenda.take()
+
+    def _records_deadline(self) -> float:
+        members, present = self._speakers.members, self._speakers.present - {self._node}
+        has_old = any(speaker.protocol < PROTOCOL for speaker in members.values())
+        return self._joined_at + (RECORDS_S if present and not has_old else 0.0)
+
+    def _review_deadline(self) -> float:
+        saw_old = self._replica.facts[self._node].saw_old_speaker
+        return min(self._links.next_deadline(), self._speakers.old_until if saw_old else inf)
+
+    def _review(self, now: float) -> None:
+        """Bring the speaker's own facts and duties up to date."""
+        was_catching_up = self._links.is_catching_up
+        questions = self._links.open_questions(
+            is_answered=lambda question: self._prober[question].answer is not None,
+            neighbour=self._cluster.neighbour,
+            now=now,
+        )
+        if self._links.is_catching_up and not was_catching_up:
+            self._replica.catch_up(self._peers, now=now)
+        self._publish(is_returning=bool(questions) or self._links.is_catching_up, now=now)
+        known = self._replica.facts
+        if self._agenda.must_review:
+            members = (name for name in (self._node, *self._speakers.members) if name in known)
+            self._rules.is_plain = any(known[name].saw_old_speaker for name in members)
+            self._watched = sorted(filter(self._cluster.watches, self._owners - {self._node}))
+        self._needs.set(None, (*questions, *map(Target, self._watched)))
+        self._agenda.must_review = False
+        muted = self._links.muted if self._peers and not self.is_plain else frozenset()
+        if muted != self._rules.muted:
+            self._rules.muted = muted
+            self._agenda.add(Mute(muted))
+
+    def _publish(self, *, is_returning: bool, now: float) -> None:
+        before = self._replica.facts[self._node]
+        facts = Facts(
+            ports=self._links.published(),
+            is_returning=is_returning,
+            saw_old_speaker=now < self._speakers.old_until,
+            mark=self._mark,
+            macs=self._macs,
+        )
+        self.has_excess_facts = not fits(facts)
+        if self.has_excess_facts:
+            facts = replace(facts, ports=before.ports, mark=before.mark, macs=before.macs)
+        if facts != before:
+            self._replica.publish(facts, now=now)
+            self._cluster.on_macs_changed()
+        if facts != replace(before, mark=facts.mark, macs=facts.macs):
+            self._inbox.on_cluster_changed()
+
+    def _follow(self, key: ServiceKey, addresses: tuple[IPAddress, ...]) -> Part | None:
+        """Return the part with these addresses, which may be new."""
+        addresses = tuple(dict.fromkeys(addresses))  # a status may name one twice
+        before = self._parts.by_key.get(key)
+        if before is not None and before.addresses == addresses:
+            return before
+        # at the start, every address may be in service already
+        new = {ip for ip in addresses if self._rules.has_decided and not self._parts.having(ip)}
+        new = {ip for ip in new if ip not in self.records or ip in self.records[ip].withheld}
+        for ip in addresses:
+            new.update(ip for other in self._parts.having(ip) if ip in other.unchecked)
+        part = Part(key, addresses, unchecked=new) if addresses else None
+        if before is not None:
+            self._needs.set(key, ())
+            self._count_arp(key, ())
+            self._parts.remove(before)
+            if part is not None and part.ip == before.ip:
+                part = replace(before, addresses=addresses, unchecked=new)
+            elif not any(self._parts.of_record(before.ip)):
+                self._replica.release(before.ip, now=self._now)
+                self._plan.discard(before.ip, now=self._now)
+        if part is not None:
+            self._parts.add(part)
+            self._replica.revive(part.ip, now=self._now)
+        return part
+
+    def _count_arp(self, key: ServiceKey, addresses: Iterable[IPAddress]) -> None:
+        count = sum(ip.version == 4 for ip in addresses)
+        self._budget.addresses += count - self._arp_users.pop(key, 0)
+        if count:
+            self._arp_users[key] = count
+
+    def _addresses_of(self, question: Question) -> list[IPAddress]:
+        return [self._parts.by_key[key].ip for key in self._needs.users(question)]
+
+    def _begin(self, need: Need) -> None:
+        match need:
+            case Owner(node):
+                self._owners.add(node)
+                self._replica.use(node)
+                self._agenda.must_review = True
+            case Target():
+                self._watch.begin(need, now=self._now)
+            case Question():
+                self._prober.begin(need, now=self._now)
+            case Takeover():
+                pass  # the checks have begun with the decision
+            case _:
+                assert_never(need)
+
+    def _end(self, need: Need) -> None:
+        match need:
+            case Owner(node):
+                self._owners.remove(node)
+                self._agenda.must_review = True
+                if node != self._node and node not in self._speakers.members:
+                    self._replica.release(node, now=self._now)
+                    self._rules.claims.pop(node, None)
+            case Target():
+                self._watch.end(need)
+            case Question():
+                self._prober.end(need)
+            case Takeover(node):
+                self._takeovers.end(node)
+            case _:
+                assert_never(need)

@@ -1,0 +1,84 @@
+"""Which Services' decisions depend on what.
+
+Each decision lists all that it needs: nodes to watch, questions to the segment, an owner's state.
+Those run for as long as a decision lists them, and a change of one repeats just these decisions.
+So no rule has to stop what it has started.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, TypeAlias
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable
+
+    from ferrolb.model import IPAddress, MacAddress, NodeName, ServiceKey
+
+
+@dataclass(frozen=True, slots=True)
+class Owner:
+    """The state of a node that has an address."""
+
+    node: NodeName
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """Echoes to a node; `address` is as in `Echo`."""
+
+    node: NodeName
+    address: IPAddress | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """Probes through an interface: for an address, or to a MAC address for any that it has."""
+
+    interface: str
+    about: IPAddress | MacAddress
+    since: float | None = None
+    """With another time it is another question, so earlier probes do not count. None: a foreign
+    host is sought, with longer and longer pauses, until none answers."""
+
+
+@dataclass(frozen=True, slots=True)
+class Takeover:
+    """The checks before this node takes addresses from a node without its consent."""
+
+    node: NodeName
+
+
+Need: TypeAlias = Owner | Target | Question | Takeover
+
+
+class Needs:
+    """The needs of each Service. The key None has those of the speaker itself."""
+
+    def __init__(self, *, begin: Callable[[Need], None], end: Callable[[Need], None]) -> None:
+        """The callbacks get each need when its first user comes, and when its last one goes."""
+        self._begin = begin
+        self._end = end
+        self._by_key: dict[ServiceKey | None, Collection[Need]] = {}
+        self._users: dict[Need, dict[ServiceKey | None, None]] = {}
+
+    def set(self, key: ServiceKey | None, needs: Iterable[Need]) -> None:
+        """Replace the needs of a key."""
+        before, current = self._by_key.pop(key, ()), dict.fromkeys(needs)
+        if current:
+            self._by_key[key] = current
+        for need in current:
+            if need not in self._users:
+                self._users[need] = {}
+                self._begin(need)
+            self._users[need][key] = None
+        for need in before:
+            if need not in current:
+                del self._users[need][key]
+                if not self._users[need]:
+                    del self._users[need]
+                    self._end(need)
+
+    def users(self, need: Need) -> list[ServiceKey]:
+        """Return the Services with a need."""
+        return [key for key in self._users.get(need, ()) if key is not None]

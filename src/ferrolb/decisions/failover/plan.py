@@ -1,0 +1,181 @@
+"""Chooses nodes by what they have already: for a Service's several addresses, and for `spread`.
+
+The plan is a function of the records and the nodes that are able to serve, so all speakers come to
+the same one. If two differ for a moment, the records decide, and the next plans agree.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from math import inf
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+from ferrolb.decisions.election import digest, share_out
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ferrolb.decisions.announce import NodeVerdicts, Placing
+    from ferrolb.model import IPAddress, NodeName
+
+    _Loads: TypeAlias = defaultdict[IPAddress | str, Counter[NodeName]]
+    """Addresses on each node: of a Service by its first one, of an L2Advertisement by its name."""
+
+QUIET_S: Final = 0.005
+LONGEST_WAIT_S: Final = 0.1
+"""A plan is made once the inputs have rested, since one event changes them for many addresses."""
+
+REST_S: Final = 50e-6
+"""Between two plans, for each address: several times what a plan costs."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Placed:
+    """What the plan knows about an address."""
+
+    ip: IPAddress
+    service: IPAddress | None
+    """The first address of its Service, if it has siblings."""
+    spread: str
+    """The L2Advertisement whose addresses are spread evenly."""
+    able: tuple[NodeName, ...]
+    """The nodes that may take it, in the order of its election."""
+    owner: NodeName | None
+    """None if it has none that can keep it."""
+    is_doubted: bool = False
+    """The owner may have failed, so the address needs a successor."""
+    may_part: bool = False
+    """It may leave a working owner that has two more of its Service than another node."""
+    may_even_out: bool = False
+    """The same for two more of its L2Advertisement."""
+
+
+def placed(
+    ip: IPAddress,
+    order: Iterable[NodeName],
+    placing: Placing,
+    *,
+    owner: NodeName | None,
+    is_doubted: bool = False,
+) -> Placed:
+    """Return an address as the plan sees it, from the result of its election."""
+    return Placed(
+        ip=ip,
+        service=placing.eldest,
+        spread=placing.spread,
+        able=tuple(node for node in order if node in placing.able),
+        owner=owner,
+        is_doubted=is_doubted and owner is not None,
+        may_part=placing.failback_s < inf,
+        may_even_out=placing.failback_s < inf and placing.evens_out,
+    )
+
+
+def settle(
+    addresses: Mapping[IPAddress, tuple[NodeVerdicts, NodeName | None]],
+) -> dict[IPAddress, NodeName]:
+    """Return where the addresses with a `placing` go, given each one's election and owner."""
+    every = [
+        placed(ip, verdict.order, placing, owner=owner if owner in placing.able else None)
+        for ip, (verdict, owner) in addresses.items()
+        if (placing := verdict.placing) is not None
+    ]
+    return {address.ip: address.owner for address in every if address.owner} | next_nodes(every)
+
+
+def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
+    """Return where each address goes next, without those that stay."""
+    every = sorted(addresses, key=lambda one: (one.ip.version, int(one.ip)))
+    loads: _Loads = defaultdict(Counter)
+    for address in every:
+        _count(address, address.owner, loads, 1)
+    chosen = _choose([address for address in every if address.owner is None], loads)
+    working = [address for address in every if address.owner and not address.is_doubted]
+    for address in sorted(working, key=lambda one: one.able[0] == one.owner):
+        if (node := _better_node(address, loads)) is not None:
+            chosen[address.ip] = node
+            _count(address, address.owner, loads, -1)
+            _count(address, node, loads, 1)
+    return chosen | _choose([address for address in every if address.is_doubted], loads)
+
+
+def _count(address: Placed, node: NodeName | None, loads: _Loads, by: int) -> None:
+    for group in (address.service, address.spread):
+        if group and node is not None:
+            loads[group][node] += by
+
+
+def _choose(addresses: Sequence[Placed], loads: _Loads) -> dict[IPAddress, NodeName]:
+    """Give each address a node, and count it there. Those with less choice come first."""
+    batches: defaultdict[tuple[IPAddress | None, str, frozenset[NodeName]], list[Placed]]
+    batches = defaultdict(list)
+    for address in addresses:
+        if address.able:
+            batches[address.service, address.spread, frozenset(address.able)].append(address)
+    chosen = {}
+    for service, spread, able in sorted(batches, key=lambda one: (one[0] is None, len(one[2]))):
+        batch = batches[service, spread, able]
+        orders = [address.able for address in batch]
+        if spread:
+            # One order for all: then no node takes more than its share, whichever it knows of.
+            order = sorted(able, key=lambda node: digest(node, spread))
+            if service is not None:
+                order.sort(key=loads[spread].__getitem__)
+            orders = [tuple(order)] * len(batch)
+        nodes = share_out(orders, loads[service or spread].copy())
+        for address, node in zip(batch, nodes, strict=True):
+            chosen[address.ip] = node
+            _count(address, node, loads, 1)
+    return chosen
+
+
+def _better_node(address: Placed, loads: _Loads) -> NodeName | None:
+    """Return where an address would part siblings, or even the spread out without joining them."""
+    if address.owner is None or not (address.may_part or address.may_even_out):
+        return None
+    siblings = loads[address.service] if address.service else Counter({address.owner: 1})
+    spread = loads[address.spread] if address.spread else Counter()
+    best = min(address.able, key=lambda node: (siblings[node], spread[node]))
+    gap = siblings[address.owner] - siblings[best]
+    is_uneven = address.may_even_out and spread[address.owner] - spread[best] > 1
+    return best if (gap > 1 and address.may_part) or (gap > 0 and is_uneven) else None
+
+
+class Plan:
+    """Keeps `next_nodes` current. `now` is monotonic seconds."""
+
+    def __init__(self) -> None:
+        self._addresses: dict[IPAddress, Placed] = {}
+        self._next: dict[IPAddress, NodeName] = {}
+        self._stale_since = self._quiet_at = inf
+        self._rests_until = -inf
+
+    def put(self, address: Placed, *, now: float) -> NodeName | None:
+        """Return where an address goes next; None if it stays, or waits for the next plan."""
+        if self._addresses.get(address.ip) != address:
+            self._addresses[address.ip] = address
+            self._next.pop(address.ip, None)
+            self._outdate(now)
+        return self._next.get(address.ip)
+
+    def discard(self, ip: IPAddress, *, now: float) -> None:
+        """Plan without an address."""
+        if self._addresses.pop(ip, None) is not None:
+            self._outdate(now)
+
+    def next_deadline(self) -> float:
+        """Return when `take_changes` has something to do."""
+        return max(min(self._quiet_at, self._stale_since + LONGEST_WAIT_S), self._rests_until)
+
+    def take_changes(self, *, now: float) -> list[IPAddress]:
+        """Make a new plan if one is due, and return the addresses for which it differs."""
+        if now < self.next_deadline():
+            return []
+        self._stale_since = self._quiet_at = inf
+        self._rests_until = now + REST_S * len(self._addresses)
+        before, self._next = self._next, next_nodes(self._addresses.values())
+        return [ip for ip in self._addresses if before.get(ip) != self._next.get(ip)]
+
+    def _outdate(self, now: float) -> None:
+        self._stale_since, self._quiet_at = min(self._stale_since, now), now + QUIET_S

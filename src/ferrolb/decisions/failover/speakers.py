@@ -1,0 +1,203 @@
+"""Whose speaker runs, and for how long a node keeps its addresses while its speaker is absent."""
+
+from __future__ import annotations
+
+import hashlib
+from bisect import bisect_right
+from dataclasses import dataclass
+from functools import lru_cache
+from math import inf
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.decisions.election import PROTOCOL
+from ferrolb.model.deadlines import DueQueue
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping
+
+    from ferrolb.model import NodeName
+
+HANG_S: Final = 10.0
+"""The grace of a speaker whose process has not ended: its whole node may be hanging."""
+
+PAUSE_S: Final = 4.0
+"""Its least grace. Lost packets and short pauses cause suspicions, which are refuted by then."""
+
+SUSPICIONS_S: Final = 2.0
+"""If this speaker's own gossip fails, it suspects all others within about this time."""
+
+LEAVING_S: Final = 1.5
+"""For so long after its goodbye, a speaker may still answer while it waits for a successor."""
+
+
+class Speaker(NamedTuple):
+    """A member of the gossip."""
+
+    protocol: int
+    is_suspected: bool = False
+    is_starting: bool = False
+    """It has not yet decided its Services, or it waits for its Node or its service proxy."""
+
+
+@dataclass(slots=True)
+class _Absence:
+    since: float
+    heard_at: float
+    ended_at: float | None
+    """When its process was seen to have ended; None while it may only hang."""
+    is_cut_short: bool = False
+
+
+class Speakers:
+    """The members, and the absences of all others that matter. `now` is monotonic seconds."""
+
+    def __init__(self, node: NodeName, *, grace_s: float) -> None:
+        self._node = node
+        self._grace_s = grace_s
+        self.members: Mapping[NodeName, Speaker] = {}
+        self.present: frozenset[NodeName] = frozenset()
+        """The members that are not suspected."""
+        self.running: frozenset[NodeName] = frozenset()
+        """Those of them that have started. All other speakers are *absent*."""
+        self.old_until = -inf
+        """Until when a speaker without records counts as a member, since it may return."""
+        self._ring: list[NodeName] = []
+        self._absences: dict[NodeName, _Absence] = {}
+        self._doubted: set[NodeName] = set()
+        self._grace_ends: DueQueue[NodeName] = DueQueue()
+
+    def on_members(
+        self, members: Mapping[NodeName, Speaker], *, owners: Collection[NodeName], now: float
+    ) -> None:
+        """Take all members, this speaker included. Former ones are forgotten unless `owners`."""
+        were_running, self.members = self.running, members
+        self.present = frozenset(name for name, one in members.items() if not one.is_suspected)
+        self.running = frozenset(name for name in self.present if not members[name].is_starting)
+        self._ring = sorted(self.running - {self._node}, key=_position)
+        has_old = any(speaker.protocol < PROTOCOL for speaker in members.values())
+        self.old_until = inf if has_old else min(self.old_until, now + self._grace_s)
+        for name in were_running - self.running:
+            self._absences.setdefault(name, _Absence(now, now, None))
+        for name in self.present - self.running:
+            absence = self._absences.setdefault(name, _Absence(now, now, None))
+            if absence.ended_at is None:
+                absence.ended_at = -inf  # a new process
+        for name in [*self._absences]:
+            until = self.grace_end(name, now=now)
+            is_gone = name not in members and name not in owners and not now < until < inf
+            if name in self.running or is_gone:
+                del self._absences[name]
+                self._grace_ends.discard(name)
+            elif until > now:
+                self._grace_ends.set(name, until)
+
+    def on_ended(self, name: NodeName, *, now: float) -> None:
+        """A speaker's process has ended: it said goodbye, or its kernel closed its sockets."""
+        absence = self._absences.setdefault(name, _Absence(now, now, None))
+        if absence.ended_at is None:
+            absence.ended_at = now
+
+    def on_heard(self, name: NodeName, *, now: float) -> None:
+        """A datagram of a speaker has arrived, so it does not hang."""
+        if name in self._absences and now < self.grace_end(name, now=now):
+            self._absences[name].heard_at = now
+
+    def on_doubted(self, name: NodeName, *, is_doubted: bool, now: float) -> None:
+        """A node's kernel has stopped answering, or answers again.
+
+        Meanwhile its speaker's silence is no sign of a hang, so only the failover time counts.
+        """
+        if is_doubted:
+            self._doubted.add(name)
+        elif name in self._doubted:
+            self._doubted.remove(name)
+            if name in self._absences:
+                self._absences[name].heard_at = now
+                self._grace_ends.set(name, self.grace_end(name, now=now))
+
+    def end_grace(self, name: NodeName) -> bool:
+        """End the grace of an absent speaker now; return whether that is news."""
+        absence = self._absences.get(name)
+        if absence is None or absence.is_cut_short or name in self.running:
+            return False
+        absence.is_cut_short = True
+        return True
+
+    def grace_end(self, name: NodeName, *, now: float) -> float:
+        """Return until when a node keeps its addresses if its speaker stays as it is.
+
+        The grace of a speaker that this one has never seen begins with the first call.
+        """
+        if name in self.running:
+            return inf
+        if name not in self._absences:
+            self._absences[name] = _Absence(now, now, ended_at=-inf)
+            self._grace_ends.set(name, now + self._grace_s)
+        absence = self._absences[name]
+        if absence.is_cut_short:
+            return -inf
+        if absence.ended_at is not None:
+            return absence.since + self._grace_s
+        until = absence.since + max(self._grace_s, PAUSE_S)
+        return inf if name in self._doubted else min(until, absence.heard_at + HANG_S)
+
+    def absent_since(self, name: NodeName) -> float:
+        """Return since when a speaker is absent; infinity if it runs."""
+        is_absent = name in self._absences and name not in self.running
+        return self._absences[name].since if is_absent else inf
+
+    def surely_absent_at(self, name: NodeName) -> float:
+        """Return from when an absence cannot be an unnoticed failure of this speaker's gossip."""
+        absence = self._absences[name]
+        return absence.since + (SUSPICIONS_S if absence.ended_at is None else 0.0)
+
+    def unheard(self, *, now: float) -> list[NodeName]:
+        """Return the speakers that may run unheard, if the gossip reaches no other one."""
+        if self.present - {self._node}:
+            return []
+        names = (name for name, absence in self._absences.items() if absence.ended_at is None)
+        return sorted(name for name in names if now < self.grace_end(name, now=now))
+
+    def has_ended(self, name: NodeName) -> bool:
+        """Return whether an absent speaker's process is known to have ended, so it is no pause."""
+        return name in self._absences and self._absences[name].ended_at is not None
+
+    def is_leaving(self, name: NodeName, *, now: float) -> bool:
+        """Return whether a speaker has only just ended."""
+        ended_at = self._absences[name].ended_at if name in self._absences else None
+        return ended_at is not None and now < ended_at + LEAVING_S
+
+    def after(self, name: NodeName) -> Iterator[NodeName]:
+        """Yield the running speakers between a node and this one, on a ring in hash order.
+
+        Nodes of one rack have similar names, and fail together.
+        """
+        ring, own = self._ring, _position(self._node)
+        start = _position(name)
+        first = bisect_right(ring, start, key=_position)
+        for step in range(len(ring)):
+            other = ring[(first + step) % len(ring)]
+            if other == name or (_position(other) - start) % 2**64 > (own - start) % 2**64:
+                return
+            yield other
+
+    def next_deadline(self) -> float:
+        """Return when `take_overdue` may have something to say."""
+        due = self._grace_ends.next_due()
+        return inf if due is None else due
+
+    def take_overdue(self, *, now: float) -> list[NodeName]:
+        """Return the nodes whose grace has just ended."""
+        found = []
+        while (popped := self._grace_ends.pop(now)) is not None:
+            name = popped[0]
+            if (until := self.grace_end(name, now=now)) > now:
+                self._grace_ends.set(name, until)
+            else:
+                found.append(name)
+        return found
+
+
+@lru_cache(maxsize=8192)  # more than a speaker knows members
+def _position(name: NodeName) -> int:
+    return int.from_bytes(hashlib.sha256(name.encode()).digest()[:8])

@@ -1,0 +1,128 @@
+"""The checks before this node takes addresses from a node that has not consented.
+
+1. A *witness* answers: any other host, after the checks began. Without one, this node may be the
+   one that is cut off.
+2. Then the owner gets unicast probes on each segment. If its speaker answers one, that is a *veto*.
+
+They are made once for a node, however many addresses it has.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, auto
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.failover.needs import Question, Takeover, Target
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ferrolb.decisions.failover.links import Links
+    from ferrolb.decisions.failover.parts import Pass
+    from ferrolb.decisions.failover.prober import Prober
+    from ferrolb.decisions.failover.watch import Watch
+    from ferrolb.model import MacAddress, NodeName
+    from ferrolb.protocols.records import Port
+
+WITNESS_S: Final = 0.05
+"""Time for a witness to answer."""
+
+CUT_OFF_S: Final = 10.0
+"""The same where a gateway should answer. While that is silent too, this node is probably cut off,
+and its frames would pull clients from a working node at the moment when it returns."""
+
+WITNESSES: Final = 2
+"""Nodes that are asked."""
+
+
+class Finding(Enum):
+    """The result of the checks so far."""
+
+    WAIT = auto()
+    FREE = auto()
+    FREE_WITHOUT_WITNESS = auto()
+
+
+@dataclass(slots=True)
+class _Checks:
+    since: float
+    witnessed_at: float | None = None
+    counts_echoes: bool = False
+
+
+class Takeovers:
+    """The running checks, by owner. `now` is monotonic seconds."""
+
+    def __init__(self, links: Links, watch: Watch, prober: Prober) -> None:
+        self._links = links
+        self._watch = watch
+        self._prober = prober
+        self._checks: dict[NodeName, _Checks] = {}
+
+    def end(self, owner: NodeName) -> None:
+        """No decision needs these checks any more."""
+        del self._checks[owner]
+
+    def on_echo_reply(self, *, now: float) -> list[NodeName]:
+        """Some node has answered an echo; return the owners whose checks waited for a witness."""
+        waiting = (name for name, checks in self._checks.items() if checks.witnessed_at is None)
+        owners = [name for name in waiting if self._checks[name].counts_echoes]
+        for owner in owners:
+            self._on_witness(owner, now)
+        return owners
+
+    def check(
+        self,
+        owner: NodeName,
+        run: Pass,
+        *,
+        ports: Sequence[Port],
+        others: Iterable[NodeName] | None,
+        vetoes: Iterable[tuple[str, MacAddress]],
+    ) -> Finding:
+        """Return the result, and add what it needs to the pass.
+
+        Args:
+            owner: the node that has the address.
+            run: the pass over the Service.
+            ports: through which this node would announce.
+            others: running speakers that may be witnesses. None if the owner is silent on the
+                segment alone: then echoes over another network prove nothing.
+            vetoes: each interface of this node, with the owner's MAC address on its segment.
+        """
+        checks, vetoes = self._checks.setdefault(owner, _Checks(run.now)), [*vetoes]
+        run.needs.append(Takeover(owner))
+        if checks.witnessed_at is not None:
+            inquiries = [self._prober[Question(*way, checks.witnessed_at)] for way in vetoes]
+            was_vetoed = any(inquiry.answered_at is not None for inquiry in inquiries)
+            if was_vetoed and all(inquiry.answer is None for inquiry in inquiries):
+                checks.since, checks.witnessed_at = run.now, None  # it may be this node's link now
+        if checks.witnessed_at is None and not self._seek_witness(owner, run, ports, others):
+            return Finding.WAIT
+        since = checks.since if checks.witnessed_at is None else checks.witnessed_at
+        questions = [Question(*way, since) for way in vetoes]
+        run.needs += questions
+        if any(self._prober[one].is_pending or self._prober[one].answer for one in questions):
+            return Finding.WAIT
+        return Finding.FREE_WITHOUT_WITNESS if checks.witnessed_at is None else Finding.FREE
+
+    def _seek_witness(
+        self, owner: NodeName, run: Pass, ports: Sequence[Port], others: Iterable[NodeName] | None
+    ) -> bool:
+        """Return whether one has answered, or has had its time."""
+        since = self._checks[owner].since
+        hosts = ((port.name, self._links.witness(port.name)) for port in ports)
+        questions = [Question(name, host, since) for name, host in hosts if host is not None]
+        if any(self._prober[question].answer for question in questions):
+            self._on_witness(owner, run.now)
+            return True
+        self._checks[owner].counts_echoes |= others is not None or not questions
+        run.needs += (*questions, *map(Target, islice(others or (), WITNESSES)))
+        has_gateway = any(port.name in self._links.gateways for port in ports)
+        return run.has_come(since + (CUT_OFF_S if has_gateway else WITNESS_S))
+
+    def _on_witness(self, owner: NodeName, now: float) -> None:
+        self._checks[owner].witnessed_at = now
+        self._watch.recount(owner, now=now)

@@ -1,0 +1,92 @@
+"""Speakers that the gossip does not reach, and that claim what is announced here.
+
+Where the gossip is torn and the segment is whole, each side elects an owner, and the owners hear
+each other's frames. They settle it by the order that all speakers elect by, as if both were
+members.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+    from ferrolb.decisions.announce import NodeVerdicts
+    from ferrolb.model import NodeName, ServiceKey
+
+PATIENCE: Final = 3
+"""Claims after which a speaker that ought to give way is given way to. It knows another order, or
+nothing of this one; claims are at least a second apart."""
+
+
+class Rival(NamedTuple):
+    """Another speaker, as far as it is known."""
+
+    name: NodeName
+    gives_way: bool = True
+    """False for speakers that do not listen for claims, as MetalLB's."""
+
+
+@dataclass(slots=True)
+class _Contest:
+    rival: Rival
+    claims: int = 0
+    is_lost: bool = False
+    is_answered: bool = True
+
+
+class Rivals:
+    """Who claims what, and who is given way to; each until it is a member."""
+
+    def __init__(self) -> None:
+        self._contests: dict[ServiceKey, _Contest] = {}
+
+    def on_claim(self, keys: Iterable[ServiceKey], rival: Rival) -> None:
+        """Take note of a claim to an address that is announced here for these Services."""
+        for key in keys:
+            contest = self._contests.get(key)
+            if contest is None or contest.rival.name != rival.name:
+                contest = self._contests[key] = _Contest(rival)
+            contest.rival = rival
+            contest.claims += 1
+            contest.is_answered = False
+
+    def rival_of(self, key: ServiceKey, members: Collection[NodeName]) -> NodeName | None:
+        """Return who claims a Service's address and is none of these members."""
+        contest = self._contests.get(key)
+        if contest is not None and contest.rival.name in members:
+            del self._contests[key]
+            return None
+        return None if contest is None else contest.rival.name
+
+    def is_lost(self, key: ServiceKey) -> bool:
+        """Tell whether a Service has been left to its rival."""
+        contest = self._contests.get(key)
+        return contest is not None and contest.is_lost
+
+    def must_object(self, key: ServiceKey) -> bool:
+        """Tell once after a claim that the rival has to hear a frame of this node."""
+        contest = self._contests.get(key)
+        if contest is None or contest.is_answered:
+            return False
+        contest.is_answered = True
+        return True
+
+    def judge(self, key: ServiceKey, verdict: NodeVerdicts) -> NodeVerdicts:
+        """Return the order that counts, given the one with the rival among the members.
+
+        Whoever does not give way comes first: with it, one speaker answers, and not two.
+        """
+        contest = self._contests[key]
+        name = contest.rival.name
+        if contest.is_lost or not contest.rival.gives_way or contest.claims > PATIENCE:
+            others = (node for node in verdict.order if node != name)
+            verdict = replace(verdict, order=(name, *others))
+        contest.is_lost = verdict.leader == name
+        return verdict
+
+    def forget(self, key: ServiceKey) -> None:
+        """The Service is not this node's to announce."""
+        self._contests.pop(key, None)

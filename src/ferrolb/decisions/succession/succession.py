@@ -1,0 +1,320 @@
+"""Who announces while a better speaker is silent, dead, or not yet ready: its heir.
+
+Nodes are elected in one order, always. Those that are suspected are passed over: the first after
+them is the heir. It asks the segment for their addresses, and announces only what nobody answers
+for. It goes on until the owner is seen to have them: a speaker that has just joined may need long
+until it announces anything.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.decisions.announce import Announce, Withhold, WithholdReason, decide
+from ferrolb.decisions.succession.address_probe import AddressProbe
+from ferrolb.decisions.succession.claims import LateClaims
+from ferrolb.decisions.succession.rivals import Rival, Rivals
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable, Mapping
+
+    from ferrolb.decisions.announce import NodeVerdicts, View
+    from ferrolb.model import Endpoints, InterfaceRule, IPAddress, NodeName, Service, ServiceKey
+
+ARRIVED_S: Final = 5.0
+"""For so long after a speaker has come or come back, what it is elected for is not just left to it.
+Later it is ready, and whoever loses an election withdraws at once."""
+
+DOUBTED_S: Final = 1.0
+"""For so long after this node stood still, or was suspected, a claim to one of its addresses is
+taken for that of an heir, who is about to give it back."""
+
+
+class _Taken(NamedTuple):
+    """What is announced in place of a better speaker."""
+
+    owner: NodeName
+    addresses: tuple[IPAddress, ...]
+
+
+class Succession:
+    """Decides as `decide` does, and about the addresses of those who are in doubt."""
+
+    def __init__(self, node: NodeName, *, chance: Callable[[], float]) -> None:
+        """Start without a doubt about anybody; `chance` returns a number from 0 to 1."""
+        self._node = node
+        self._suspects: frozenset[NodeName] = frozenset()
+        self._gone: frozenset[NodeName] = frozenset()
+        # the view they were made from; without the suspects; with those who are gone
+        self._views: tuple[View, View, View] | None = None
+        # speakers that nobody suspects, and since when; that view without some of them
+        self._arrived: dict[NodeName, float] = {}
+        self._without: dict[frozenset[NodeName], View] = {}
+        # what is announced here though another speaker is the better one
+        self._taken: dict[ServiceKey, _Taken] = {}
+        # what is asked for, both ways; no inner collection is empty
+        self._missing: dict[ServiceKey, tuple[IPAddress, ...]] = {}
+        self._seekers: dict[IPAddress, dict[ServiceKey, InterfaceRule]] = {}
+        # what `sought` returned last, and the set that it was made from
+        self._sought: tuple[frozenset[IPAddress], dict[IPAddress, InterfaceRule]] | None = None
+        self._doubted_at = float("-inf")
+        self._rivals = Rivals()
+        self._claims = LateClaims()
+        # the trusted view with one of them as a member
+        self._with: dict[NodeName, View] = {}
+        self.inquiry = AddressProbe(chance=chance)
+        """The questions to the segment: its deadlines and answers are the caller's to bring."""
+
+    @property
+    def sought(self) -> dict[IPAddress, InterfaceRule]:
+        """The addresses to ask for, and the interfaces to ask through; one object until it changes.
+
+        It is looked at in each round of questions.
+        """
+        ips = self.inquiry.sought
+        if self._sought is None or self._sought[0] is not ips:
+            self._sought = (ips, {ip: next(iter(self._seekers[ip].values())) for ip in ips})
+        return self._sought[1]
+
+    @property
+    def doubtful(self) -> frozenset[NodeName]:
+        """Speakers whose addresses are asked for, or were taken."""
+        return self.inquiry.owners | {one.owner for one in self._taken.values()}
+
+    @property
+    def has_taken(self) -> bool:
+        """Whether anything is announced here in place of a better speaker."""
+        return bool(self._taken)
+
+    def seekers_of(self, ip: IPAddress) -> Collection[ServiceKey]:
+        """Return the Services that an address is asked for."""
+        return tuple(self._seekers.get(ip, ()))
+
+    def knows(self, *, suspects: frozenset[NodeName], gone: frozenset[NodeName]) -> bool:
+        """Tell whether these are the doubts that it has."""
+        return (suspects, gone) == (self._suspects, self._gone)
+
+    def set_doubts(self, *, suspects: frozenset[NodeName], gone: frozenset[NodeName]) -> None:
+        """Take note of who is suspected, and who was taken for dead without having left."""
+        for name in (suspects - self._suspects) | (gone - self._gone):
+            self.inquiry.hasten(name)
+        for name in (self._suspects | self._gone) - (suspects | gone):
+            self.inquiry.on_trusted(name)
+        self._suspects, self._gone, self._views = suspects, gone, None
+
+    def dead_owner_of(self, ip: IPAddress) -> NodeName | None:
+        """Return who had an address that is asked for, or was taken, if that one counts as dead."""
+        owner = self.inquiry.owner_of(ip)
+        if owner is None:
+            taken = (one.owner for one in self._taken.values() if ip in one.addresses)
+            owner = next(taken, None)
+        return owner if owner in self._gone else None
+
+    def on_found(self, ip: IPAddress, *, now: float) -> None:
+        """Somebody has an address that is asked for: if nobody suspects its owner, that settles it.
+
+        Else a short freeze soon after a false suspicion would move it.
+        """
+        owner = self.inquiry.owner_of(ip)
+        self.inquiry.on_answer(ip, now=now)
+        if owner is not None and owner not in self._suspects | self._gone:
+            for key in self.seekers_of(ip):
+                self._settle(key)
+
+    def on_claim(self, ip: IPAddress, *, now: float) -> Mapping[ServiceKey, NodeName]:
+        """Somebody else has an address; return what of it was taken from whom, to be withdrawn."""
+        self._claims.add(ip, now=now)
+        found = {key: one.owner for key, one in self._taken.items() if ip in one.addresses}
+        for owner in set(found.values()):
+            self.inquiry.on_heard(owner, now=now)
+        return found
+
+    def on_rival(self, keys: Collection[ServiceKey], rival: Rival) -> bool:
+        """Another speaker claims what is announced here; tell whether only its frames are heard.
+
+        What follows, `decide` says. A speaker that is heard by gossip knows of this one too, and
+        will withdraw.
+        """
+        members = self._views[1].members if self._views is not None else None
+        if members is None or rival.name in members:
+            return False
+        self._rivals.on_claim(keys, rival)
+        return True
+
+    def must_object(self, key: ServiceKey) -> bool:
+        """Tell once after a claim of a rival that it has to hear of this node."""
+        return self._rivals.must_object(key)
+
+    def on_doubted(self, *, now: float) -> None:
+        """This very node stood still, or was suspected: others may have taken its addresses."""
+        self._doubted_at = now
+
+    def taken_from(self, owner: NodeName | None = None) -> dict[NodeName, list[IPAddress]]:
+        """Return what was taken, by owner; of one owner, or of all."""
+        found: dict[NodeName, list[IPAddress]] = {}
+        for one in self._taken.values():
+            if owner in {None, one.owner}:
+                found.setdefault(one.owner, []).extend(one.addresses)
+        return found
+
+    def trusts_any(self, names: Iterable[NodeName]) -> bool:
+        """Tell whether any of these is a member that nobody suspects."""
+        trusted = None if self._views is None else self._views[1].members
+        return not (trusted or frozenset()).isdisjoint(names)
+
+    def is_doubted(self, *, now: float) -> bool:
+        """Tell whether claims to the addresses of this node are to be expected."""
+        return now - self._doubted_at < DOUBTED_S
+
+    def decide(
+        self,
+        key: ServiceKey,
+        service: Service | None,
+        endpoints: Endpoints,
+        view: View,
+        *,
+        held: Collection[IPAddress],
+        now: float,
+    ) -> Announce | Withhold:
+        """Return what this node does about a Service; `held` is what it announces already."""
+        trusted, everybody = self._views_of(view, now)
+        decision = decide(service, endpoints, trusted, node=self._node, now=now)
+        if not isinstance(decision, Announce):
+            kept = self._keep(key, service, endpoints, decision, held=held, now=now)
+            if kept is None:
+                self._settle(key)
+                self._rivals.forget(key)
+            return kept or decision
+        was_lost = self._rivals.is_lost(key)
+        verdict = self._contested(key, service, endpoints, trusted, now=now)
+        if verdict is None and everybody is not trusted:
+            verdict = decide(service, endpoints, everybody, node=self._node, now=now).verdict
+        owner = None if verdict is None else verdict.leader
+        if verdict is None or owner is None or owner == self._node:
+            self._settle(key)
+            return decision
+        if self._rivals.is_lost(key) and not was_lost:
+            held = ()  # somebody else has them, though this node has them too
+        missing = _missing(decision, held)
+        if all(self.inquiry.is_free(ip, now=now) for ip in missing):
+            self._settle(key)
+            self._taken[key] = _Taken(owner, decision.addresses)
+            return decision
+        self._seek(key, missing, decision.interfaces, owner, now=now)
+        return Withhold(reason=WithholdReason.NOT_OWNER, verdict=verdict)
+
+    def _contested(
+        self,
+        key: ServiceKey,
+        service: Service | None,
+        endpoints: Endpoints,
+        trusted: View,
+        *,
+        now: float,
+    ) -> NodeVerdicts | None:
+        """Return the order of the nodes if a rival comes first; None: there is no such rival."""
+        members = trusted.members or frozenset()
+        rival = self._rivals.rival_of(key, members)
+        if rival is None:
+            return None
+        if rival not in self._with:
+            self._with[rival] = replace(trusted, members=members | {rival})
+        verdict = decide(service, endpoints, self._with[rival], node=self._node, now=now).verdict
+        verdict = self._rivals.judge(key, verdict)
+        return verdict if verdict.leader == rival else None
+
+    def _keep(
+        self,
+        key: ServiceKey,
+        service: Service | None,
+        endpoints: Endpoints,
+        decision: Withhold,
+        *,
+        held: Collection[IPAddress],
+        now: float,
+    ) -> Announce | Withhold | None:
+        """Return how to go on until the new owner speaks; None: there is nothing to wait for.
+
+        Who was being asked for, and is a member again, may have restarted: the questions go on.
+        """
+        owner = decision.verdict.leader
+        if owner is None or service is None or self._views is None:
+            return None
+        before = self._taken.get(key)
+        has_arrived = now - self._arrived.get(owner, float("-inf")) < ARRIVED_S
+        if not has_arrived and (before is None or before.owner != owner):
+            return None
+        arrived = frozenset(one for one, at in self._arrived.items() if now - at < ARRIVED_S)
+        absent = arrived | {owner}
+        if absent not in self._without:
+            trusted = self._views[1]
+            members = (trusted.members or frozenset()) - absent | {self._node}
+            self._without[absent] = replace(trusted, members=members)
+        found = decide(service, endpoints, self._without[absent], node=self._node, now=now)
+        if not isinstance(found, Announce):
+            return None
+        missing = _missing(found, held)
+        if missing and key not in self._missing:
+            return None
+        if before is None and not missing and self._claims.has_any(found.addresses, now=now):
+            return None  # the new owner has spoken before this node knew that it is one
+        if not all(self.inquiry.is_free(ip, now=now) for ip in missing):
+            self._seek(key, missing, found.interfaces, owner, now=now)
+            return replace(decision, recheck_at=self._arrived.get(owner, now) + ARRIVED_S)
+        self._settle(key)
+        self._taken[key] = _Taken(owner, found.addresses)
+        return found
+
+    def _seek(
+        self,
+        key: ServiceKey,
+        missing: tuple[IPAddress, ...],
+        rule: InterfaceRule,
+        owner: NodeName,
+        *,
+        now: float,
+    ) -> None:
+        before = self._missing.get(key, ())
+        self._taken.pop(key, None)
+        self._missing[key] = missing
+        self._sought = None
+        for ip in missing:
+            self._seekers.setdefault(ip, {})[key] = rule
+            if not self.inquiry.is_free(ip, now=now):
+                self.inquiry.seek(ip, owner, now=now)
+        self._abandon(key, [ip for ip in before if ip not in missing])
+
+    def _settle(self, key: ServiceKey) -> None:
+        """Nothing of the Service is to be taken over, or has been."""
+        self._taken.pop(key, None)
+        self._abandon(key, self._missing.pop(key, ()))
+
+    def _abandon(self, key: ServiceKey, ips: Iterable[IPAddress]) -> None:
+        self._sought = None
+        for ip in ips:
+            seekers = self._seekers[ip]
+            del seekers[key]
+            if not seekers:
+                del self._seekers[ip]
+                self.inquiry.abandon(ip)
+
+    def _views_of(self, view: View, now: float) -> tuple[View, View]:
+        if self._views is None or self._views[0] is not view:
+            members = view.members or frozenset()
+            trusted = everybody = view
+            if self._suspects & members:
+                trusted = replace(view, members=members - self._suspects)
+            if self._suspects & members or self._gone - members:
+                everybody = replace(view, members=members | self._gone)
+            self._views = (view, trusted, everybody)
+            self._without.clear()
+            self._with.clear()
+            present = trusted.members or frozenset()
+            self._arrived = {one: self._arrived.get(one, now) for one in present}
+        return self._views[1:]
+
+
+def _missing(decision: Announce, held: Collection[IPAddress]) -> tuple[IPAddress, ...]:
+    """Return what is not held of it; a status may name an address twice."""
+    return tuple(dict.fromkeys(ip for ip in decision.addresses if ip not in held))

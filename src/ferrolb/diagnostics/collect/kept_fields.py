@@ -1,0 +1,308 @@
+"""The fields that the commands read. An archive of `ferrolb gather` has no others.
+
+A command that begins to read another field must add it here, or `--from` gives another answer than
+the cluster. The tests on saved clusters ask each question of both forms.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Final, TypeAlias
+
+from ferrolb.decisions import admission
+from ferrolb.diagnostics.collect import resources
+from ferrolb.model import ADDRESS_ASSIGNED, Json, array_at, object_at, text_at
+
+REMOVED: Final = "(removed)"
+"""Stands for a text of which the commands need to know only that there is one."""
+
+Filter: TypeAlias = Callable[[Json], Json]
+"""Returns what is kept of a value; None leaves it out."""
+
+
+def only(whole: str = "", /, **parts: Filter) -> Filter:
+    """Return a filter for an object, or for each object of a list, that keeps the named fields.
+
+    `whole` has the names, between spaces, of those that are kept with all their content.
+    """
+    filters = dict.fromkeys(whole.split(), _unchanged) | parts
+
+    def keep(value: Json) -> Json:
+        if isinstance(value, list):
+            return [keep(item) for item in value]
+        if not isinstance(value, dict):
+            return None
+        kept = {name: filters[name](part) for name, part in value.items() if name in filters}
+        return {name: part for name, part in kept.items() if part is not None}
+
+    return keep
+
+
+def _unchanged(value: Json) -> Json:
+    return value
+
+
+def _presence(value: Json) -> Json:
+    return REMOVED if text_at(value).strip() else None
+
+
+def _items(is_kept: Callable[[Json], object], keep: Filter = _unchanged) -> Filter:
+    """Return a filter that keeps some items of a list."""
+    return lambda items: [keep(item) for item in array_at(items) if is_kept(item)]
+
+
+def _matches(pattern: str) -> Filter:
+    """Return a filter that keeps the matching parts of a text, each on a line."""
+    return lambda text: "\n".join(re.findall(pattern, text_at(text))) or None
+
+
+_PROXY_SETTINGS: Final = _matches(
+    r"""\b(?:mode|strictARP)["']?:\s*["']?(?i:ipvs|iptables|nftables|true|yes|on|false)\b"""
+)
+
+
+def _files(data: Json) -> Json:
+    """Keep kube-proxy's mode and strictARP, and whether `bgpextras` has any configuration."""
+    files = {
+        name: _presence(text)
+        if name == "extras"
+        else _PROXY_SETTINGS(re.sub("#.*", "", text_at(text)))
+        for name, text in object_at(data).items()
+    }
+    return {name: text for name, text in files.items() if text}
+
+
+def _without_password(spec: Json) -> Json:
+    return object_at(spec) | {"password": REMOVED} if object_at(spec).get("password") else spec
+
+
+def _webhook_path(url: Json) -> Json:
+    path = "/" + text_at(url).rpartition("/")[2]
+    return path if path in admission.RULES else None
+
+
+def _may_be_program(subject: Json) -> bool:
+    """Return whether the subject of a binding can stand for a Pod; the others are people."""
+    kind, name = text_at(subject, "kind"), text_at(subject, "name")
+    return kind == "ServiceAccount" or name.startswith("system:")
+
+
+def _nested(path: str, keep: Filter) -> Filter:
+    """Return a filter that keeps only what is at a path with dots."""
+    for name in reversed(path.split(".")):
+        keep = only(**{name: keep})
+    return keep
+
+
+METADATA: Final = only(
+    "name namespace uid generation creationTimestamp deletionTimestamp",
+    ownerReferences=only("apiVersion kind name"),
+)
+"""Of every object. Labels and annotations depend on whose it is."""
+
+STATUS_WRITERS: Final = only(
+    "manager subresource time", fieldsV1=_nested("f:status.f:loadBalancer.f:ingress", only())
+)
+"""Of a Service's `managedFields`: who has written its addresses."""
+
+WORKLOAD_ANNOTATIONS: Final = only(
+    "app.kubernetes.io/version argocd.argoproj.io/tracking-id argocd.argoproj.io/instance "
+    "deployment.kubernetes.io/revision meta.helm.sh/release-name"
+)
+
+_EVENT: Final = only(
+    "type reason count firstTimestamp lastTimestamp",
+    involvedObject=only("apiVersion kind namespace name uid"),
+    message=_presence,
+)
+
+_PORTS: Final = only("name protocol containerPort hostPort")
+
+_BACKEND: Final = only(spec=only(containers=only(ports=_PORTS), initContainers=only(ports=_PORTS)))
+
+_OTHER_CONTAINER: Final = only(
+    ports=_PORTS,
+    image=_matches("klipper-lb|kube-vip"),
+    env=_items(
+        lambda variable: (
+            text_at(variable, "name") in {"svc_enable", "lb_class_only", "SPEAKER_IMAGE"}
+        ),
+        only("name", value=_matches("^true$")),
+    ),
+    args=_items(lambda word: word == "--run-router=true"),
+    readinessProbe=_nested("exec.command", _items(lambda word: word == "-bird-ready")),
+)
+"""The signs of ServiceLB, kube-vip, MetalLB's operator, kube-router and Calico."""
+
+_OTHER_WORKLOAD: Final = _nested(
+    "spec.template.spec", only("hostNetwork", containers=_OTHER_CONTAINER)
+)
+
+_BINDING: Final = only("roleRef", subjects=_items(_may_be_program, only("kind name namespace")))
+
+_ROLE: Final = only(rules=only("apiGroups resources resourceNames verbs"))
+
+OWN_KINDS: Final = frozenset(
+    {"ServiceL2Status", "ServiceBGPStatus", *(each.kind for each in resources.CONFIGURATION)}
+)
+
+BY_KIND: Final[dict[str, Filter]] = {
+    **dict.fromkeys(OWN_KINDS, only("status", spec=_without_password)),
+    "Service": only(
+        spec=only(
+            "type selector clusterIP clusterIPs ipFamilies ipFamilyPolicy externalIPs "
+            "externalTrafficPolicy loadBalancerClass loadBalancerIP loadBalancerSourceRanges",
+            ports=only("port protocol targetPort"),
+        ),
+        status=only(
+            loadBalancer=only(ingress=only("ip hostname")),
+            conditions=_items(lambda condition: text_at(condition, "type") == ADDRESS_ASSIGNED),
+        ),
+    ),
+    "EndpointSlice": only("addressType", endpoints=only("nodeName conditions")),
+    "Node": only(
+        spec=only("unschedulable"), status=only("addresses", conditions=only("type status"))
+    ),
+    "Pod": _BACKEND,
+    "DaemonSet": _OTHER_WORKLOAD,
+    "Deployment": _OTHER_WORKLOAD,
+    "Event": _EVENT,
+    "Lease": only(spec=only("holderIdentity leaseDurationSeconds renewTime")),
+    "ConfigMap": only(data=_files),
+    "ServiceCIDR": only(spec=only("cidrs")),
+    "NetworkPolicy": only(
+        spec=only("podSelector policyTypes", ingress=only("ports", **{"from": only("ipBlock")}))
+    ),
+    "Role": _ROLE,
+    "ClusterRole": _ROLE,
+    "RoleBinding": _BINDING,
+    "ClusterRoleBinding": _BINDING,
+    "ValidatingWebhookConfiguration": only(
+        webhooks=only(
+            "name failurePolicy",
+            rules=only("apiGroups"),
+            clientConfig=only(service=only("namespace name path"), url=_webhook_path),
+        )
+    ),
+    "PrometheusRule": _nested(
+        "spec.groups.rules", _items(lambda rule: "metallb" in text_at(rule, "expr"), only("expr"))
+    ),
+    "FRRConfiguration": only(
+        spec=only(
+            nodeSelector=only(matchLabels=only("kubernetes.io/hostname")),
+            bgp=only(routers=only("vrf", neighbors=only("address interface port"))),
+        )
+    ),
+    "CustomResourceDefinition": _nested(
+        "spec.versions.schema.openAPIV3Schema.properties.spec.properties",
+        only(myASN=only("format"), peerASN=only("format")),
+    ),
+}
+"""What is kept besides the metadata. The Pods and workloads here are those of other products."""
+
+
+def of_program(container: str) -> Filter:
+    """Return the filter for a Pod, workload or revision whose `container` is controller or speaker.
+
+    Its other containers are other products: their names, images and states are kept.
+    """
+
+    def by_name(own: Filter, other: Filter) -> Filter:
+        return lambda items: [
+            (own if text_at(item, "name") == container else other)(item) for item in array_at(items)
+        ]
+
+    def status(state: Filter) -> Filter:
+        states = only(running=only(), waiting=state, terminated=state)
+        return only("name restartCount", state=states, lastState=states)
+
+    containers = by_name(_OWN_CONTAINER, only("name image"))
+    pod = only("nodeName serviceAccountName", containers=containers, initContainers=containers)
+    template = only(metadata=only("labels"), spec=pod)
+    return only(
+        "revision",
+        data=only(spec=only(template=template)),
+        spec=only(
+            "nodeName serviceAccountName replicas updateStrategy",
+            containers=containers,
+            template=template,
+        ),
+        status=only(
+            "phase",
+            message=own_message,
+            conditions=only("type status reason", message=own_message),
+            containerStatuses=by_name(
+                status(only("reason exitCode", message=own_message)),
+                status(only("reason exitCode")),
+            ),
+        ),
+    )
+
+
+_PASSWORD: Final = re.compile(
+    r"""(?:password|secret-?key)[\\"']*\s*[:=]|neighbor \S+ password |-secret-key """, re.IGNORECASE
+)
+"""What comes before a password in JSON, YAML, a dump of a Go value, or FRR's configuration."""
+
+_LOGIN: Final = re.compile(r"(?<=://)[^/@\s]*@")
+
+_QUERY: Final = re.compile(r"""(?<=\w\?)[\w.-]+=[^\s"'\\]*""")
+
+_SECRET_NAME: Final = re.compile(
+    r"passw|token|credential|(?:secret|key|pass|auth)(?:$|[-_.]?data)", re.IGNORECASE
+)
+"""Of a variable or flag. `ML_SECRET_KEY_PATH` and `secret-name` only refer to one."""
+
+_FLAG: Final = re.compile(r"--?[a-zA-Z][a-z0-9-]+")
+
+
+def own_message(message: Json) -> str:
+    """Return a text by or about controller or speaker, up to the first password.
+
+    URLs lose their login and their query.
+    """
+    text = _QUERY.sub(REMOVED, _LOGIN.sub("", text_at(message)))
+    found = _PASSWORD.search(text)
+    return text[: found.end()] + REMOVED if found else text
+
+
+def _own_variable(variable: Json) -> Json:
+    """Keep the name, and the value of a setting.
+
+    Any other value becomes a reference, which the commands take for unknown rather than for wrong.
+    """
+    name = text_at(variable, "name")
+    if not name.startswith(("METALLB_", "FERROLB_", "FRRK8S_")):
+        return {"name": name, "valueFrom": {"removed": True}}
+    value = _presence if _SECRET_NAME.search(name) else own_message
+    source = only("fieldRef resourceFieldRef", secretKeyRef=only(), configMapKeyRef=only())
+    return only("name", value=value, valueFrom=source)(variable)
+
+
+def _own_words(command_line: Json) -> Json:
+    """Keep all but the values of flags such as `--ml-secret-key`, and scripts for a shell."""
+    words = [str(word) for word in array_at(command_line)]
+    kept: list[Json] = []
+    for before, word in zip(["", *words], words, strict=False):
+        name, equals, _ = word.partition("=")
+        follows_flag = _FLAG.fullmatch(before)
+        is_script = " " in word and not (
+            _FLAG.fullmatch(name) or (follows_flag and before[1] == "-")
+        )
+        if is_script or (follows_flag and _SECRET_NAME.search(before)):
+            kept.append(REMOVED)
+        elif equals and _SECRET_NAME.search(name):
+            kept.append(f"{name}={REMOVED}")
+        else:
+            kept.append(own_message(word))
+    return kept
+
+
+_OWN_CONTAINER: Final = only(
+    "name image",
+    command=_own_words,
+    args=_own_words,
+    env=_items(bool, _own_variable),
+    resources=only(limits=only("memory")),
+)

@@ -1,0 +1,78 @@
+"""Finds L2Advertisements with `spread` whose addresses are uneven, and will stay so."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from math import inf
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.decisions.announce import addresses_of, decide, parts_of
+from ferrolb.decisions.config import FAILBACK, L2_ADVERTISEMENT_KIND, POOL_KIND
+from ferrolb.diagnostics.explain import kubectl
+from ferrolb.diagnostics.explain.catalogue import Finding, of_layer2
+from ferrolb.diagnostics.explain.checks.check import Check
+from ferrolb.model import Endpoints, NodeName
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from ferrolb.decisions.announce import Placing
+    from ferrolb.diagnostics.snapshot import Decisions
+    from ferrolb.model import IPAddress
+
+
+class _Held(NamedTuple):
+    node: NodeName
+    placing: Placing
+
+
+def _uneven_spreads(decisions: Decisions) -> Iterator[Finding]:
+    if not any(each.is_spread for some in decisions.view.advertisements.values() for each in some):
+        return
+    for name, addresses in sorted(_by_advertisement(decisions).items()):
+        loads = Counter(held.node for held in addresses.values())
+        gap, fullest, emptiest = max(
+            ((loads[old] - loads[new], old, new) for old, new in _moves(addresses.values())),
+            default=(0, NodeName(""), NodeName("")),
+        )
+        if gap > 1:
+            ref = kubectl.own_ref(decisions.snapshot, L2_ADVERTISEMENT_KIND, name)
+            yield of_layer2.UNEVEN_SPREAD(
+                layer2=name,
+                fullest=fullest,
+                most=loads[fullest],
+                emptiest=emptiest,
+                fewest=loads[emptiest],
+                fix=kubectl.set_metadata("annotate", ref, {FAILBACK: "10m"}),
+            )
+
+
+def _by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddress, _Held]]:
+    """Return the spread addresses. A shared address counts once, as does a dual-stack pair."""
+    snapshot, view = decisions.snapshot, decisions.view
+    found: dict[str, dict[IPAddress, _Held]] = defaultdict(dict)
+    for key in sorted(snapshot.layer2.keys() & snapshot.services.keys()):
+        # In a large cluster no endpoints are read. An announced Service has at least these.
+        assumed = Endpoints(has_usable=True, nodes=frozenset(snapshot.layer2[key]))
+        endpoints = snapshot.endpoints.get(key, assumed)
+        for part in parts_of(snapshot.services[key], view):
+            node = decisions.holder_of(part)
+            placing = decide(part, endpoints, view, node=NodeName("")).verdict.placing
+            if node and placing and placing.spread and node in placing.able:
+                found[placing.spread][addresses_of(part)[0]] = _Held(node, placing)
+    return found
+
+
+def _moves(addresses: Collection[_Held]) -> set[tuple[NodeName, NodeName]]:
+    """Return from where to where an address could go, unless the speakers will see to that."""
+    siblings = Counter((placing.eldest, node) for node, placing in addresses)
+    return {
+        (old, new)
+        for old, placing in set(addresses)
+        if not placing.evens_out or placing.failback_s == inf
+        for new in placing.able
+        if placing.eldest is None or siblings[placing.eldest, new] < siblings[placing.eldest, old]
+    }
+
+
+SPREAD: Final = Check("spread", _uneven_spreads, (POOL_KIND, "Node"), needs_facts=True)

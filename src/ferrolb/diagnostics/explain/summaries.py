@@ -1,0 +1,90 @@
+"""Summary routes that lead a Service with the policy Local to nodes without its Pods.
+
+A node announces a summary while it serves any Service in it. It then gets the requests for all of
+them, unless the router has a longer route.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ferrolb.decisions.announce import Advertise, addresses_of, decide_routes
+from ferrolb.diagnostics.explain import kubectl
+from ferrolb.diagnostics.explain.catalogue import Finding, of_bgp
+from ferrolb.model import Endpoints
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from ferrolb.diagnostics.snapshot import Decisions
+    from ferrolb.model import IPAddress, IPNetwork, NodeName, Service
+
+
+def depends_on_summary(decisions: Decisions, service: Service) -> bool:
+    """Return whether `misleading_summary` needs the other Services and their endpoints."""
+    return any(_summarized(decisions, service))
+
+
+def misleading_summary(decisions: Decisions, service: Service) -> Finding | None:
+    """Return the first route by which a node draws requests that it has no Pod for."""
+    for ip, own in _summarized(decisions, service):
+        idle = {
+            node
+            for node in decisions.running_speakers - _endpoints(decisions, service).nodes
+            if node in decisions.snapshot.nodes and decisions.view.excluding_rule(node) is None
+        }
+        by_length = sorted(own.values(), key=lambda prefix: prefix.prefixlen)
+        widest, narrowest = by_length[0], by_length[-1]
+        for other in decisions.snapshot.services.values() if idle else ():
+            if not any(address in widest for address in addresses_of(other)):
+                continue
+            for node, router, prefix in _routes(decisions, other, idle):
+                # routers pass routes on, so one that has none of this Service competes too
+                best = own.get(router, narrowest)
+                if ip in prefix and best.prefixlen <= prefix.prefixlen < ip.max_prefixlen:
+                    ref = kubectl.ref_of(service)
+                    return of_bgp.SUMMARY_WITH_LOCAL(
+                        service=service.key,
+                        node=node,
+                        prefix=prefix,
+                        router=router,
+                        other=other.key,
+                        fix=kubectl.patch_spec(ref, {"externalTrafficPolicy": "Cluster"}),
+                    )
+    return None
+
+
+def _summarized(
+    decisions: Decisions, service: Service
+) -> Iterator[tuple[IPAddress, dict[str, IPNetwork]]]:
+    """Yield each address for which a router has no host route, with each router's longest route."""
+    if not (service.is_local and decisions.view.routed_pools):
+        return
+    routes = sorted(
+        _routes(decisions, service, decisions.snapshot.nodes), key=lambda route: route[2].prefixlen
+    )
+    for ip in addresses_of(service):
+        longest = {router: prefix for _, router, prefix in routes if ip in prefix}
+        if any(prefix.prefixlen < ip.max_prefixlen for prefix in longest.values()):
+            yield ip, longest
+
+
+def _routes(
+    decisions: Decisions, service: Service, nodes: Collection[NodeName]
+) -> Iterator[tuple[NodeName, str, IPNetwork]]:
+    """Yield node, router and prefix of the routes that these nodes announce for a Service."""
+    endpoints = _endpoints(decisions, service)
+    for node in sorted(endpoints.nodes.intersection(nodes) if service.is_local else nodes):
+        config = decisions.bgp(node)
+        decision = decide_routes(service, endpoints, decisions.view, config, node=node)
+        if isinstance(decision, Advertise):
+            yield from (
+                (node, peer.endpoint[0], route.prefix)
+                for peer in config.peers
+                for route in decision.routes.get(peer.name, ())
+                if peer.carries(route.prefix.version)
+            )
+
+
+def _endpoints(decisions: Decisions, service: Service) -> Endpoints:
+    return decisions.snapshot.endpoints.get(service.key, Endpoints())

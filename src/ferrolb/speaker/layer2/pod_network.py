@@ -1,0 +1,58 @@
+"""Finds out whether this node has a way to the Services' endpoints on other nodes."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import closing
+from itertools import islice
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.announce import Pods
+from ferrolb.model import BadAddress, ServiceKey, parse_address
+from ferrolb.platform.net import Echoes, without_own_route
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from ferrolb.model import IPAddress
+    from ferrolb.speaker.shared import Shared
+
+MAX_SERVICES: Final = 256
+MAX_SAMPLES: Final = 16
+"""A look takes about a millisecond with these. A network plugin makes its routes together."""
+
+ECHO_WAITS_S: Final = (0.005, 0.05, 0.25)
+"""After each round of echoes."""
+
+
+def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> list[IPAddress]:
+    """Return endpoints that this node would forward to: one for each ready node and IP version."""
+    services = (obj for obj in shared.watches.services.values() if obj.ingress and not obj.is_local)
+    found: dict[tuple[str, bool], IPAddress] = {}
+    for obj in islice(services, MAX_SERVICES):
+        key = ServiceKey(obj.metadata.namespace, obj.metadata.name)
+        for name, text in shared.endpoints.samples(key):
+            if (place := (name, ":" in text)) in found or name in skipped:
+                continue
+            node, ip = shared.watches.nodes.get(("", name)), parse_address(text)
+            is_pod = node is not None and node.is_ready and text not in node.addresses
+            if is_pod and not isinstance(ip, BadAddress):
+                found[place] = ip
+            if len(found) == MAX_SAMPLES:
+                return [*found.values()]
+    return [*found.values()]
+
+
+async def way_to(endpoints: Collection[IPAddress], *, sends_echoes: bool) -> Pods:
+    """Return how they are reached. Only those without a route of their own get echoes."""
+    if not endpoints or not (silent := without_own_route(endpoints)):
+        return Pods.ROUTED
+    with closing(Echoes()) as echoes:
+        for wait_s in ECHO_WAITS_S if sends_echoes else ():
+            for ip in silent:
+                echoes.send(ip)
+            await asyncio.sleep(wait_s)
+            silent.difference_update(echoes.take_replies())
+            if not silent:
+                return Pods.ANSWERING
+    return Pods.UNREACHED

@@ -1,0 +1,56 @@
+"""Finds out whether this speaker's view of the cluster is current, when speakers disagree."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, Final, Protocol
+
+from ferrolb.platform.kube import NODES, ApiError, ListOptions
+from ferrolb.platform.telemetry import get_logger
+
+if TYPE_CHECKING:
+    from ferrolb.platform.kube import ApiClient
+
+ANSWER_S: Final = 3.0
+"""Time for the API to answer. Watches need half a minute to notice a silent server."""
+
+PAUSE_S: Final = 6.0
+"""Between two requests; longer than the 5 s in which watches resume after an outage."""
+
+
+class _Result(Protocol):
+    def __call__(self, *, is_reachable: bool) -> None: ...
+
+
+class ApiCheck:
+    """Sends nothing until it is asked. After a failure it goes on until the API answers again."""
+
+    def __init__(self, client: ApiClient, result: _Result) -> None:
+        self._client = client
+        self._result = result
+        self._is_asked = asyncio.Event()
+
+    def ask(self) -> None:
+        """Try the API soon."""
+        self._is_asked.set()
+
+    async def run(self) -> None:
+        """Work until cancelled."""
+        while await self._is_asked.wait():
+            self._is_asked.clear()
+            if not await self._is_reachable():
+                get_logger().warning("the API cannot be reached: other speakers may take addresses")
+                self._result(is_reachable=False)
+                while not await self._is_reachable(after_s=PAUSE_S):
+                    pass
+            await asyncio.sleep(PAUSE_S)
+            self._result(is_reachable=True)
+
+    async def _is_reachable(self, *, after_s: float = 0.0) -> bool:
+        await asyncio.sleep(after_s)
+        try:
+            async with asyncio.timeout(ANSWER_S):
+                await self._client.list_page(NODES.path(None), ListOptions(limit=1))
+        except (ApiError, TimeoutError):
+            return False
+        return True

@@ -1,0 +1,47 @@
+"""Where a speaker gossips after its node has got another address.
+
+The kubelet updates the Node. The environment of a running Pod keeps the former address, and so
+may its status.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ferrolb.model import BadAddress, parse_address
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ferrolb.model import IPAddress, NodeName
+
+
+class Renumbering:
+    """Knows the Nodes that have given up the address of their speaker."""
+
+    def __init__(self) -> None:
+        self._addresses: dict[NodeName, list[IPAddress]] = {}
+
+    def on_node(
+        self, name: NodeName, used: IPAddress, *, old: Iterable[str], new: Iterable[str]
+    ) -> None:
+        """Take a change of a Node's addresses; its speaker gossips, or did, at `used`.
+
+        An address that the Node has never listed was chosen by a user, so it has no successor.
+        """
+        before, after = _parsed(old), _parsed(new)
+        if name in self._addresses or (used in before and used not in after):
+            self._addresses[name] = after
+
+    def forget(self, name: NodeName) -> None:
+        """A Node has been deleted."""
+        self._addresses.pop(name, None)
+
+    def successors(self, name: NodeName, ip: IPAddress) -> list[IPAddress]:
+        """Return what may replace an address of a node, the best first; nothing if it is valid."""
+        current = self._addresses.get(name, [])
+        return [] if ip in current else [other for other in current if other.version == ip.version]
+
+
+def _parsed(texts: Iterable[str]) -> list[IPAddress]:
+    return [ip for ip in map(parse_address, texts) if not isinstance(ip, BadAddress)]

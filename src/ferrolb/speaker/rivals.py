@@ -1,0 +1,157 @@
+"""Finds other speakers that announce the same address, by ServiceL2Status objects alone.
+
+Pure; `now` is monotonic seconds. It needs neither the gossip nor frames of the other node.
+
+1. A speaker deletes other nodes' objects for what it announces. If one comes back, it marks its
+   own object as contested.
+2. An object that has come back and has that mark is a rival's. A dead or former owner's object
+   does not come back, and stand-ins and other programs set no mark.
+3. A rival's object is left alone, so the rival ends the report by deleting it when it withdraws.
+   In case it has died instead, the object is deleted now and then, and has to come back again.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from math import inf
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ferrolb.model import ServiceKey
+    from ferrolb.platform.kube import ServiceStatusObject
+
+REPORT_AFTER_S: Final = 5.0
+"""A shorter overlap may be part of a move."""
+
+RETURN_S: Final = 3.0
+"""A rival whose object is missing for longer has withdrawn or died."""
+
+CHECK_S: Final = 20.0
+"""Between two checks that a rival lives. A dead one is reported for about so long."""
+
+CHECKS_APART_S: Final = 0.3
+"""Between the checks of different Services. Each costs three writes."""
+
+MEMORY_S: Final = 120.0
+"""How long a missing object can still come back: twice the longest pause between two writes."""
+
+Overlaps: TypeAlias = dict[str, frozenset[str]]
+"""By node, the addresses of a Service that it announces too; none stands for all."""
+
+
+@dataclass(slots=True, kw_only=True)
+class _Other:
+    """Another node that has, or has just had, an object for what is announced here."""
+
+    uid: str
+    since: float
+    addresses: frozenset[str] = frozenset()
+    missing_since: float = inf
+    has_returned: bool = False
+    is_rival: bool = False
+    check_at: float = inf
+
+    def is_reported(self, now: float) -> bool:
+        has_lasted = min(now, self.missing_since) >= self.since + REPORT_AFTER_S
+        return self.is_rival and has_lasted and now < self.missing_since + RETURN_S
+
+    def deadlines(self) -> list[float]:
+        of_rival = [self.since + REPORT_AFTER_S, self.check_at, self.missing_since + RETURN_S]
+        return [self.missing_since + MEMORY_S, *(of_rival if self.is_rival else ())]
+
+
+@dataclass(slots=True)
+class _Contest:
+    own: frozenset[str]
+    others: dict[str, _Other] = field(default_factory=dict)
+    truce_at: float = -inf
+
+
+class Rivals:
+    """The evidence for each Service that this node announces in its own name."""
+
+    def __init__(self) -> None:
+        self._contests: dict[ServiceKey, _Contest] = {}
+        self._last_check_at = -inf
+
+    def observe(
+        self,
+        key: ServiceKey,
+        foreign: Iterable[ServiceStatusObject],
+        *,
+        own: frozenset[str],
+        now: float,
+    ) -> None:
+        """Take the other nodes' objects. `own` is what this node announces; none stands for all."""
+        contest = self._contests.pop(key, None)
+        if contest is None or contest.own != own:
+            contest = _Contest(own)
+        present = set()
+        for obj in sorted(foreign, key=lambda obj: obj.metadata.uid):
+            if (labels := obj.labels) is None or labels.node in present:
+                continue
+            listed = frozenset(filter(None, labels.addresses.split(",")))
+            if own and listed and own.isdisjoint(listed):
+                continue
+            present.add(labels.node)
+            other = contest.others.setdefault(labels.node, _Other(uid=obj.metadata.uid, since=now))
+            other.addresses = listed
+            self._see(other, obj.metadata.uid, is_marked=labels.is_contested, now=now)
+        for node in contest.others.keys() - present:
+            other = contest.others[node]
+            other.missing_since = min(other.missing_since, now)
+            if now >= other.missing_since + MEMORY_S:
+                del contest.others[node]
+        if contest.others:
+            self._contests[key] = contest
+
+    def forget(self, key: ServiceKey) -> None:
+        """Drop the evidence: this node does not announce the Service."""
+        self._contests.pop(key, None)
+
+    def is_contested(self, key: ServiceKey) -> bool:
+        """Return whether the own object should have the mark."""
+        return any(other.has_returned for other in self._others(key).values())
+
+    def spared(self, key: ServiceKey, *, now: float) -> set[str]:
+        """Return the uids of the objects that must not be deleted now."""
+        others = self._others(key).values()
+        return {other.uid for other in others if other.is_rival and now < other.check_at}
+
+    def take_truce(self, key: ServiceKey, *, now: float) -> bool:
+        """Return whether a rival accounts for the undone writes so far; true once in `RETURN_S`."""
+        contest = self._contests.get(key)
+        if contest is None or now < contest.truce_at + RETURN_S:
+            return False
+        if not any(
+            other.is_rival and other.missing_since == inf for other in contest.others.values()
+        ):
+            return False
+        contest.truce_at = now
+        return True
+
+    def overlaps(self, key: ServiceKey, *, now: float) -> Overlaps:
+        """Return the rivals that have lasted for long enough to be reported."""
+        others = self._others(key).items()
+        return {node: other.addresses for node, other in others if other.is_reported(now)}
+
+    def next_deadline(self, key: ServiceKey, *, now: float) -> float:
+        """Return when the answers change, even if no object does."""
+        times = (at for other in self._others(key).values() for at in other.deadlines())
+        return min((at for at in times if at > now), default=inf)
+
+    def _others(self, key: ServiceKey) -> dict[str, _Other]:
+        return self._contests[key].others if key in self._contests else {}
+
+    def _see(self, other: _Other, uid: str, *, is_marked: bool, now: float) -> None:
+        if now >= other.missing_since + RETURN_S:
+            other.since = now
+        other.missing_since = inf
+        if uid != other.uid:
+            other.uid, other.has_returned, other.check_at = uid, True, inf
+        other.is_rival = other.has_returned and is_marked
+        if other.is_rival and other.check_at == inf:
+            other.check_at = max(now + CHECK_S, self._last_check_at + CHECKS_APART_S)
+            self._last_check_at = other.check_at

@@ -1,0 +1,44 @@
+"""The check of the service proxy, against a server on the loopback address."""
+
+import asyncio
+from contextlib import closing, suppress
+
+import pytest
+
+from ferrolb.platform.net import is_proxy_healthy, service_proxy
+
+WRITTEN = "kubeproxy_sync_proxy_rules_last_timestamp_seconds"
+FOUR, SIX = (f'{WRITTEN}{{ip_family="IPv{version}"}} 1.7e+09\n' for version in (4, 6))
+QUEUED = 'kubeproxy_sync_proxy_rules_last_queued_timestamp_seconds{ip_family="IPv6"} 1.7e+09\n'
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize(
+    ("metrics", "used", "of_node", "is_healthy"),
+    [
+        ("", {4}, {4}, True),
+        (QUEUED, set(), {4}, False),
+        (f"{WRITTEN} 0\n", {4}, {4}, False),
+        (f"{WRITTEN} 1.7e+09\n", {4, 6}, {4, 6}, True),
+        (FOUR, {4, 6}, {4, 6}, False),
+        (QUEUED + FOUR, {4, 6}, {4}, False),
+        (QUEUED + FOUR, {4}, {4, 6}, True),
+        (FOUR, {4, 6}, {4}, True),
+        (FOUR + SIX, {4, 6}, {4, 6}, True),
+    ],
+)
+async def test_each_family_counts_after_megabytes_of_other_metrics(
+    monkeypatch, metrics, used, of_node, is_healthy
+):
+    async def answer(reader, writer):
+        with closing(writer), suppress(OSError):
+            request = await reader.readuntil(b"\r\n\r\n")
+            writer.write(b"HTTP/1.0 200 OK\r\n\r\n")
+            if b"/metrics" in request:
+                writer.write(b"apiserver_request_total 1\n" * 100_000 + metrics.encode())
+            await writer.drain()
+
+    async with await asyncio.start_server(answer, "127.0.0.1", 0) as server:
+        for name in ("HEALTH_PORT", "METRICS_PORT"):
+            monkeypatch.setattr(service_proxy, name, server.sockets[0].getsockname()[1])
+        assert await is_proxy_healthy("127.0.0.1", used=used, of_node=of_node) == is_healthy

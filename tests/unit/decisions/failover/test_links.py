@@ -1,0 +1,51 @@
+"""Which interfaces wait after they were lost or deleted, and through which the speaker asks."""
+
+from dataclasses import replace
+from ipaddress import ip_address, ip_interface
+
+from tests.support.frames import mac_of
+
+from ferrolb.decisions.failover.links import Links
+from ferrolb.protocols.records import Port
+
+CLIENT = ip_address("10.0.0.1")
+CARD = Port(name="eth0", mac=mac_of(1), addresses=(ip_interface("10.0.0.11/24"),), group=1)
+MACVLAN = Port(name="shim", mac=mac_of(2), group=1)
+BARE = Port(name="eth1", mac=mac_of(3))
+
+
+def after(first, *later):
+    """Return the links of a node that has had these ports, the first ones with a client."""
+    links = Links()
+    links.set_ports(first, {}, now=0.0)
+    for port in first:
+        links.on_client(port.name, CLIENT)
+    for ports in later:
+        links.set_ports(ports, {}, now=0.0)
+    return links
+
+
+def asking_and_muted(links):
+    questions = links.open_questions(is_answered=lambda _: False, neighbour=lambda _: None, now=1.0)
+    links.on_caught_up()
+    return {question.interface for question in questions}, links.muted
+
+
+def test_a_macvlan_that_is_made_again_on_a_working_card_does_not_wait():
+    assert asking_and_muted(after([CARD, MACVLAN], [CARD], [CARD, MACVLAN])) == (set(), set())
+
+
+def test_a_macvlan_waits_with_its_card_which_asks_for_both():
+    links = after([CARD, MACVLAN], [], [CARD, MACVLAN])
+    assert asking_and_muted(links) == ({"eth0"}, {"eth0", "shim"})
+
+
+def test_another_interface_of_the_same_name_does_not_wait_for_the_former_ones_client():
+    assert asking_and_muted(after([BARE], [], [replace(BARE, mac=mac_of(4))])) == (set(), set())
+
+
+def test_a_request_shows_that_an_interface_is_connected():
+    links = after([BARE], [], [BARE])
+    assert asking_and_muted(links) == ({"eth1"}, {"eth1"})
+    assert links.on_client("eth1", CLIENT + 1)
+    assert asking_and_muted(links) == (set(), set())

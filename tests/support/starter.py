@@ -28,14 +28,15 @@ class Program:
 
     def __init__(self, starter: "Starter", pid: int, arguments: Sequence[str]) -> None:
         self.pid = pid
+        self.returncode: int | None = None
         self._starter = starter
         self._arguments = arguments
 
     def poll(self) -> int | None:
-        return self._starter.status(self.pid, within_s=0.0)
+        return self._starter.status(self, within_s=0.0)
 
     def wait(self, timeout: float | None = None) -> int:
-        status = self._starter.status(self.pid, within_s=timeout)
+        status = self._starter.status(self, within_s=timeout)
         if status is None:
             raise subprocess.TimeoutExpired(["ferrolb", *self._arguments], timeout or 0.0)
         return status
@@ -56,8 +57,9 @@ class Starter:
 
     def __init__(self, python: str = sys.executable) -> None:
         self._lock = threading.Lock()
-        self._started: list[int] = []
-        self._ended: dict[int, int] = {}
+        self._arguments: Sequence[str] = ()
+        self._started: list[Program] = []
+        self._running: dict[int, Program] = {}  # only these: a long run uses a pid twice
         self._rest = b""
         self._popen = subprocess.Popen(
             [python, "-m", "tests.fakes.forking_programs"],
@@ -90,20 +92,21 @@ class Starter:
         }
         with self._lock:
             assert self._popen.stdin is not None
+            self._arguments = arguments
             self._popen.stdin.write(json.dumps(program).encode() + b"\n")
             while not self._started:
                 self._read(None)
-            return Program(self, self._started.pop(), arguments)
+            return self._started.pop()
 
-    def status(self, pid: int, *, within_s: float | None) -> int | None:
+    def status(self, program: Program, *, within_s: float | None) -> int | None:
         """Return how a program has ended; None if it has not within this time."""
         end = None if within_s is None else time.monotonic() + within_s
         with self._lock:
-            while pid not in self._ended:
+            while program.returncode is None:
                 left_s = None if end is None else max(0.0, end - time.monotonic())
                 if not self._read(left_s):
                     return None
-            return self._ended[pid]
+            return program.returncode
 
     def _read(self, within_s: float | None) -> bool:
         """Take in what the process says within this time; False if it says nothing."""
@@ -116,9 +119,10 @@ class Starter:
         for line in lines:
             word, pid, *status = line.split()
             if word == b"started":
-                self._started.append(int(pid))
+                program = self._running[int(pid)] = Program(self, int(pid), self._arguments)
+                self._started.append(program)
             else:
-                self._ended[int(pid)] = int(status[0])
+                self._running.pop(int(pid)).returncode = int(status[0])
         return True
 
 

@@ -28,15 +28,18 @@ def main() -> None:
     signal.signal(signal.SIGCHLD, _on_child)
     gc.freeze()
     for line in sys.stdin:
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGCHLD})  # `started` must come first
         child = os.fork()
         if not child:
             _become(json.loads(line))
             return  # ends as any interpreter does
         _say("started", child)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD})
 
 
 def _become(program: dict[str, Any]) -> None:
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGCHLD})
     if program["own_group"]:
         os.setpgid(0, 0)
     flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT

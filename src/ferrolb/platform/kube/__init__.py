@@ -18,6 +18,7 @@ from ferrolb.platform.kube.api.client import (
     decode_answer,
     parse_object,
 )
+from ferrolb.platform.kube.api.connections import new_lane
 from ferrolb.platform.kube.api.rights import Rights, refused_right
 from ferrolb.platform.kube.decoding.convert import allocated_from, condition_from, service_from
 from ferrolb.platform.kube.decoding.frr_node_state import FrrNodeStateObject, decode_frr_node_state
@@ -323,6 +324,7 @@ __all__ = [
     "load_access",
     "load_key_pair",
     "may_get",
+    "new_lane",
     "node_from",
     "parse_object",
     "refused_right",

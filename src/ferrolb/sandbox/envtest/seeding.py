@@ -11,7 +11,7 @@ import httpx2
 
 from ferrolb.model import array_at, object_at
 from ferrolb.model.crds import JsonObject, load_crds
-from ferrolb.platform.kube import USER_AGENT
+from ferrolb.platform.kube import USER_AGENT, Access, new_lane
 from ferrolb.platform.runtime import StartupError
 from ferrolb.sandbox import START_S
 
@@ -124,10 +124,11 @@ async def starting(endpoint: Endpoint, *, within_s: float = START_S) -> AsyncIte
     Raises:
         StartupError: they were not.
     """
+    access = Access(server=endpoint.url, tls=ssl.create_default_context(cadata=endpoint.ca_pem))
     async with httpx2.AsyncClient(
         base_url=endpoint.url,
         headers={"authorization": f"Bearer {endpoint.token}", "user-agent": USER_AGENT},
-        verify=ssl.create_default_context(cadata=endpoint.ca_pem),
+        transport=new_lane(access, idle_s=REQUEST_S),  # closes a cancelled handshake too
         timeout=REQUEST_S,
         trust_env=False,
     ) as http:

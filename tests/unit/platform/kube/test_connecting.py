@@ -291,3 +291,15 @@ async def test_client_that_is_closed_while_it_asks_leaves_no_connection(api):
         await client.aclose()
         await asyncio.gather(asking, return_exceptions=True)
     await api.until(lambda: not api.connections)
+
+
+async def test_client_that_is_cancelled_while_it_closes_leaves_no_connection(api):
+    for turns in range(1, 8):
+        client = ApiClient(Access(server=api.url))
+        await asyncio.gather(*(client.get(PATH) for _ in range(3)), return_exceptions=True)
+        closing = asyncio.create_task(client.aclose())
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        closing.cancel()
+        await asyncio.wait([closing])
+        await api.until(lambda: not api.connections)

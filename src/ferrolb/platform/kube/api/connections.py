@@ -129,8 +129,10 @@ class _Lane(httpx2.AsyncHTTPTransport):
 
     @override
     async def aclose(self) -> None:
-        await super().aclose()
-        await self._hang_up()
+        try:
+            await super().aclose()
+        finally:
+            await self._hang_up()
 
     async def _hang_up(self) -> None:
         if self._tcp is not None:

@@ -11,6 +11,7 @@ Only servers without HTTP/2 need them: see `multiplexer`.
 from __future__ import annotations
 
 import asyncio
+from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING, Self, cast
 
 import httpx2
@@ -19,7 +20,7 @@ from typing_extensions import override
 from ferrolb.platform import clock
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Iterable
 
     from httpcore2 import AsyncNetworkStream
 
@@ -70,8 +71,7 @@ class Lanes(httpx2.AsyncBaseTransport):
             self._current = identity
             outdated, self._idle = self._idle, {}
             self._kept.clear()
-            for lane in outdated:
-                await lane.aclose()
+            await _close_all(outdated)
         lane = self._idle.popitem()[0] if self._idle else self._new_lane()
         if (kept := self._kept.pop(lane, None)) is not None and _is_ended(kept):
             self._lost += 1
@@ -99,8 +99,7 @@ class Lanes(httpx2.AsyncBaseTransport):
         self._idle.clear()
         self._busy.clear()
         self._kept.clear()
-        for lane in lanes:
-            await lane.aclose()
+        await _close_all(lanes)
 
     async def _leave(
         self, lane: httpx2.AsyncBaseTransport, connection: AsyncNetworkStream | None = None
@@ -131,6 +130,13 @@ class Lanes(httpx2.AsyncBaseTransport):
                 self._kept.pop(lane, None)
                 await lane.aclose()
         self._closing = None
+
+
+async def _close_all(lanes: Iterable[httpx2.AsyncBaseTransport]) -> None:
+    """Close every lane, even if the caller is cancelled meanwhile."""
+    async with AsyncExitStack() as closing:
+        for lane in lanes:
+            closing.push_async_callback(lane.aclose)
 
 
 def _is_ended(connection: AsyncNetworkStream) -> bool:

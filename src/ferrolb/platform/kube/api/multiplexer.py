@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import AsyncExitStack
 from typing import TYPE_CHECKING, Final
 
 import httpx2
@@ -73,15 +74,15 @@ class Multiplexer(httpx2.AsyncBaseTransport):
 
     @override
     async def aclose(self) -> None:
-        """Close every connection, also those in use."""
+        """Close every connection, also those in use, even if the caller is cancelled meanwhile."""
         self._is_closed = True
-        if self._connecting is not None:
-            self._connecting.cancel()
-            await asyncio.wait({self._connecting})
-        for connection in self._connections:
-            await connection.aclose()
-        self._connections.clear()
-        await self._lanes.aclose()
+        async with AsyncExitStack() as closing:
+            closing.push_async_callback(self._lanes.aclose)
+            while self._connections:
+                closing.push_async_callback(self._connections.pop().aclose)
+            if self._connecting is not None:
+                self._connecting.cancel()
+                await asyncio.wait({self._connecting})
 
     async def _shared(self, body_bytes: int) -> SharedConnection | None:
         """Return a connection with room for a request, None if it is to take a lane."""

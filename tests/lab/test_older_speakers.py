@@ -27,6 +27,9 @@ exec "$0" -m ferrolb speaker "$@"
 """
 """n1 runs the release, n2 today's code."""
 
+LONGEST_SILENCE_S = {"stop": 0.7, "kill": 10.0, "freeze": 10.0, "port-down": 10.0}
+"""Beside a speaker without records, a failure takes as long to detect as with MetalLB."""
+
 IPS = [f"192.168.100.{number}" for number in range(1, 7)]
 
 
@@ -54,7 +57,7 @@ def cluster(tmp_path_factory):
         assert_kept(up.judge)
 
 
-@pytest.mark.parametrize("fault", ["kill", "stop", "freeze", "port-down"])
+@pytest.mark.parametrize("fault", LONGEST_SILENCE_S)
 @pytest.mark.parametrize(("owner", "other"), [("n1", "n2"), ("n2", "n1")])
 def test_either_takes_over_from_the_other_and_gives_back(cluster, fault, owner, other):
     ip, judge = cluster.addresses[owner], cluster.judge
@@ -69,7 +72,7 @@ def test_either_takes_over_from_the_other_and_gives_back(cluster, fault, owner, 
     try:
         wait_until("the other answers alone", lambda: answering() == {other})
         spans = judge.witness.timeline(began)[ip]
-        assert max((b - a for a, b in silences(spans)), default=0) < 0.7
+        assert max((b - a for a, b in silences(spans)), default=0) < LONGEST_SILENCE_S[fault]
     finally:
         judge.heal(fault, owner)
     wait_until("the owner has it back", lambda: answering() == {owner})

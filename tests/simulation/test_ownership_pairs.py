@@ -27,6 +27,35 @@ def test_one_event_on_the_owner(event, network):
         assert faults_of(case) == [], case
 
 
+RARE = {
+    "both sides of a failed gossip choose one successor": Case(
+        Setup(annotation="spread", network=Network.ISOLATED, seed=726196),
+        ((0.0, "gossip fails", 0), (0.9, "long silence", 1)),
+    ),
+    "a returning owner learns of a successor whose speaker has crashed": Case(
+        Setup(annotation="address-count", network=Network.SUPPRESSING, seed=535064),
+        ((0.0, "long silence", 1), (2.9, "crash", 0)),
+    ),
+    "a leaving speaker does not stand in by an old record": Case(
+        Setup(annotation="address-count", network=Network.ISOLATED, seed=313646),
+        ((0.0, "reboot", 0), (0.1, "restart", 1)),
+    ),
+    "a watcher that was cut off retracts its reports": Case(
+        Setup(nodes=4, network=Network.ISOLATED, seed=796440),
+        ((0.0, "cable, then a port that blocks", 1), (4.1, "short silence", 2)),
+    ),
+    "a speaker that the gossip has not found again does not hang": Case(
+        Setup(annotation="failback=never", network=Network.ISOLATED, seed=603408),
+        ((0.0, "gossip fails", 1), (4.1, "gossip fails", 0)),
+    ),
+}
+
+
+@pytest.mark.parametrize("name", RARE)
+def test_a_pair_that_needs_rare_timing(name):
+    assert faults_of(RARE[name]) == []
+
+
 def a_suspected_speaker_is_a_dead_node(patch):
     patch.setattr(speakers, "HANG_S", 0.0)
 

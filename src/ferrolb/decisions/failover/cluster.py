@@ -56,9 +56,14 @@ class Cluster:
         self._by_mac = None
 
     def elect(
-        self, run: Pass, *, owner: NodeName | None = None, without: Collection[NodeName] = ()
+        self,
+        run: Pass,
+        *,
+        owner: NodeName | None = None,
+        without: Collection[NodeName] = (),
+        also: Collection[NodeName] = (),
     ) -> Judgement:
-        """Hold the election among the members that are not suspected.
+        """Hold the election among the members that are not suspected, and those in `also`.
 
         An `owner` takes part even if its speaker is absent. While its grace lasts, it does not
         count as starting: its node has been serving all along.
@@ -69,11 +74,11 @@ class Cluster:
         if owner in speakers.running and not self._is_returning(owner):
             owner = None
         is_kept = owner is not None and run.now < speakers.grace_end(owner, now=run.now)
-        key = (owner, is_kept, frozenset(without))
+        key = (owner, is_kept, frozenset(without), frozenset(also))
         if key not in self._views:
             waiting = speakers.present - speakers.running
             waiting = waiting.union(filter(self._is_returning, speakers.running))
-            present = speakers.present.intersection(run.view.members or ())
+            present = speakers.present.intersection(run.view.members or ()).union(also)
             self._views[key] = replace(
                 run.view,
                 members=present.difference(without).union([owner] if owner else []),

@@ -41,6 +41,8 @@ class Inbox:
         self._speakers, self._cluster, self._links = rules.speakers, rules.cluster, rules.links
         self._watch, self._prober = rules.watch, rules.prober
         self._requests = Requests()
+        self.stands_in = True
+        """Whether this speaker may answer in the name of other nodes."""
 
     # Events of the segment
 
@@ -54,7 +56,7 @@ class Inbox:
         parts = self._parts.having(ip)
         if parts and self._links.on_client(interface, client):
             self._agenda.must_review = True
-        if not is_broadcast or any(part.answering for part in parts):
+        if not (is_broadcast and self.stands_in) or any(part.answering for part in parts):
             return None
         for part in parts:
             record = self._replica.records.get(part.ip)

@@ -18,9 +18,10 @@ not the one that is cut off (`takeovers`). So a pause, a restart or a fault of t
 nothing, alone or together.
 
 **2. Speakers that reach each other announce one MAC address.** A node announces only while it has
-the record, and all copies come to the same one. A new owner sends its record to the former one
-until that acknowledges it. Whoever stops answering tells the owner, which announces again, so its
-frame is the last one. Stand-ins give the MAC address of the record, so they need no agreement.
+the record, and all copies come to the same one. A new owner, and the watchers of the former one,
+send it there until it is acknowledged. Whoever stops answering tells the owner, which announces
+again, so its frame is the last one. Stand-ins give the record's MAC address, so they need no
+agreement. A suspicion does not change the line of successors, so a death has only one.
 
 **3. An address is answered for.** A former owner answers until the new one has the record. Two
 stand-ins answer while the owner's speaker is absent, and otherwise every repeated request. A client
@@ -61,7 +62,7 @@ from ferrolb.decisions.failover.cluster import Cluster
 from ferrolb.decisions.failover.first_use import FirstUse
 from ferrolb.decisions.failover.inbox import Inbox
 from ferrolb.decisions.failover.links import Links
-from ferrolb.decisions.failover.needs import Needs, Owner, Question, Takeover, Target
+from ferrolb.decisions.failover.needs import Hail, Needs, Owner, Question, Takeover, Target
 from ferrolb.decisions.failover.parts import Part, Parts, Pass
 from ferrolb.decisions.failover.plan import Plan
 from ferrolb.decisions.failover.prober import Prober
@@ -125,9 +126,14 @@ class Ownership:
         self._now, self._joined_at = now, inf
         self._parts = Parts()
         self._needs = Needs(begin=self._begin, end=self._end)
-        self._replica = Replica(node, rank=lambda one: rank(one.node, one.ip), chance=chance)
+        self._replica = Replica(
+            node,
+            rank=lambda record: rank(record.node, record.ip),
+            chance=chance,
+            relays_to=lambda name: name != node and self._cluster.watches(name),
+        )
         self._speakers = Speakers(node, grace_s=grace_s)
-        self._cluster = Cluster(node, self._speakers, self._replica.facts, node_at=node_at)
+        self._cluster: Cluster = Cluster(node, self._speakers, self._replica.facts, node_at=node_at)
         self._links = Links()
         self._watch = Watch(failover_s=failover_s)
         self._prober = Prober(budget, addresses_of=self._addresses_of)
@@ -285,8 +291,11 @@ class Ownership:
         self._agenda.must_decide_all |= not self.is_plain
 
     def on_leaving(self) -> None:
-        """This speaker is about to stop, so it takes no more addresses."""
-        self._rules.may_acquire = False
+        """This speaker is about to stop, so it takes no more addresses.
+
+        Nor does it stand in any longer: the others have stopped sending it their records.
+        """
+        self._rules.may_acquire, self._inbox.stands_in = False, False
 
     def set_api(self, *, is_reachable: bool) -> None:
         """Say whether this speaker's view of the cluster is current."""
@@ -388,6 +397,8 @@ class Ownership:
                 self._agenda.add(NodeSilent(name, watch.silent_since(name)))
             is_doubted = watch.health(Target(name)) is not Health.ANSWERING
             self._speakers.on_doubted(name, is_doubted=is_doubted, now=now)
+            if not is_doubted:
+                replica.channel.retract(Silent(name))
         owners.update(self._speakers.take_overdue(now=now))
         changed: tuple[Need, ...] = (*watch.changed, *prober.changed, *map(Owner, sorted(owners)))
         for need in changed:
@@ -489,6 +500,8 @@ class Ownership:
                 self._owners.add(node)
                 self._replica.use(node)
                 self._agenda.must_review = True
+            case Hail(node):
+                self._replica.catch_up([node], now=self._now)
             case Target():
                 self._watch.begin(need, now=self._now)
             case Question():
@@ -506,6 +519,8 @@ class Ownership:
                 if node != self._node and node not in self._speakers.members:
                     self._replica.release(node, now=self._now)
                     self._rules.claims.pop(node, None)
+            case Hail():
+                pass  # the channel gives up by itself
             case Target():
                 self._watch.end(need)
             case Question():

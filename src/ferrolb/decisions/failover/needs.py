@@ -24,6 +24,13 @@ class Owner:
 
 
 @dataclass(frozen=True, slots=True)
+class Hail:
+    """A datagram to an absent speaker, repeated until its answer shows that it does not hang."""
+
+    node: NodeName
+
+
+@dataclass(frozen=True, slots=True)
 class Target:
     """Echoes to a node; `address` is as in `Echo`."""
 
@@ -49,7 +56,7 @@ class Takeover:
     node: NodeName
 
 
-Need: TypeAlias = Owner | Target | Question | Takeover
+Need: TypeAlias = Owner | Hail | Target | Question | Takeover
 
 
 class Needs:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass
+from enum import Enum, auto
 from math import inf
 from typing import TYPE_CHECKING, Final, TypeAlias
 
@@ -30,6 +31,15 @@ REST_S: Final = 50e-6
 """Between two plans, for each address: several times what a plan costs."""
 
 
+class Urgency(Enum):
+    """Whether an address that has an owner needs a successor."""
+
+    NONE = auto()
+    NOW = auto()
+    IN_RESERVE = auto()
+    """Only the owner's speaker is absent. Speakers differ on that, so these are planned last."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Placed:
     """What the plan knows about an address."""
@@ -43,8 +53,7 @@ class Placed:
     """The nodes that may take it, in the order of its election."""
     owner: NodeName | None
     """None if it has none that can keep it."""
-    is_doubted: bool = False
-    """The owner may have failed, so the address needs a successor."""
+    urgency: Urgency = Urgency.NONE
     may_part: bool = False
     """It may leave a working owner that has two more of its Service than another node."""
     may_even_out: bool = False
@@ -57,7 +66,7 @@ def placed(
     placing: Placing,
     *,
     owner: NodeName | None,
-    is_doubted: bool = False,
+    urgency: Urgency = Urgency.NONE,
 ) -> Placed:
     """Return an address as the plan sees it, from the result of its election."""
     return Placed(
@@ -66,7 +75,7 @@ def placed(
         spread=placing.spread,
         able=tuple(node for node in order if node in placing.able),
         owner=owner,
-        is_doubted=is_doubted and owner is not None,
+        urgency=Urgency.NONE if owner is None else urgency,
         may_part=placing.failback_s < inf,
         may_even_out=placing.failback_s < inf and placing.evens_out,
     )
@@ -91,13 +100,15 @@ def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
     for address in every:
         _count(address, address.owner, loads, 1)
     chosen = _choose([address for address in every if address.owner is None], loads)
-    working = [address for address in every if address.owner and not address.is_doubted]
+    working = [address for address in every if address.owner and address.urgency is Urgency.NONE]
     for address in sorted(working, key=lambda one: one.able[0] == one.owner):
         if (node := _better_node(address, loads)) is not None:
             chosen[address.ip] = node
             _count(address, address.owner, loads, -1)
             _count(address, node, loads, 1)
-    return chosen | _choose([address for address in every if address.is_doubted], loads)
+    for urgency in (Urgency.NOW, Urgency.IN_RESERVE):
+        chosen |= _choose([address for address in every if address.urgency is urgency], loads)
+    return chosen
 
 
 def _count(address: Placed, node: NodeName | None, loads: _Loads, by: int) -> None:

@@ -11,9 +11,9 @@ from ferrolb.decisions.announce import judge as judge_plainly
 from ferrolb.decisions.election import address_text, digest
 from ferrolb.decisions.failover.actions import AnnounceAgain, CheckApi
 from ferrolb.decisions.failover.cluster import NEIGHBOURS
-from ferrolb.decisions.failover.needs import Owner, Question, Target
+from ferrolb.decisions.failover.needs import Hail, Owner, Question, Target
 from ferrolb.decisions.failover.parts import Claim, StandIn
-from ferrolb.decisions.failover.plan import placed
+from ferrolb.decisions.failover.plan import Urgency, placed
 from ferrolb.decisions.failover.takeovers import Finding
 from ferrolb.decisions.failover.watch import Health
 from ferrolb.protocols.records import Ask, Consent
@@ -259,7 +259,9 @@ class Rules:
             return _withhold(election, self.node, owner)
         # A view without the API may be old, and the owner would have handed the address over.
         is_unable = is_absent and not can_keep and self.has_api
-        is_out = not has_grace or (is_unable and run.has_come(speakers.surely_absent_at(owner)))
+        is_out = not has_grace or (
+            is_unable and run.has_come(speakers.surely_absent_at(owner, now=run.now))
+        )
         return self._as_successor(run, record, election, is_out=is_out)
 
     def _stand_in(self, run: Pass, record: Record, election: Judgement) -> StandIn | None:
@@ -287,18 +289,17 @@ class Rules:
     ) -> Announce | Withhold:
         """The owner's speaker is absent, or its node is doubted."""
         owner, watch = record.node, self.watch
-        silent = watch.silent.intersection(election.verdict.order) - {owner}
-        succession = self.cluster.elect(run, without={owner, *silent})
         can_keep = _is_able(owner, election.verdict)
-        first = self._next_node(run, succession, owner=owner if can_keep else None, is_doubted=True)
-        line = [*dict.fromkeys(filter(None, (first, *succession.verdict.order[:SUCCESSORS])))]
+        succession, first, line = self._succession(run, owner, election, is_out=is_out)
         if self.node not in line:
             return _withhold(election, self.node, owner)
         ways = self._ways(election, owner, run.part.ip)
         served = (other.address_beside(ip) for _, other in ways for ip in run.part.addresses)
         is_absent = owner not in self.speakers.running
         targets = [Target(owner, ip) for ip in served if ip is not None and is_absent]
-        run.needs += (Target(owner), *targets, *map(Target, sorted(silent)))
+        run.needs += (Target(owner), *targets)
+        if is_absent and not self.speakers.has_ended(owner):
+            run.needs.append(Hail(owner))
         health = watch.health(Target(owner))
         if health is not Health.ANSWERING:
             run.needs += map(Target, line[: line.index(self.node)])
@@ -308,13 +309,13 @@ class Rules:
         if not can_keep and owner in self.speakers.members and self._ask(run, record):
             return self._announce(run, succession)
         health = self._worst_health(owner, targets)
-        if (not is_out and health < Health.FAILING) or self._leaves_it_to_others(run, owner):
+        if not is_out and health < Health.FAILING:
             return _withhold(election, self.node, owner)
         rule = interfaces_of(succession.advertisements, self.node)
         ports = self.links.admitted(rule, run.part.ip)
         if not ways and self._is_locating(run, owner, ports):
             return _withhold(election, self.node, owner)
-        others = sorted(self.speakers.running - {self.node, owner, *silent})
+        others = sorted(self.speakers.running - {self.node, owner, *watch.silent})
         finding = self.takeovers.check(
             owner,
             run,
@@ -327,6 +328,28 @@ class Rules:
         if finding is Finding.WAIT or not is_out or is_cut_off:
             return _withhold(election, self.node, owner)
         return self._announce(run, succession, is_recorded=finding is Finding.FREE)
+
+    def _succession(
+        self, run: Pass, owner: NodeName, election: Judgement, *, is_out: bool
+    ) -> tuple[Judgement, NodeName | None, list[NodeName]]:
+        """Return the election without the owner, its successor, and the nodes next in line.
+
+        A suspected speaker keeps its place while its kernel answers and its grace lasts. So both
+        sides of a failed gossip agree on one successor.
+        """
+        is_due = is_out or self.watch.health(Target(owner)) is not Health.ANSWERING
+        unheard = self.speakers.unheard(now=run.now) - {owner} if is_due else set()
+        silent = self.watch.silent.intersection((*election.verdict.order, *unheard)) - {owner}
+        succession = self.cluster.elect(run, without={owner, *silent}, also=unheard)
+        keeper = owner if _is_able(owner, election.verdict) else None
+        urgency = Urgency.NOW if is_due else Urgency.IN_RESERVE
+        first = self._next_node(run, succession, owner=keeper, urgency=urgency)
+        line = [*dict.fromkeys(filter(None, (first, *succession.verdict.order[:SUCCESSORS])))]
+        awaited = [name for name in line if name in unheard]
+        for name in awaited:
+            run.has_come(self.speakers.grace_end(name, now=run.now))
+        run.needs += map(Target, (*awaited, *sorted(silent)))
+        return succession, first, line
 
     def _is_locating(self, run: Pass, owner: NodeName, ports: list[Port]) -> bool:
         """Ask the segment for an owner that has sent no facts; return whether that lasts."""
@@ -356,18 +379,6 @@ class Rules:
     def _worst_health(self, owner: NodeName, interfaces: list[Target]) -> Health:
         return max((self.watch.health(Target(owner)), *map(self.watch.proven_health, interfaces)))
 
-    def _leaves_it_to_others(self, run: Pass, owner: NodeName) -> bool:
-        """Return whether this speaker's own gossip has probably failed.
-
-        Then the others find a successor among themselves, and would not hear of this one.
-        """
-        for name in self.speakers.unheard(now=run.now):
-            if name != owner:
-                run.needs.append(Target(name))
-                if name not in self.watch.silent:
-                    return not run.has_come(self.speakers.grace_end(name, now=run.now))
-        return False
-
     def _ask(self, run: Pass, record: Record) -> bool:
         """Ask the owner for its address, again and again; return whether it has consented."""
         part = run.part
@@ -390,7 +401,12 @@ class Rules:
     # Both
 
     def _next_node(
-        self, run: Pass, election: Judgement, *, owner: NodeName | None, is_doubted: bool = False
+        self,
+        run: Pass,
+        election: Judgement,
+        *,
+        owner: NodeName | None,
+        urgency: Urgency = Urgency.NONE,
     ) -> NodeName | None:
         """Return where the address goes next, whatever failback's delay; None: it stays.
 
@@ -400,9 +416,9 @@ class Rules:
         may_move = _failback_s(verdict) < inf
         if placing is None:
             self.plan.discard(run.part.ip, now=run.now)
-            stays = owner is not None and not is_doubted and not may_move
+            stays = owner is not None and urgency is Urgency.NONE and not may_move
             return None if stays or verdict.leader == owner else verdict.leader
-        address = placed(run.part.ip, verdict.order, placing, owner=owner, is_doubted=is_doubted)
+        address = placed(run.part.ip, verdict.order, placing, owner=owner, urgency=urgency)
         return self.plan.put(address, now=run.now)
 
     def _announce(

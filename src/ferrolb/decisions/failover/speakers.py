@@ -146,17 +146,18 @@ class Speakers:
         is_absent = name in self._absences and name not in self.running
         return self._absences[name].since if is_absent else inf
 
-    def surely_absent_at(self, name: NodeName) -> float:
-        """Return from when an absence cannot be an unnoticed failure of this speaker's gossip."""
+    def surely_absent_at(self, name: NodeName, *, now: float) -> float:
+        """Return from when an absence cannot be a failure of this speaker's own gossip."""
         absence = self._absences[name]
-        return absence.since + (SUSPICIONS_S if absence.ended_at is None else 0.0)
+        if absence.ended_at is not None:
+            return absence.since
+        hears_nobody = self.present <= {self._node} and self.unheard(now=now) - {name}
+        return inf if hears_nobody else absence.since + SUSPICIONS_S
 
-    def unheard(self, *, now: float) -> list[NodeName]:
-        """Return the speakers that may run unheard, if the gossip reaches no other one."""
-        if self.present - {self._node}:
-            return []
+    def unheard(self, *, now: float) -> set[NodeName]:
+        """Return the absent speakers in their grace that may still run, cut off from the gossip."""
         names = (name for name, absence in self._absences.items() if absence.ended_at is None)
-        return sorted(name for name in names if now < self.grace_end(name, now=now))
+        return {name for name in names if now < self.grace_end(name, now=now)}
 
     def has_ended(self, name: NodeName) -> bool:
         """Return whether an absent speaker's process is known to have ended, so it is no pause."""

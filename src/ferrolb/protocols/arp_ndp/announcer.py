@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from dataclasses import replace
 from ipaddress import IPv6Address, ip_address
 from typing import TYPE_CHECKING, Final, Protocol
 
@@ -479,6 +480,11 @@ class Announcer:
         return False
 
     def _limit(self, claim: Claimed, interface: str, now: float) -> Outcome:
+        if claim.reply is not None and self._budget is not None:
+            if self._budget.has_room(interface, now=now):
+                self._budget.on_answered(interface, now=now)
+            else:
+                claim = replace(claim, reply=None)
         last = self._claims.get(claim.ip)
         is_more = not claim.is_answer
         if last is None or now - last[0] >= CLAIM_INTERVAL_S or (is_more and not last[2]):

@@ -35,18 +35,26 @@ class ArpBudget:
     def take(self, interface: str, *, frames: int, is_probe: bool, now: float) -> float | None:
         """Count frames that are about to leave; without room, return when to try again instead."""
         sent = self._recent(interface, now)
-        total = FRAMES if self.addresses <= FEW else FRAMES_PER_ADDRESS * self.addresses
+        total = self._total
         share = (total + 1) // 2 if is_probe else total - KEPT_FOR_PROBES
         if len(sent[is_probe]) + frames > share or sum(map(len, sent.values())) + frames > total:
             return min(times[0] for times in sent.values() if times) + WINDOW_S
         sent[is_probe].extend([now] * frames)
         return None
 
+    def has_room(self, interface: str, *, now: float) -> bool:
+        """Return whether one more frame may leave."""
+        return sum(map(len, self._recent(interface, now).values())) < self._total
+
     def on_answered(self, interface: str, *, now: float) -> None:
-        """Count the answer to a probe. Any host can send probes, so only a few count."""
+        """Count the answer to a probe or a claim. Any host can send those, so only a few count."""
         sent = self._recent(interface, now)[True]
         if len(sent) < KEPT_FOR_PROBES:
             sent.append(now)
+
+    @property
+    def _total(self) -> int:
+        return FRAMES if self.addresses <= FEW else FRAMES_PER_ADDRESS * self.addresses
 
     def _recent(self, interface: str, now: float) -> dict[bool, deque[float]]:
         if interface not in self._sent:

@@ -45,7 +45,7 @@ TICK_S: Final = 0.01
 @dataclass(slots=True)
 class _Peer:
     waiting: dict[Hashable, Entry] = field(default_factory=dict)
-    in_flight: bytes = b""
+    in_flight: list[Entry] = field(default_factory=list)
     sequence: int = 0
     sent_at: float = 0.0
     pause_s: float = RETRY_S
@@ -74,6 +74,12 @@ class Channel:
             waiting.pop(subject, None)
             waiting[subject] = entry
 
+    def retract(self, entry: Entry) -> None:
+        """Stop delivering an entry that is no longer true."""
+        for peer in self._peers.values():
+            peer.waiting.pop(_subject(entry), None)
+            peer.in_flight = [sent for sent in peer.in_flight if sent != entry]
+
     def on_message(self, message: Message, *, now: float) -> None:
         """Acknowledge a datagram, or take its acknowledgement."""
         sender, peer = message.sender, self._peers.get(message.sender)
@@ -81,7 +87,7 @@ class Channel:
             data, _ = encode_message(self._node, message.sequence, ())
             self._acknowledgements.append((sender, data))
         elif peer is not None and peer.in_flight and peer.sequence == message.sequence:
-            peer.in_flight = b""
+            peer.in_flight = []
             self._due.set(sender, now)
 
     def datagrams_to_send(self, *, now: float) -> list[tuple[NodeName, bytes]]:
@@ -89,12 +95,14 @@ class Channel:
         found, self._acknowledgements = self._acknowledgements, []
         while now >= self._rests_until and (popped := self._due.pop(now)) is not None:
             name, peer = popped[0], self._peers[popped[0]]
-            if not peer.in_flight and peer.waiting:
-                self._pack(peer, now)
+            if peer.in_flight:
+                data, _ = encode_message(self._node, peer.sequence, peer.in_flight)
+            elif peer.waiting:
+                data = self._pack(peer, now)
             if not peer.in_flight or now - peer.sent_at > GIVE_UP_S:
                 del self._peers[name]
                 continue
-            found.append((name, peer.in_flight))
+            found.append((name, data))
             self._due.set(name, now + peer.pause_s)
             peer.pause_s = min(2 * peer.pause_s, RETRY_MAX_S)
             if len(found) >= DATAGRAMS_PER_TICK:
@@ -108,12 +116,12 @@ class Channel:
         due = self._due.next_due()
         return None if due is None else max(due, self._rests_until)
 
-    def _pack(self, peer: _Peer, now: float) -> None:
+    def _pack(self, peer: _Peer, now: float) -> bytes:
         peer.sequence = self._sequence = (self._sequence + 1) % 2**32
-        peer.in_flight, count = encode_message(self._node, peer.sequence, peer.waiting.values())
+        data, count = encode_message(self._node, peer.sequence, peer.waiting.values())
+        peer.in_flight = [peer.waiting.pop(subject) for subject in [*islice(peer.waiting, count)]]
         peer.sent_at, peer.pause_s = now, RETRY_S
-        for subject in [*islice(peer.waiting, count)]:
-            del peer.waiting[subject]
+        return data
 
 
 def _subject(entry: Entry) -> Hashable:

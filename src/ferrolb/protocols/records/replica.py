@@ -81,9 +81,23 @@ class Replica:
     """Records, facts, and their exchange. `now` is monotonic seconds."""
 
     def __init__(
-        self, node: NodeName, *, rank: Callable[[Record], bytes], chance: Callable[[], float]
+        self,
+        node: NodeName,
+        *,
+        rank: Callable[[Record], bytes],
+        chance: Callable[[], float],
+        relays_to: Callable[[NodeName], bool] = lambda _: False,
     ) -> None:
-        """`chance` returns a number from 0 to below 1."""
+        """Start without records.
+
+        Args:
+            node: this node.
+            rank: decides between records of one term; the lower value wins.
+            chance: returns a number from 0 to below 1.
+            relays_to: whether to tell a node that it has lost an address to a third one, whose
+                speaker may be gone before it can.
+        """
+        self._relays_to = relays_to
         self._node = node
         self._rank = rank
         self._chance = chance
@@ -246,9 +260,12 @@ class Replica:
 
     def _on_record(self, sender: NodeName, record: Record, now: float) -> Iterable[Record]:
         """A node that has written a losing record announces until it hears of the winning one."""
+        known = self.records.get(record.ip, record)
         if self.merge(record, now=now):
+            if known.node not in {sender, record.node} and self._relays_to(known.node):
+                self.channel.send(known.node, (record,), now=now)
             return (record,)
-        if record.node == sender and (known := self.records.get(record.ip, record)) != record:
+        if record.node == sender and known != record:
             self.channel.send(sender, (known,), now=now)
         return ()
 

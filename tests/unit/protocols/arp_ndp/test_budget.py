@@ -2,6 +2,8 @@
 
 from ipaddress import ip_address
 
+from tests.support.frames import interface_of, question_of_client
+
 from ferrolb.model import InterfaceRule, ServiceKey
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Interface
 
@@ -46,3 +48,14 @@ def test_announcements_wait_for_room_and_none_is_lost():
     assert [frame.ip for frame in announcer.frames_to_send(now=0.1)] == [ips[0]] * 2
     assert announcer.next_deadline() == 1.05
     assert {frame.ip for frame in announcer.frames_to_send(now=1.05)} == set(ips[1:])
+
+
+def test_a_claim_is_answered_only_while_there_is_room():
+    budget, ip = ArpBudget(), ip_address("192.0.2.10")
+    announcer = Announcer(refresh_s=0, budget=budget)
+    announcer.set_interfaces({1: interface_of(1)}, now=0.0)
+    announcer.announce(ServiceKey("shop", "web"), {ip: InterfaceRule()}, now=0.0)
+    claim = question_of_client(ip, client=ip)
+    assert sum(taken(budget, is_probe=kind) for kind in (False, True)) == 11
+    assert announcer.on_frame(1, claim, now=0.5).reply is None
+    assert announcer.on_frame(1, claim, now=60.0).reply is not None

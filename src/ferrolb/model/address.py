@@ -54,8 +54,10 @@ def parse_address(text: str) -> RequestedAddress:
 
 
 def family_of(addresses: Iterable[RequestedAddress]) -> Family:
-    """Return the family: of one address its own, of one of each `DUAL`, else `UNKNOWN`."""
-    versions = [None if isinstance(a, BadAddress) else a.version for a in addresses]
+    """Return a single address's family, `DUAL` for an IPv4 and IPv6 pair, else `UNKNOWN`."""
+    versions = [
+        None if isinstance(address, BadAddress) else address.version for address in addresses
+    ]
     if versions == [4]:
         return Family.IPV4
     if versions == [6]:
@@ -66,9 +68,12 @@ def family_of(addresses: Iterable[RequestedAddress]) -> Family:
 
 
 def families_of(addresses: Iterable[RequestedAddress]) -> Family:
-    """As `family_of`, for a Service that may have several addresses of a family."""
-    one_each = {None if isinstance(a, BadAddress) else a.version: a for a in addresses}
-    return family_of(one_each.values())
+    """Return the addresses' family, or `DUAL`; unlike `family_of`, allow several of each."""
+    by_version = {
+        None if isinstance(address, BadAddress) else address.version: address
+        for address in addresses
+    }
+    return family_of(by_version.values())
 
 
 def other_family(version: int) -> int:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.model.selector import LabelSelector
 
 BGP_PORT: Final = 179
-"""RFC 4271 section 8.2.1."""
+"""The TCP port of BGP (RFC 4271 section 8.2.1)."""
 
 _MAX_16: Final = 2**16 - 1
 
@@ -45,9 +45,9 @@ class DynamicAsn(StrEnum):
     """`spec.dynamicASN`: whether the router's AS number must equal ours, or differ from it."""
 
     INTERNAL = "internal"
-    """Ours."""
+    """The router must be in our AS (iBGP)."""
     EXTERNAL = "external"
-    """Any other."""
+    """The router must be in any other AS (eBGP)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,24 +58,24 @@ class BgpPeer:
     my_asn: int
     peer_asn: int | DynamicAsn
     local_asn: int | None = None
-    """To be shown to this router instead of `my_asn`."""
+    """The AS number to present to this router instead of `my_asn`."""
     address: IPAddress | None = None
-    """None: whichever router is at the other end of `interface`."""
+    """The router's address; None for whichever router is at the other end of `interface`."""
     interface: str = ""
     port: int = BGP_PORT
     source_address: IPAddress | None = None
     hold_time_s: float | None = None
-    """None, and for the next two: what the session does by itself."""
+    """The proposed hold time. For all three timers, None means the default."""
     keepalive_time_s: float | None = None
     connect_time_s: float | None = None
     router_id: IPv4Address | None = None
     node_selectors: tuple[LabelSelector, ...] = ()
-    """Nodes that match any of them; empty: all."""
+    """The peer applies to nodes that match any of these; to all nodes if there are none."""
     password: str = field(default="", repr=False)
     password_secret: str = ""
     """Secret that has the password, in the own namespace."""
     password_secret_namespace: str = ""
-    """As it is written beside the name; it is not used for the lookup."""
+    """The namespace written in `passwordSecret`; it is not used for the lookup."""
     bfd_profile: str = ""
     vrf: str = ""
     is_graceful_restart: bool = False
@@ -87,7 +87,7 @@ class BgpPeer:
 
     @property
     def endpoint(self) -> tuple[str, int, str]:
-        """Where the session leads; a node can have one to each."""
+        """The router's address or interface, port and VRF; a node has one session for each."""
         return (str(self.address or self.interface), self.port, self.vrf)
 
     @property
@@ -131,7 +131,7 @@ class BgpAdvertisement:
     aggregation_length: int = 32
     aggregation_length_v6: int = 128
     local_pref: int = 0
-    """0: none is given."""
+    """The routes' LOCAL_PREF; 0 if it is not configured."""
     communities: frozenset[Community] = frozenset()
     peers: frozenset[str] = frozenset()
     """Names of BGPPeers; empty: all."""
@@ -147,7 +147,7 @@ class BgpAdvertisement:
     def selects(self, labels: Mapping[str, str]) -> bool:
         """Return whether it applies to a Service with these labels."""
         selectors = self.service_selectors
-        return not selectors or any(one.matches(labels) for one in selectors)
+        return not selectors or any(selector.matches(labels) for selector in selectors)
 
     def allows(self, peer: str) -> bool:
         """Return whether it applies to the BGPPeer of this name."""
@@ -158,7 +158,7 @@ class BgpAdvertisement:
         return self.aggregation_length if version == 4 else self.aggregation_length_v6
 
     def is_at(self, labels: Mapping[str, str]) -> bool:
-        """Return whether a node with these labels announces by it."""
+        """Return whether the advertisement applies to a node with these labels."""
         return selects_node(self.node_selectors, labels)
 
 
@@ -168,9 +168,9 @@ class Route:
 
     prefix: IPNetwork
     communities: frozenset[Community] = frozenset()
-    """Standard and large ones."""
+    """The route's standard and large communities."""
     local_pref: int = 0
-    """0: none is given."""
+    """The route's LOCAL_PREF; 0 if it is not configured."""
     med: int | None = None
     """MULTI_EXIT_DISC; None: it is not sent."""
     prepend: int = 0

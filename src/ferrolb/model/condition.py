@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 ADDRESS_ASSIGNED: Final = "ferrolb.io/addressAssigned"
-"""Its type."""
+"""The type of the condition that says whether a Service has its address."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -19,9 +19,9 @@ class FailedInterface:
 
     name: str
     segments: frozenset[str]
-    """Where it was attached. Other nodes have the same words for the same subnet."""
+    """The checksums of the interface's subnets; they are the same on every node."""
     networks: tuple[IPNetwork, ...]
-    """They contain the addresses that it served."""
+    """Prefixes that contain the addresses which the interface served."""
 
     def serves(self, addresses: Collection[IPAddress]) -> bool:
         """Return whether it served one of these addresses."""
@@ -40,9 +40,9 @@ class Fitness:
     segments: Mapping[NodeName, frozenset[str]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """Of the segments of failed interfaces, those where a node has a working one."""
+    """For each node, its working segments on which some node has a failed interface."""
     has_earlier_release: bool = False
-    """A speaker of FerroLB knows none of this, so the rest is empty."""
+    """An older FerroLB speaker does not support health reports, so they are ignored."""
     knows_failback: bool = False
     """All speakers let an address stay with its holder, where an advertisement says so."""
     without_placement: frozenset[NodeName] = frozenset()
@@ -59,15 +59,22 @@ class Fitness:
         knows_failback: bool = False,
         without_placement: frozenset[NodeName] = frozenset(),
     ) -> Fitness:
-        """Return these reports without what decides nothing: its changes must cause no work."""
-        concerned = {name for some in failed.values() for one in some for name in one.segments}
+        """Build a `Fitness` without details that affect no election, so they cause no passes."""
+        concerned = {
+            name
+            for failures in failed.values()
+            for failure in failures
+            for name in failure.segments
+        }
         return Fitness(
             starting=frozenset(starting),
             knows_failback=knows_failback,
             without_placement=without_placement,
             subnets={} if without_placement else segments,
-            failed={node: some for node, some in failed.items() if some},
+            failed={node: failures for node, failures in failed.items() if failures},
             segments={
-                node: found for node, some in segments.items() if (found := some & concerned)
+                node: found
+                for node, attached in segments.items()
+                if (found := attached & concerned)
             },
         )

@@ -34,10 +34,7 @@ def is_virtual_router(mac: bytes) -> bool:
 
 
 def is_maintenance(text: str | None) -> bool | None:
-    """Return what the annotation says, None standing for a missing annotation.
-
-    None is returned for what cannot be understood.
-    """
+    """Parse the maintenance annotation: False if it is missing, None if it is unreadable."""
     return False if text is None else read_boolean(text)
 
 
@@ -46,9 +43,9 @@ class InterfaceRule:
     """Through which interfaces of a node an address may be announced."""
 
     names: frozenset[str] | None = None
-    """None: all of them."""
+    """The allowed interfaces; None allows all."""
     preferred: frozenset[str] = frozenset()
-    """Where all may be used: those that an advertisement names nevertheless."""
+    """If all interfaces are allowed, those that some advertisement names explicitly."""
 
     def admits(self, name: str) -> bool:
         """Return whether the interface of that name may be used."""
@@ -86,11 +83,11 @@ class Endpoints:
 
     has_usable: bool = False
     nodes: frozenset[NodeName] = frozenset()
-    """Nodes with at least one usable endpoint; endpoints without a node count only above."""
+    """The nodes with a usable endpoint. One without a node counts only for `has_usable`."""
     terminating: frozenset[NodeName] = frozenset()
-    """Those of them whose usable endpoints are all terminating."""
+    """The nodes whose usable endpoints are all terminating."""
     unready: frozenset[NodeName] = frozenset()
-    """Those of them without a ready endpoint; includes `terminating`."""
+    """The nodes with usable endpoints of which none is ready; includes `terminating`."""
 
     @property
     def ready(self) -> frozenset[NodeName]:
@@ -105,17 +102,17 @@ class L2Advertisement:
     name: str
     """`metadata.name`; of several that were merged, the first by name."""
     nodes: frozenset[NodeName]
-    """Empty: no node may announce."""
+    """The nodes that the advertisement selects; if empty, none may announce."""
     interfaces: frozenset[str] = frozenset()
-    """Empty: all interfaces."""
+    """The interfaces to announce through; empty means all."""
     service_selectors: tuple[LabelSelector, ...] = ()
     """Any one must match the Service's labels; empty: every Service."""
     preferred: Mapping[NodeName, int] = field(default_factory=lambda: MappingProxyType({}))
-    """Sum of the weights of a node, for nodes in `nodes`; 0 is absent."""
+    """Each selected node's total weight from `preferredNodeSelectors`; 0 is left out."""
     failback_s: float = 0.0
     """How long an address stays with an eligible node after a better one has appeared."""
     is_spread: bool = False
-    """An address that needs a node gets the one with the fewest."""
+    """An address that needs a node goes to the one with the fewest addresses."""
     evens_out: bool = False
     """With `is_spread`: after `failback_s`, addresses move until the nodes have equally many."""
     is_in_subnet: bool = False

@@ -60,7 +60,7 @@ class Pool:
     auto_assign: bool = True
     avoid_buggy_ips: bool = False
     allocation: ServiceAllocation | None = None
-    """None: not pinned."""
+    """Which Services the pool is reserved for; None if it is open to all."""
     legacy: bool = False
     """True for an AddressPool; it has no status of its own."""
     rules: PoolRules = NO_RULES
@@ -90,11 +90,11 @@ class PoolSet:
     """The pools in force, and the pools and addresses that could not be used (C-17)."""
 
     pools: Mapping[PoolName, Pool] = field(default_factory=lambda: MappingProxyType({}))
-    """By name, in name order."""
+    """The pools in force by name, sorted."""
     invalid: frozenset[PoolName] = frozenset()
     """Pool objects that exist and are invalid; one with a last good version is in `pools` too."""
     withheld: tuple[Withheld, ...] = ()
-    """To explain a refusal; decides nothing."""
+    """Addresses in pool objects that cannot be assigned; used only to explain refusals."""
     is_incomplete: bool = False
     """Pools may have been deleted together with their definition."""
 
@@ -108,6 +108,8 @@ class PoolSet:
         return name in self.pools or name in self.invalid
 
     def why_withheld(self, ips: Iterable[IPAddress]) -> Withheld | None:
-        """Return what keeps one of these addresses back, None where no pool object has it."""
+        """Return why one of these addresses is unassignable although a pool lists it, or None."""
         wanted = tuple(ips)
-        return next((one for one in self.withheld if any(ip in one.prefix for ip in wanted)), None)
+        return next(
+            (entry for entry in self.withheld if any(ip in entry.prefix for ip in wanted)), None
+        )

@@ -33,13 +33,13 @@ _BANS: Final = frozenset(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PoolRules:
-    """The values in force; the defaults are those of a pool without annotations."""
+    """The values of a pool's annotations; the defaults are those of a pool without any."""
 
     excluded: tuple[IPNetwork, ...] = ()
-    """They may overlap, and may lie outside the pool."""
+    """Prefixes that are never newly assigned. They may overlap, or lie outside the pool."""
     reuse_after_s: float = 0.0
     max_per_namespace: int | None = None
-    """Distinct addresses of each IP family."""
+    """Most distinct addresses of each IP family for one namespace; None for no limit."""
     is_retired: bool = False
     classes: frozenset[str] | None = None
     """The classes that may use the pool, "" for Services without one; None: all."""
@@ -50,7 +50,7 @@ class PoolRules:
     written: frozenset[PoolRule] = frozenset()
     """The annotations that have a value in force."""
     unreadable: frozenset[PoolRule] = frozenset()
-    """Those that cannot be read and have no earlier value."""
+    """The annotations that cannot be read and have no earlier value."""
 
     @property
     def unreadable_bans(self) -> frozenset[PoolRule]:
@@ -63,7 +63,7 @@ class PoolRules:
         return self.is_retired or bool(self.unreadable_bans)
 
     def excludes(self, ip: IPAddress) -> bool:
-        """Return whether the address is excluded; the time grows with the exclusions."""
+        """Return whether the address is excluded, by a linear search."""
         return any(ip in prefix for prefix in self.excluded)
 
     def covered_versions(self, prefixes: Iterable[IPNetwork]) -> list[int]:

@@ -74,5 +74,7 @@ class LabelSelector:
 
 
 def label_keys(selectors: Iterable[LabelSelector]) -> frozenset[str]:
-    """Return the keys of the labels on which it depends what these selectors match."""
-    return frozenset(one.key for selector in selectors for one in selector.requirements)
+    """Return the label keys that these selectors refer to."""
+    return frozenset(
+        requirement.key for selector in selectors for requirement in selector.requirements
+    )

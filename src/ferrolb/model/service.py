@@ -89,13 +89,13 @@ class Service:
     key: ServiceKey
     uid: str = ""
     created: datetime | None = None
-    """Of two Services that hold one address at start the older keeps it (C-19)."""
+    """The creation time. If two Services show one address at start, the older keeps it (C-19)."""
     resource_version: str = ""
     is_load_balancer: bool = True
     load_balancer_class: str | None = None
     labels: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
     annotations: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
-    """Only those that we read, under their full names as written."""
+    """The annotations that FerroLB reads, under their full names as written."""
     load_balancer_ip: str = ""
     """`spec.loadBalancerIP` as written."""
     cluster_ips: tuple[RequestedAddress, ...] = ()
@@ -105,7 +105,7 @@ class Service:
     source_ranges: tuple[str, ...] = field(default=(), compare=False)
     """`spec.loadBalancerSourceRanges` as written. The service proxy enforces them, not FerroLB."""
     annotated_source_ranges: tuple[str, ...] = field(default=(), compare=False)
-    """The same from `SOURCE_RANGES_ANNOTATION`."""
+    """The allowed client ranges from `SOURCE_RANGES_ANNOTATION`, as written."""
     ip_families: tuple[str, ...] = ()
     """`spec.ipFamilies` as written: "IPv4", "IPv6"."""
     ip_family_policy: IPFamilyPolicy = IPFamilyPolicy.SINGLE_STACK
@@ -115,9 +115,9 @@ class Service:
     """`spec.selector`, sorted by key."""
     ports: tuple[Port, ...] = ()
     ingress: tuple[Ingress, ...] = ()
-    """We write IPv4 first, and the addresses of a family from the oldest to the newest."""
+    """`status.loadBalancer.ingress`. We write IPv4 first, and within a family the oldest first."""
     legacy_pool_mark: str = field(default="", compare=False)
-    """`metallb.universe.tf/ip-allocated-from-pool`, which older releases wrote; it says nothing."""
+    """`metallb.universe.tf/ip-allocated-from-pool`, which older releases wrote; may be stale."""
     unknown_annotations: tuple[str, ...] = ()
     """Names of annotations that look like ours and are not among `Annotation`."""
     is_being_deleted: bool = False

@@ -31,7 +31,7 @@ def table_lines(
     ]
     if width is None or len(rows) == 1 or max(map(len, lines)) <= width:
         return lines
-    labels = [f"{indent}{one:{max(map(len, rows[0]))}}{gap}" for one in rows[0]]
+    labels = [f"{indent}{heading:{max(map(len, rows[0]))}}{gap}" for heading in rows[0]]
     lines = []
     for row in rows[1:]:
         for label, cell in zip(labels, row, strict=True):

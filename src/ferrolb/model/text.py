@@ -11,7 +11,7 @@ _SHORT_CHARS: Final = 128
 """Characters of a user's value that a message repeats; the remedy after it must still fit."""
 
 _SOME: Final = 5
-"""Values that a message lists."""
+"""Most values that `quote_some` lists."""
 
 _ESCAPES: Final[dict[str, str]] = {
     '"': '\\"',

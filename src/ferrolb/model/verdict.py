@@ -35,7 +35,7 @@ class Reason(StrEnum):
     NOT_ENOUGH_CLUSTER_IPS = "notEnoughClusterIPs"
     FROZEN = "frozen"
     KEPT_FOR_NOW = "keptForNow"
-    """The right to the address is lost; it is kept in case that is only a state in between."""
+    """The address is no longer legal, but is kept briefly in case the cause is temporary."""
     WAITING_FOR_ADOPTION = "waitingForAdoption"
     NO_SUITABLE_POOL = "noSuitablePool"
     MORE_PREFERRED = "morePreferred"
@@ -71,9 +71,9 @@ class Verdict:
     text: str = ""
     """The error as MetalLB words it; empty on success."""
     explanation: str = field(default="", compare=False)
-    """`text` with all that MetalLB leaves out, as the refusal's event has it."""
+    """MetalLB's error text with our cause and remedy, as in the refusal's event."""
     cause: str = field(default="", compare=False)
-    """Only what MetalLB leaves out, where that is a clause of its own."""
+    """The cause and remedy that we add to MetalLB's text; may be empty."""
     addresses: tuple[IPAddress, ...] = ()
     pool: PoolName | None = None
     pools: tuple[PoolVerdict, ...] = ()

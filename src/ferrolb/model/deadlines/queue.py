@@ -8,8 +8,7 @@ from typing import Final, Generic, TypeVar
 K = TypeVar("K")
 
 _SLACK: Final = 64
-"""Outdated entries that may lie in the heap beyond one for each key: rebuilding it for fewer
-would cost more than they do."""
+"""Stale heap entries tolerated beyond one per key; rebuilding for fewer does not pay."""
 
 
 class DueQueue(Generic[K]):
@@ -69,5 +68,5 @@ class DueQueue(Generic[K]):
 
 
 def earliest(*dues: float | None) -> float | None:
-    """Return the first of several times, of which None is never; None: all are."""
+    """Return the earliest of the deadlines that are not None; None if there is none."""
     return min((due for due in dues if due is not None), default=None)

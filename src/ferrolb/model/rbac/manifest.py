@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 NAMESPACE: Final = "metallb-system"
-"""Where MetalLB's manifests put everything, and so do ours."""
+"""The namespace of MetalLB's manifests, and of ours."""
 
 _GROUP: Final = "rbac.authorization.k8s.io"
 _FRR_K8S_ROLE: Final = "speaker-frr-k8s"
@@ -28,7 +28,7 @@ _VIEWED: Final = (
     "servicel2statuses",
     "servicebgpstatuses",
 )
-"""Not BGPPeers: `spec.password` is a secret, and `view` shows none."""
+"""The resources added to the role `view`. BGPPeers are left out: they may have a password."""
 
 _TROUBLESHOOT: Final = "troubleshoot"
 _FOLLOW: Final = ("get", "list", "watch")
@@ -101,7 +101,7 @@ def roles_manifest(program: Program) -> str:
 
 
 def frr_k8s_manifest() -> str:
-    """Return the roles that speakers need besides where frr-k8s speaks BGP, and their bindings."""
+    """Return the additional roles and bindings that speakers need with frr-k8s, as YAML."""
     cluster = [rule for rule in RULES_OF_FRR_K8S if not rule.is_namespaced]
     own = [rule for rule in RULES_OF_FRR_K8S if rule.is_namespaced]
     cluster_name = f"{NAMESPACE}:{_FRR_K8S_ROLE}"
@@ -149,7 +149,7 @@ def markdown_table(program: Program) -> str:
 
 
 def frr_k8s_table() -> str:
-    """Return the rights that speakers need besides where frr-k8s speaks BGP as a table."""
+    """Return the additional rights that speakers need with frr-k8s, as a Markdown table."""
     return _table(RULES_OF_FRR_K8S)
 
 

@@ -18,14 +18,14 @@ class Right:
     """One verb on one resource."""
 
     group: str = ""
-    """Empty: the core group."""
+    """The API group; empty for the core group."""
     resource: str
     """Plural, with its subresource: `services/status`."""
     verb: str
     namespace: str = ""
-    """Empty: all namespaces, or a resource without any."""
+    """The namespace; empty for all namespaces, or for a cluster-scoped resource."""
     name: str = ""
-    """Of the object asked for; empty where there is none."""
+    """The name of the requested object; empty for a collection."""
 
     @property
     def scope(self) -> str:
@@ -47,7 +47,7 @@ class Right:
 
 
 def right_of(method: str, path: str, query: Mapping[str, str]) -> Right | None:
-    """Return what a request needs; None where it is about no resource."""
+    """Return the RBAC right that an API request needs; None for a non-resource URL."""
     parts = path.strip("/").split("/")
     if parts[0] == "api" and len(parts) > 2:
         group, rest = "", parts[2:]

@@ -11,7 +11,8 @@ from ferrolb.model.rbac.rights import Right
 METALLB: Final = "metallb.io"
 FRR_K8S: Final = "frrk8s.metallb.io"
 LEASE_NAME: Final = "ferrolb-controller"
-"""Also of the Secret that replaces the Lease under MetalLB's roles; a class adds a suffix."""
+"""The name of the leader's Lease, and of the Secret that replaces it under MetalLB's roles. A
+load balancer class adds a suffix."""
 _COORDINATION: Final = "coordination.k8s.io"
 _FOLLOW: Final = ("list", "watch")
 _ELECT: Final = ("create", "get", *_FOLLOW, "update")
@@ -40,13 +41,13 @@ class Rule:
     is_namespaced: bool = True
     """In the programs' own namespace only."""
     use: str
-    """For what."""
+    """What the program needs the right for."""
     without: str
     """What a user sees where the right is missing."""
 
     @property
     def is_essential(self) -> bool:
-        """Whether the program does nothing without it."""
+        """Whether the program cannot work at all without this right."""
         return self.without == _WAITS
 
 
@@ -452,7 +453,7 @@ RULES: Final = (
     _speaker("pods", "get", group="", use="to make its own Pod the owner", without=_NO_OWNER),
     *_metrics(Program.SPEAKER),
 )
-"""What is always granted. Only what the programs ask for may stand here."""
+"""The rights that controller and speaker always get. List only rights that they use."""
 
 RULES_OF_FRR_K8S: Final = (
     _speaker(
@@ -473,7 +474,7 @@ RULES_OF_FRR_K8S: Final = (
         "says that it is not known, as MetalLB's roles lack this",
     ),
 )
-"""What the speaker needs besides where frr-k8s speaks BGP."""
+"""The additional rights that the speaker needs with frr-k8s."""
 
 _REVIEW: Final = ("authorization.k8s.io", "selfsubjectaccessreviews", "create")
 
@@ -490,7 +491,7 @@ _SPARE_OF_CONTROLLER: Final = frozenset(
         ("apiextensions.k8s.io", "customresourcedefinitions", "get"),
     }
 )
-"""The controller lacks these in some releases of MetalLB or FerroLB; speakers need them."""
+"""Rights that are optional for the controller only; some releases' roles lack them."""
 
 _SPARE: Final = frozenset(
     {
@@ -509,8 +510,8 @@ _SPARE: Final = frozenset(
         _REVIEW,
     }
 )
-"""Whose lack is not reported: MetalLB's roles have not all of them, and all is done without; see
-`stands_for`."""
+"""Optional rights, whose absence is not reported: MetalLB's roles lack some of them, and the
+programs work without; see `stands_for`."""
 
 _INSTEAD: Final = {
     ("", "services/status", "update"): ("services/status", "patch"),
@@ -518,11 +519,11 @@ _INSTEAD: Final = {
     (METALLB, "ipaddresspools/status", "update"): ("ipaddresspools/status", "patch"),
     (METALLB, "ipaddresspools", "get"): ("ipaddresspools/status", "patch"),
 }
-"""Asked for only because another right is missing, which is the one to grant (C-1)."""
+"""Maps each fallback request to the missing right that caused it and should be granted (C-1)."""
 
 
 def is_spare(program: Program, right: Right) -> bool:
-    """Return whether there is a way to do without."""
+    """Return whether a right is optional for the program, so that its absence is not reported."""
     is_controller = program is Program.CONTROLLER
     if is_controller and right.resource in _ALSO_ELSEWHERE and not right.namespace:
         return True

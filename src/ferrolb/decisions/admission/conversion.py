@@ -24,7 +24,7 @@ _VERSIONS: Final = {
 
 _FIRST_PEER: Final = "v1beta1"
 _REQUIRED: Final[JsonObject] = {"myASN": 0, "peerASN": 0, "peerAddress": ""}
-"""Fields that v1beta1 requires, with what MetalLB writes where v1beta2 has none."""
+"""Fields that v1beta1 requires, with the defaults that MetalLB writes if v1beta2 omits them."""
 _SHARED: Final = (
     *_REQUIRED,
     "sourceAddress",
@@ -42,8 +42,8 @@ _SHARED: Final = (
 def convert_review(body: Json) -> JsonObject:
     """Return the response to a ConversionReview; it gives the reason if conversion fails.
 
-    It has the version of the question. MetalLB's definitions make that v1beta1, whose fields are
-    those of v1: they list versions of BGPPeer where versions of ConversionReview belong.
+    The response has the request's apiVersion. With MetalLB's CRDs that is v1beta1, which has the
+    same fields as v1: they list versions of BGPPeer where versions of ConversionReview belong.
     """
     version = object_at(body).get("apiVersion")
     return {
@@ -63,8 +63,8 @@ def _response(body: Json) -> JsonObject:
     if not isinstance(version, str) or not isinstance(objects, list):
         return _outcome(uid, "request: must have desiredAPIVersion and a list of objects")
     converted: list[Json] = []
-    for index, one in enumerate(objects):
-        found = _convert(one, version)
+    for index, raw in enumerate(objects):
+        found = _convert(raw, version)
         if isinstance(found, str):
             return _outcome(uid, f"request.objects[{index}]: {found}")
         converted.append(found)
@@ -72,16 +72,16 @@ def _response(body: Json) -> JsonObject:
 
 
 def _convert(raw: Json, version: str) -> JsonObject | str:
-    """Return the object in that version, or why there is none."""
+    """Return the object converted to `version`, or an error message."""
     if not isinstance(raw, dict):
         return "must be an object"
     kind, old = raw.get("kind"), raw.get("apiVersion")
     known = _VERSIONS.get(kind) if isinstance(kind, str) else None
     if known is None:
         return f"no kind that is converted: {kind!r}"
-    for one in (old, version):
-        if one not in [f"{_GROUP}/{name}" for name in known]:
-            return f"no version of {kind}: {one!r}"
+    for api_version in (old, version):
+        if api_version not in [f"{_GROUP}/{name}" for name in known]:
+            return f"no version of {kind}: {api_version!r}"
     converted: JsonObject = {**raw, "apiVersion": version}
     spec = raw.get("spec")
     if kind == PEER_KIND and old != version and isinstance(spec, dict):
@@ -95,7 +95,7 @@ def _first_peer(spec: JsonObject) -> JsonObject:
 
 
 def _second_peer(spec: JsonObject) -> JsonObject:
-    """Return the spec without what v1beta2 has no such value for: port 0 was the usual port."""
+    """Convert a BGPPeer's spec to v1beta2: drop `peerPort: 0`, which meant the default port."""
     return {name: value for name, value in spec.items() if (name, value) != ("peerPort", 0)}
 
 

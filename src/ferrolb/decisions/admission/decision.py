@@ -21,7 +21,7 @@ _ALLOWED: Final = Decision()
 
 
 def objects_needed(rule: Rule, review: Review, *, namespace: str) -> tuple[str, ...]:
-    """Return the kinds whose objects in `namespace`, ours, `decide` has to be given."""
+    """Return the kinds of objects that the caller must read from `namespace` for `decide`."""
     if _decide_alone(rule, review, namespace) is not None:
         return ()
     return rule.users if review.operation == "DELETE" else rule.others
@@ -35,7 +35,7 @@ def decide(
     namespace: str,
     assigned: Mapping[ServiceKey, Sequence[str]] | None = None,
 ) -> Decision:
-    """Return the decision; `existing` has the kinds that `objects_needed` names.
+    """Admit or refuse a request; `existing` has the kinds that `objects_needed` names.
 
     `assigned` has the addresses of the Services that have more than one; it only adds warnings.
     """
@@ -69,14 +69,14 @@ def _conflicts_as_warnings(decision: Decision, *, alone: Decision) -> Decision:
     if not alone.is_allowed:
         return decision
     conflicts = (
-        f"will be rejected unless the other object changes first: {one.message}"
-        for one in decision.refusals
+        f"will be rejected unless the other object changes first: {refusal.message}"
+        for refusal in decision.refusals
     )
     return replace(alone, warnings=(*conflicts, *alone.warnings))
 
 
 def _decide_alone(rule: Rule, review: Review, namespace: str) -> Decision | None:
-    """Return the decision where no other object matters."""
+    """Return the decision if it does not depend on other objects, else None."""
     if review.operation == "CREATE" and review.namespace != namespace:
         text = f"resource must be created in {namespace} namespace"
         return Decision(refusals=(Refusal("metadata.namespace", text),))
@@ -103,7 +103,7 @@ def _may_invalidate(review: Review) -> bool:
 
 
 def _youngest(raw: Json) -> Json:
-    """Return the object without its age: of two that conflict the youngest is the one at fault."""
+    """Return the object without its creationTimestamp, so that it loses every conflict."""
     if not isinstance(raw, dict):
         return raw
     metadata = dict(object_at(raw, "metadata"))

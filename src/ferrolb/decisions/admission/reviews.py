@@ -1,4 +1,4 @@
-"""AdmissionReview (admission.k8s.io/v1): read from JSON of any shape, and answered."""
+"""Parses AdmissionReview requests (admission.k8s.io/v1) and builds the responses."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ _FORBIDDEN: Final = 403
 _BAD_REQUEST: Final = 400
 
 MAX_REPORTED: Final = 10
-"""Refusals and warnings written out; further ones appear once these are fixed."""
+"""Most refusals, and most warnings, in one response; others appear once these are fixed."""
 
 MAX_REFUSAL_CHARS: Final = 2048
-"""Of each refusal; a longer text only quotes oversized input."""
+"""Longest text of one refusal; a longer one only quotes oversized input."""
 
 MAX_WARNING_CHARS: Final = 256
-"""What an API server passes on of each warning, once they have more than 4096 together."""
+"""The API server cuts each warning to this length if all together exceed 4096 characters."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,7 +57,7 @@ class Refusal:
 
     @classmethod
     def of(cls, error: ConfigError | Issue) -> Refusal:
-        """Make one of something wrong in the configuration."""
+        """Convert a configuration error to a refusal, shortening long texts."""
         return cls(_clip(error.path, MAX_REFUSAL_CHARS), _clip(error.text, MAX_REFUSAL_CHARS))
 
 
@@ -71,7 +71,7 @@ class Decision:
 
     @property
     def is_allowed(self) -> bool:
-        """True when nothing speaks against it."""
+        """Whether the operation is admitted: there are no refusals."""
         return not self.refusals
 
 
@@ -98,7 +98,7 @@ def read_review(body: Json) -> Review | BadReview:
 
 
 def answer(review: Review, decision: Decision) -> JsonObject:
-    """Return the AdmissionReview that answers; MetalLB's sentence comes first, then the field."""
+    """Return the AdmissionReview response that reports a decision."""
     response: JsonObject = {"uid": review.uid, "allowed": decision.is_allowed}
     if decision.warnings:
         response["warnings"] = [
@@ -108,7 +108,10 @@ def answer(review: Review, decision: Decision) -> JsonObject:
         response["status"] = {"code": 200}
         return _review(response)
     told = decision.refusals[:MAX_REPORTED]
-    lines = [f"{one.message} ({one.path})" if one.path else one.message for one in told]
+    lines = [
+        f"{refusal.message} ({refusal.path})" if refusal.path else refusal.message
+        for refusal in told
+    ]
     if left_out := len(decision.refusals) - len(told):
         lines.append(f"and {left_out} more")
     response["status"] = {
@@ -118,14 +121,14 @@ def answer(review: Review, decision: Decision) -> JsonObject:
         "message": "\n".join(lines),
         "details": {
             "name": review.name,
-            "causes": [{"field": one.path, "message": one.message} for one in told],
+            "causes": [{"field": refusal.path, "message": refusal.message} for refusal in told],
         },
     }
     return _review(response)
 
 
 def answer_to_unreadable(bad: BadReview) -> JsonObject:
-    """Return the AdmissionReview that answers what is none."""
+    """Return the AdmissionReview response (400) to a malformed request."""
     status: JsonObject = {"status": "Failure", "code": _BAD_REQUEST, "reason": "BadRequest"}
     return _review({"uid": bad.uid, "allowed": False, "status": {**status, "message": bad.message}})
 

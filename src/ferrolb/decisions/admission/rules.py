@@ -43,7 +43,7 @@ _DISABLE_MP: Final = (
 )
 
 Existing: TypeAlias = Mapping[str, Sequence[Json]]
-"""By kind the objects of the own namespace; of the object's own kind all but itself."""
+"""The objects in the installation's namespace, by kind, without the one under review."""
 
 Check: TypeAlias = Callable[[Json, Existing], Decision]
 
@@ -56,11 +56,11 @@ class Rule:
     others: tuple[str, ...] = ()
     """Kinds whose objects `check` has to know."""
     check: Check
-    """Of an object that is made or changed."""
+    """Validates an object that is created or updated."""
     users: tuple[str, ...] = ()
     """Kinds whose objects may need an object that is to be deleted."""
     check_deletion: Check | None = None
-    """None: any may be deleted."""
+    """Validates a deletion; None if deleting is always allowed."""
 
 
 NODE_KIND: Final = "Node"
@@ -69,7 +69,7 @@ NODE_KIND: Final = "Node"
 def _check_with_pools(kind: str, new: Json, existing: Existing) -> Decision:
     """Check a pool or a Community by loading it together with those that exist."""
     together = {**existing, kind: [*existing.get(kind, ()), new]}
-    config = ConfigurationObjects.by_kind(lambda one: together.get(one, ())).load_pools()
+    config = ConfigurationObjects.by_kind(lambda wanted: together.get(wanted, ())).load_pools()
     return _decision(kind, new, config.errors, config.remarks)
 
 
@@ -83,7 +83,7 @@ def _check_peer(new: Json, existing: Existing) -> Decision:
     if not issues:
         others = (read_peer(raw) for raw in existing.get(PEER_KIND, ()))
         nodes = [label_map(raw) for raw in existing.get(NODE_KIND, ())]
-        found = conflicting_peer(peer, [one for one, wrong in others if not wrong], nodes)
+        found = conflicting_peer(peer, [other for other, wrong in others if not wrong], nodes)
         issues = [] if found is None else [found]
     decision = _refusing(issues)
     is_deprecated = _spec(new).get("disableMP") is True
@@ -99,8 +99,8 @@ def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
         for pool, wrong in [read_ip_address_pool(raw)]
         if not wrong
     )
-    # one with a name that is not known yet is in use as soon as it is
-    valid = [one for one, wrong in others if all(issue.transient for issue in wrong)]
+    # an advertisement with an unknown community alias applies once the alias is defined
+    valid = [other for other, wrong in others if all(issue.transient for issue in wrong)]
     nodes = [label_map(raw) for raw in existing.get(NODE_KIND, ())]
     issues += pool_issues(advertisement, valid, pools, nodes)
     return _refusing([*issues, *read_path_annotations(new).invalid])
@@ -122,23 +122,27 @@ def _uses_profile(peer: Json, name: str) -> bool:
 
 
 def _refusing(issues: Iterable[Issue]) -> Decision:
-    """Refuse for these reasons, without those that may pass by themselves."""
-    wrong = (one for one in issues if not one.transient)
-    return Decision(refusals=tuple(Refusal.of(one) for one in wrong))
+    """Return a decision with a refusal for each issue that is not transient."""
+    wrong = (issue for issue in issues if not issue.transient)
+    return Decision(refusals=tuple(Refusal.of(issue) for issue in wrong))
 
 
 def _decision(
     kind: str, new: Json, errors: Iterable[ConfigError], remarks: Iterable[ConfigRemark] = ()
 ) -> Decision:
-    """Return what of this concerns the new object, whose name no other of its kind has."""
+    """Return a decision made of those errors and remarks that concern the new object."""
     name = _name(new)
 
-    def concerns(one: ConfigError | ConfigRemark) -> bool:
-        return one.object.kind == kind and one.object.name == name
+    def concerns(finding: ConfigError | ConfigRemark) -> bool:
+        return finding.object.kind == kind and finding.object.name == name
 
     return Decision(
-        refusals=tuple(Refusal.of(one) for one in errors if concerns(one) and not one.transient),
-        warnings=tuple(f"{one.path}: {one.message}" for one in remarks if concerns(one)),
+        refusals=tuple(
+            Refusal.of(error) for error in errors if concerns(error) and not error.transient
+        ),
+        warnings=tuple(
+            f"{remark.path}: {remark.message}" for remark in remarks if concerns(remark)
+        ),
     )
 
 
@@ -191,4 +195,4 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
         ),
     }
 )
-"""By the path that MetalLB's ValidatingWebhookConfiguration names."""
+"""The rule for each URL path in MetalLB's ValidatingWebhookConfiguration."""

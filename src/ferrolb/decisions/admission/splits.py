@@ -1,4 +1,4 @@
-"""Warns of a pool whose edge runs between the addresses of a Service."""
+"""Warns of a pool that contains only some of a Service's addresses."""
 
 from __future__ import annotations
 

@@ -45,7 +45,7 @@ def explain_unannounced(
     reach: Mapping[PoolName, Sequence[BgpReach]] | None = None,
     advice: str = "",
 ) -> str | None:
-    """Return the message of `find_unannounced`."""
+    """Return why no node may announce the Service, as text; see `find_unannounced`."""
     found = find_unannounced(service, endpoints, view, reach=reach, advice=advice)
     return None if found is None else found.message
 
@@ -58,10 +58,10 @@ def find_unannounced(
     reach: Mapping[PoolName, Sequence[BgpReach]] | None = None,
     advice: str = "",
 ) -> Unannounced | None:
-    """Return why no node may announce what the Service was given, in at most 1 kB.
+    """Return why no node may announce the Service's addresses, in at most 1 kB.
 
-    None where some node may, and where nothing is to be announced. Endpoints of None are unknown,
-    and then taken to be where they are wanted. The same state always gives the same text.
+    The result is None if some node may, or if there is nothing to announce. `endpoints=None` means
+    unknown: every node is assumed to have one. The same state always gives the same text.
 
     `reach` is for pools with BGPAdvertisements that are not among the view's `routed_pools`.
     `advice` is appended if the pool has no advertisement at all.
@@ -99,16 +99,17 @@ def find_unannounced(
 def _explain_pool(
     service: Service, endpoints: Endpoints | None, view: View, pool: PoolName
 ) -> Unannounced | None:
-    every = view.advertisements_of_pool(pool)
+    pool_advertisements = view.advertisements_of_pool(pool)
     selecting = view.advertisements_of(pool, service.labels)
     if not selecting:
         return Unannounced(
             UnannouncedReason.NO_ADVERTISEMENT,
-            f"{_listed(every)} of the address pool {quote(pool)}: no service selector matches",
+            f"{_listed(pool_advertisements)} of the address pool {quote(pool)}: "
+            "no service selector matches",
         )
     standing = view.standing(selecting)
     if view.refuses_shared(standing) and is_shared(service):
-        choosy = [one for one in selecting if one.service_selectors]
+        choosy = [advertisement for advertisement in selecting if advertisement.service_selectors]
         return Unannounced(
             UnannouncedReason.NO_ADVERTISEMENT,
             f"{_listed(choosy)} with service selectors cannot announce a shared address "
@@ -133,15 +134,15 @@ def _explain_nodes(
             return _explain_interfaces(nodes, selecting, standing)
     by_rule = standing.by_rule
     told = [f"{words}: {_some(by_rule[rule])}" for rule, words in _WORDS.items() if by_rule[rule]]
-    who = _listed(selecting)
+    listed = _listed(selecting)
     reason = UnannouncedReason.NO_ELIGIBLE_NODE
     if not (standing.candidates or standing.excluded):
         return Unannounced(reason, "there is no node")
     if not standing.listed:
-        return Unannounced(reason, f"no node matches the node selectors of {who}")
+        return Unannounced(reason, f"no node matches the node selectors of {listed}")
     if _has_endpoint(by_rule[NodeRule.NOT_A_MEMBER], service, endpoints):
         reason = UnannouncedReason.NO_SPEAKER
-    return Unannounced(reason, f"every node of {who} is out of the election: {'; '.join(told)}")
+    return Unannounced(reason, f"every node of {listed} is out of the election: {'; '.join(told)}")
 
 
 def _has_endpoint(nodes: Sequence[NodeName], service: Service, endpoints: Endpoints | None) -> bool:
@@ -154,8 +155,12 @@ def _explain_interfaces(
     nodes: Sequence[NodeName], selecting: Sequence[L2Advertisement], standing: Standing
 ) -> Unannounced | None:
     # speakers cannot gossip a name with a space, and no node has such an interface
-    is_possible = any(" " not in name for one in selecting for name in one.interfaces or [""])
-    if is_possible and any(standing.hindered.get(n) is not Hindrance.NO_INTERFACE for n in nodes):
+    is_possible = any(
+        " " not in name for advertisement in selecting for name in advertisement.interfaces or [""]
+    )
+    if is_possible and any(
+        standing.hindered.get(node) is not Hindrance.NO_INTERFACE for node in nodes
+    ):
         return None
     names = {name for node in nodes for name in interfaces_of(selecting, node).names or ()}
     return Unannounced(
@@ -168,7 +173,7 @@ def _explain_interfaces(
 
 def _listed(advertisements: Sequence[L2Advertisement]) -> str:
     word = "advertisement" if len(advertisements) == 1 else "advertisements"
-    return f"{word} {_some(sorted({one.name for one in advertisements}))}"
+    return f"{word} {_some(sorted({advertisement.name for advertisement in advertisements}))}"
 
 
 def _some(names: Sequence[str]) -> str:

@@ -34,33 +34,33 @@ class WithholdReason(StrEnum):
     SERVICE_DELETED = "serviceDeleted"
     NOT_LOAD_BALANCER = "notLoadBalancer"
     CLASS_NOT_HANDLED = "classNotHandled"
-    """Ours: the loadBalancerClass is not ours; MetalLB would go on announcing."""
+    """FerroLB only: the Service has another loadBalancerClass. MetalLB would still announce it."""
     NO_IP_ALLOCATED = "noIPAllocated"
     INVALID_IP = "invalidIP"
     IP_NOT_ALLOWED = "ipNotAllowed"
     INTERNAL_ERROR = "internalError"
-    """MetalLB's for a pool that vanished meanwhile; a view is of one moment, so it is unused."""
+    """Unused. MetalLB reports it if a pool vanishes during a decision; a `View` cannot change."""
     LOAD_BALANCER_IP_CHANGED = "loadBalancerIPChanged"
-    """The announcer's: what is held has moved (`is_moved`); the new addresses follow at once."""
+    """The Service has other addresses now (`is_moved`), which are announced right afterwards."""
     NOT_OWNER = "notOwner"
     SHARED_IP_WITH_SERVICE_SELECTOR = "sharedIPWithServiceSelector"
     NO_MATCHING_ADVERTISEMENT = "noMatchingAdvertisement"
     CONFLICTING_ADVERTISEMENTS = "conflictingAdvertisements"
-    """BGP's, as all that follow."""
+    """Two BGPAdvertisements give one route different local preferences."""
     NODE_NETWORK_UNAVAILABLE = "nodeNetworkUnavailable"
     NODE_LABELED_EXCLUDE_BALANCERS = "nodeLabeledExcludeBalancers"
     NODE_IN_MAINTENANCE = "nodeInMaintenance"
-    """Ours: other nodes announce to the routers."""
+    """FerroLB only: this node is in maintenance, and other nodes announce to its routers."""
     NODE_STARTING = "nodeStarting"
-    """Ours: the same, while this node may not be able to forward yet."""
+    """FerroLB only: this node may not forward yet, and other nodes announce to its routers."""
     NO_LOCAL_ENDPOINTS = "noLocalEndpoints"
     LOCAL_ENDPOINTS_TERMINATING = "localEndpointsTerminating"
-    """Ours: nodes with a ready endpoint announce to the same routers."""
+    """FerroLB only: nodes with a ready endpoint announce to the same routers."""
     NO_ENDPOINTS = "noEndpoints"
     ADDRESS_CLAIMED = "addressClaimed"
-    """Ours, of layer 2: a host had the address before any node announced it."""
+    """FerroLB only, on layer 2: a host had the address before any node announced it."""
     NO_PEER = "noPeer"
-    """Ours: no BGPPeer of this node can take the route; MetalLB would say that it announces."""
+    """FerroLB only: no BGPPeer of this node can take the route. MetalLB reports it as announced."""
 
 
 class Occupied(NamedTuple):
@@ -78,12 +78,12 @@ class Announce:
     """This node announces these addresses through these interfaces."""
 
     addresses: tuple[IPAddress, ...]
-    """In the order of the status."""
+    """The addresses to announce, in the order of the Service's status."""
     pool: PoolName | None
     interfaces: InterfaceRule
     verdict: NodeVerdicts = _UNJUDGED
     recheck_at: float | None = None
-    """When this ends without anything having changed: it is held over. None: never."""
+    """When to decide again, because a deleted configuration stops counting; None for never."""
     occupied: tuple[Occupied, ...] = ()
     """Addresses of the Service that are left out since other hosts have them."""
     successor: NodeName | None = None
@@ -99,9 +99,9 @@ class Withhold:
     reason: WithholdReason
     verdict: NodeVerdicts = _UNJUDGED
     recheck_at: float | None = None
-    """As for `Announce`: another node announces until then."""
+    """When to decide again, because a deleted configuration stops counting; None for never."""
     occupied: tuple[Occupied, ...] = ()
-    """As for `Announce`."""
+    """Addresses of the Service that other hosts use."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -110,7 +110,7 @@ class Judgement:
 
     pool: PoolName | None
     reason: WithholdReason | None = None
-    """Why no node announces, where that is no matter of the election."""
+    """Why no node announces, if that was clear before the election."""
     advertisements: tuple[L2Advertisement, ...] = ()
     standing: Standing | None = None
     verdict: NodeVerdicts = _UNJUDGED
@@ -142,7 +142,7 @@ def decide(  # noqa: PLR0913 - three have a default
     holder: NodeName | None = None,
     successors: tuple[NodeName, ...] = (),
 ) -> Announce | Withhold:
-    """Return what `node` does about a Service; None is a deleted Service.
+    """Return whether `node` announces a Service on layer 2; None is a deleted Service.
 
     Every node comes to the same verdict from the same view, so at most one of them announces.
     `now` matters only to a view that knows of former configurations. `holder` is the node that has
@@ -180,7 +180,7 @@ def judge(
 
 
 def is_moved(held: Collection[IPAddress], wanted: Collection[IPAddress]) -> bool:
-    """Return whether a Service that is announced has other addresses now; order is no matter."""
+    """Return whether the announced addresses differ from the wanted ones, ignoring order."""
     return len(held) != len(wanted) or set(held) != set(wanted)
 
 
@@ -234,12 +234,12 @@ def _judge_former(
     service, addresses, _, _ = subject
     has_pool = view.pool_of(service, addresses) is not None
     found: list[tuple[float, Judgement]] = []
-    for former, one in zip(view.former, view.former_views(), strict=True):
+    for former, former_view in zip(view.former, view.former_views(), strict=True):
         if now >= former.ends_at:
             continue
-        judged = _judge(subject, one)
+        judged = _judge(subject, former_view)
         lacks_only_pool = not has_pool and any(
-            each.name not in former.deleted for each in judged.advertisements
+            advertisement.name not in former.deleted for advertisement in judged.advertisements
         )
         ends_at = former.replaced_at + (HOLD_S if lacks_only_pool else ADVERTISEMENT_HOLD_S)
         if judged.verdict.leader is not None and now < ends_at + TOGETHER_S:
@@ -248,7 +248,11 @@ def _judge_former(
         return None
     advertisements: list[L2Advertisement] = []
     for _, judged in found:
-        advertisements += [one for one in judged.advertisements if one not in advertisements]
+        advertisements += [
+            advertisement
+            for advertisement in judged.advertisements
+            if advertisement not in advertisements
+        ]
     together = tuple(advertisements)
     standing = view.standing(together)
     return Judgement(
@@ -277,11 +281,15 @@ def _judge_with_gone(
     hold_s = HOLD_S if view.fitness.has_earlier_release else ADVERTISEMENT_HOLD_S
     gone: dict[str, L2Advertisement] = {}
     times: list[float] = []
-    for former, one in zip(view.former, view.former_views(), strict=True):
+    for former, former_view in zip(view.former, view.former_views(), strict=True):
         counts = former.gone and now < former.replaced_at + hold_s + TOGETHER_S
-        pool = one.pool_of(service, addresses) if counts else None
-        found = () if pool is None else one.advertisements_of(pool, service.labels)
-        if lately := {each.name: each for each in found if each.name in former.gone}:
+        pool = former_view.pool_of(service, addresses) if counts else None
+        found = () if pool is None else former_view.advertisements_of(pool, service.labels)
+        if lately := {
+            advertisement.name: advertisement
+            for advertisement in found
+            if advertisement.name in former.gone
+        }:
             gone |= lately
             times.append(former.replaced_at)
     if not gone or now >= (until := times[-1] + hold_s):

@@ -29,12 +29,12 @@ class Obstacle(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Delivery:
-    """What has become of the routes of one Service on this node."""
+    """Which of one Service's routes from this node have reached a router, and which have not."""
 
     peers: frozenset[str] = frozenset()
     """BGPPeers that have a route, or for which one is pending."""
     addresses: tuple[IPAddress, ...] = ()
-    """The addresses of these routes."""
+    """The addresses whose routes are sent or pending."""
     is_sent: bool = False
     """At least one router has a route."""
     missing: tuple[tuple[IPAddress, str, Obstacle], ...] = ()
@@ -46,7 +46,7 @@ def deliver(
     peers: Mapping[str, BgpPeer],
     obstacle_of: Callable[[BgpPeer, Route], Obstacle | None],
 ) -> Delivery:
-    """Return what becomes of a decision; `obstacle_of` knows the sessions, or frr-k8s' state."""
+    """Return which routes reach a router; `obstacle_of` says what blocks a route, if anything."""
     listed: set[str] = set()
     listed_versions: set[int] = set()
     sent_versions: set[int] = set()
@@ -85,9 +85,12 @@ def explain_undelivered(delivery: Delivery, others: OtherNodes) -> str | None:
     for address in dict.fromkeys(ip for ip, _, _ in delivery.missing):
         found = {peer: obstacle for ip, peer, obstacle in delivery.missing if ip == address}
         # where a session for the address family exists, the other sessions are not the problem
-        relevant = {peer: one for peer, one in found.items() if not one.is_family}
+        relevant = {peer: obstacle for peer, obstacle in found.items() if not obstacle.is_family}
         if not _is_served(address, others, is_family=not relevant):
-            causes = (f"BGPPeer {quote(n)}: {one.reason}" for n, one in (relevant or found).items())
+            causes = (
+                f"BGPPeer {quote(peer)}: {obstacle.reason}"
+                for peer, obstacle in (relevant or found).items()
+            )
             lines.append(
                 f"node {quote(others.node)} cannot announce {quote(address)} to any router, "
                 f"and no other node is known to: {'; '.join(causes)}"
@@ -99,12 +102,14 @@ def _explain_password(others: OtherNodes) -> str | None:
     """Return the Warning of a node whose only peers for the Service lack their Secret."""
     bgp = others.bgp
     matching = [
-        one for one in bgp.advertisements_of(others.pool) if one.selects(others.service.labels)
+        advertisement
+        for advertisement in bgp.advertisements_of(others.pool)
+        if advertisement.selects(others.service.labels)
     ]
     found = {
         peer: error
         for peer, error in bgp.without_password
-        if any(one.allows(peer.name) for one in matching)
+        if any(advertisement.allows(peer.name) for advertisement in matching)
     }
     if not found or others.announces(4) or others.announces(6):
         return None

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import Twins
 
 MESSAGE_LIMIT_BYTES: Final = 1024
-"""Longest message of an event, in UTF-8: what the API server takes."""
+"""The API server's limit on an event's message, in bytes of UTF-8."""
 
 _ELLIPSIS: Final = "..."
 
@@ -23,12 +23,12 @@ IPVS_INTERFACE: Final = "kube-ipvs0"
 
 
 def node_assigned(node: NodeName) -> EventNote:
-    """Say which node announces; readers look for the name in double quotes (C-3)."""
+    """Return the event that names the announcing node; tools rely on the double quotes (C-3)."""
     return EventNote(EventType.NORMAL, "nodeAssigned", f"announcing from node {quote(node)}")
 
 
 def announce_failed(address: IPAddress, node: NodeName) -> EventNote:
-    """Say that none of the interfaces is there that the address may be announced through."""
+    """Return the warning that the node has none of the interfaces configured for the address."""
     return EventNote(
         EventType.WARNING,
         "announceFailed",
@@ -40,7 +40,7 @@ def announce_failed(address: IPAddress, node: NodeName) -> EventNote:
 def address_claimed(
     address: IPAddress, mac: MacAddress, *, interface: str, node: NodeName
 ) -> EventNote:
-    """Say that another host on the segment has the address too."""
+    """Return the warning that another host on the segment has the address too."""
     return EventNote(
         EventType.WARNING,
         "addressClaimed",
@@ -53,7 +53,7 @@ def address_claimed(
 def several_announcers(
     addresses: Sequence[IPAddress], *, node: NodeName, others: Sequence[str]
 ) -> EventNote:
-    """Say that other speakers keep announcing what this one does."""
+    """Return the warning that other speakers keep announcing the same addresses."""
     return EventNote(
         EventType.WARNING,
         "severalAnnouncers",
@@ -64,7 +64,7 @@ def several_announcers(
 
 
 def address_kept(address: IPAddress, *, interface: str, node: NodeName) -> EventNote:
-    """Say that a node has the address on an interface, so that its kernel answers for it."""
+    """Return the warning that a node's kernel answers for the address, as an interface has it."""
     remedy = (
         'set "strictARP: true" in the configuration of kube-proxy, which keeps it there'
         if interface == IPVS_INTERFACE
@@ -80,8 +80,8 @@ def address_kept(address: IPAddress, *, interface: str, node: NodeName) -> Event
 
 
 def same_subnet(pair: Twins, *, node: NodeName, is_silenced: bool) -> EventNote:
-    """Say that the announcing node has two interfaces in one subnet."""
-    first, second = (f"{quote(one.name)} ({one.mac.hex(':')})" for one in pair)
+    """Return the warning that the announcing node has two interfaces in one subnet."""
+    first, second = (f"{quote(interface.name)} ({interface.mac.hex(':')})" for interface in pair)
     effect = (
         f"They hear each other, so only {quote(pair.first.name)} answers"
         if is_silenced
@@ -97,7 +97,7 @@ def same_subnet(pair: Twins, *, node: NodeName, is_silenced: bool) -> EventNote:
 
 
 def address_occupied(address: IPAddress, mac: MacAddress, *, node: NodeName) -> EventNote:
-    """Say that an address is not announced, since another host had it before."""
+    """Return the warning that an address is not announced, since another host had it first."""
     return EventNote(
         EventType.WARNING,
         "addressClaimed",
@@ -108,7 +108,7 @@ def address_occupied(address: IPAddress, mac: MacAddress, *, node: NodeName) -> 
 
 
 def proxy_not_healthy(port: int) -> EventNote:
-    """Say that a starting speaker has stopped waiting for the service proxy of its node."""
+    """Return the warning that a starting speaker gave up waiting for the service proxy."""
     return EventNote(
         EventType.WARNING,
         "proxyNotHealthy",
@@ -119,7 +119,7 @@ def proxy_not_healthy(port: int) -> EventNote:
 
 
 def pods_not_reached() -> EventNote:
-    """Say that a starting speaker has stopped waiting for the Pod network of its node."""
+    """Return the warning that a starting speaker gave up waiting for the Pod network."""
     return EventNote(
         EventType.WARNING,
         "podsNotReached",
@@ -130,12 +130,12 @@ def pods_not_reached() -> EventNote:
 
 
 def not_announced(explanation: str) -> EventNote:
-    """Report that no node may announce an address; the text is `explain_unannounced`'s."""
+    """Return the warning that no node may announce an address."""
     return EventNote(EventType.WARNING, "notAnnounced", explanation)
 
 
 def cut(message: str) -> str:
-    """Return the message within the limit, the tail being lost."""
+    """Truncate an event's message to `MESSAGE_LIMIT_BYTES`, ending it with an ellipsis."""
     encoded = message.encode(errors="replace")
     if len(encoded) <= MESSAGE_LIMIT_BYTES:
         return message

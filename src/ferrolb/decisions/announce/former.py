@@ -24,21 +24,20 @@ if TYPE_CHECKING:
     from ferrolb.model import Node, NodeName, PoolSet
 
 HOLD_S: Final = TAKEAWAY_DELAY_S + 1.0
-"""Seconds for which a node goes on announcing an address whose pool is gone. A second longer than
-the controller goes on giving the address: a status that still names it, or is just being written,
-is never without an answer."""
+"""Seconds for which a node still announces an address whose pool is gone. The controller removes
+it from the status a second earlier, so an address in a status is always answered."""
 
 ADVERTISEMENT_HOLD_S: Final = 2.5
-"""The same for an address whose L2Advertisement is gone, or selects it no more. A forced replace
-takes about a second; MetalLB's own test waits five for the silence."""
+"""Seconds for which a node still announces an address that has lost its L2Advertisement. A
+forced replace takes about a second; MetalLB's own test expects silence after five."""
 
 TOGETHER_S: Final = 1.0
 """Configurations replaced within so many seconds of each other are forgotten together: an address
 that several objects gave to different nodes does not move while it is being held."""
 
 MAX_FORMER: Final = 16
-"""Configurations remembered at a time. Equal ones count once, so only many different changes within
-`HOLD_S` come to more; then those go first that were in force most briefly."""
+"""Most former configurations remembered; the shortest-lived is dropped first. Equal ones count
+once, so only many different changes within `HOLD_S` reach the limit."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,38 +47,40 @@ class Former:
     index: PoolIndex
     """Its pools."""
     advertisements: AdvertisementConfig
-    """Resolved for the nodes of now: what a node's labels say counts at once."""
+    """Its L2Advertisements, resolved against the nodes' current labels."""
     lasted_s: float
     """How long it was in force."""
     replaced_at: float
     is_common: bool = True
-    """No speaker has joined since: all know of it."""
+    """All speakers know this configuration, because none has joined since it was replaced."""
     deleted: frozenset[str] = frozenset()
     """Names of its L2Advertisements that are there no more."""
     gone: frozenset[str] = frozenset()
-    """The same as far as all speakers know of it: empty unless it is common."""
+    """Equal to `deleted` if all speakers know this configuration, otherwise empty."""
 
     @property
     def ends_at(self) -> float:
-        """When it is forgotten."""
+        """The time at which this former configuration is forgotten."""
         return self.replaced_at + HOLD_S + TOGETHER_S
 
     def for_nodes(self, nodes: Mapping[NodeName, Node]) -> Former:
-        """Return the same configuration with these nodes."""
+        """Return a copy whose node selectors are resolved against these nodes."""
         return replace(self, advertisements=self.advertisements.for_nodes(nodes))
 
     def beside(self, advertisements: AdvertisementConfig) -> Former:
-        """Return the same configuration, with what of it is gone now that these are in force."""
+        """Return a copy that records which of its advertisements the current ones lack."""
         present = advertisements.accepted.l2
-        deleted = frozenset(r.name for r in self.advertisements.accepted.l2 if r not in present)
+        deleted = frozenset(
+            ref.name for ref in self.advertisements.accepted.l2 if ref not in present
+        )
         return replace(self, deleted=deleted, gone=deleted if self.is_common else frozenset())
 
     def kept_private(self) -> Former:
-        """Return the same configuration once a speaker has joined that does not know of it."""
+        """Return a copy marked as not known to all speakers, because a new one has joined."""
         return replace(self, is_common=False, gone=frozenset())
 
     def says(self, pools: PoolSet, advertisements: AdvertisementConfig) -> bool:
-        """Return whether it is these pools and advertisements, whatever nodes there are."""
+        """Return whether it has exactly these pools and advertisements, ignoring the nodes."""
         mine = self.advertisements
         return (
             self.index.pools == pools
@@ -89,13 +90,13 @@ class Former:
 
 
 def remember(known: Iterable[Former], latest: Former) -> tuple[Former, ...]:
-    """Return what is to be known once `latest` has been replaced, the newest last."""
+    """Append `latest` to the former configurations; drop expired, equal and surplus ones."""
     kept = [
-        one
-        for one in known
-        if latest.replaced_at < one.ends_at
-        and not one.says(latest.index.pools, latest.advertisements)
+        former
+        for former in known
+        if latest.replaced_at < former.ends_at
+        and not former.says(latest.index.pools, latest.advertisements)
     ]
     if len(kept) >= MAX_FORMER:
-        kept.remove(min(kept, key=lambda one: one.lasted_s))
+        kept.remove(min(kept, key=lambda former: former.lasted_s))
     return (*kept, latest)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def has_guest_pools(view: View) -> bool:
-    """Return whether `guests_of` can find any."""
+    """Return whether a pool has `announce-classes` and all speakers support that annotation."""
     pools = view.pools.pools.values()
     return view.knows_placement and any(pool.rules.announced_classes for pool in pools)
 
@@ -30,7 +30,7 @@ def guests_of(services: Iterable[Service], view: View) -> dict[ServiceKey, tuple
         return {}
     taken: set[object] = set()
     invited: list[Service] = []
-    for service in (one for one in services if one.is_load_balancer):
+    for service in (service for service in services if service.is_load_balancer):
         if view.handles(service):
             taken.update(service.addresses_in_status)
         elif _is_invited(service, view):

@@ -44,7 +44,7 @@ class Outlet(NamedTuple):
     version: int
 
     def is_like(self, other: BgpPeer) -> bool:
-        """Return whether a BGPPeer, possibly another node's, takes these routes to this router."""
+        """Return whether another BGPPeer has the same router and carries this IP version."""
         return other.endpoint == self.peer.endpoint and other.carries(self.version)
 
 
@@ -73,8 +73,10 @@ class OtherNodes:
         return any(name not in leaving for name in self._staying(outlet))
 
     def announces(self, version: int) -> bool:
-        """Return whether any of them announces the address of an IP version to any router."""
-        return any(self._announcing([one for one in self._peers if one.carries(version)], version))
+        """Return whether another node announces the address of this IP version to a router."""
+        return any(
+            self._announcing([peer for peer in self._peers if peer.carries(version)], version)
+        )
 
     def has_earlier_reporter(self) -> bool:
         """Return whether a node that comes first by name reports the Service's missing routes."""
@@ -89,16 +91,16 @@ class OtherNodes:
     def _staying(self, outlet: Outlet) -> Iterator[NodeName]:
         """Yield the nodes that announce to this router and do not give way to this node."""
         own = max(reluctance(self.view, self.node), Hindrance.MAINTENANCE)
-        peers = [one for one in self._peers if outlet.is_like(one)]
+        peers = [peer for peer in self._peers if outlet.is_like(peer)]
         for name in self._announcing(peers, outlet.version):
             if name in self.view.foreign or reluctance(self.view, name) < own:
                 yield name
 
     def _announcing(self, peers: list[BgpPeer], version: int) -> Iterator[NodeName]:
         """Yield the nodes that announce to one of these peers; unknown sessions count as up."""
-        by_id = {session_id(one.name, version): one for one in peers}
+        by_id = {session_id(peer.name, version): peer for peer in peers}
         for name in self.view.nodes:
-            up = [by_id[one] for one in self.sessions.get(name, by_id) if one in by_id]
+            up = [by_id[session] for session in self.sessions.get(name, by_id) if session in by_id]
             if up and name != self.node and self._is_configured(name, up):
                 yield name
 
@@ -109,10 +111,13 @@ class OtherNodes:
             return False
         if self.service.is_local and name not in self.endpoints.nodes:
             return False
-        every = (*self.bgp.advertisements_of(self.pool), *self.bgp.other_by_pool.get(self.pool, ()))
+        pool_advertisements = (
+            *self.bgp.advertisements_of(self.pool),
+            *self.bgp.other_by_pool.get(self.pool, ()),
+        )
         return any(
-            one.allows(peer.name) and peer.is_at(node.labels)
-            for one in every
-            if one.is_at(node.labels) and one.selects(self.service.labels)
+            advertisement.allows(peer.name) and peer.is_at(node.labels)
+            for advertisement in pool_advertisements
+            if advertisement.is_at(node.labels) and advertisement.selects(self.service.labels)
             for peer in peers
         )

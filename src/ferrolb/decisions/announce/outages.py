@@ -16,7 +16,7 @@ MAX_ANSWERS: Final = 65_536
 
 
 class Outages:
-    """Follows this node's decisions and changes none. Times are monotonic seconds."""
+    """Measures failover outages from this node's decisions. Times are monotonic seconds."""
 
     def __init__(self, silent_since: Callable[[NodeName], float | None]) -> None:
         """`silent_since` returns when a speaker failed; None if it works or left on purpose."""

@@ -12,9 +12,9 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 _SEPARATOR: Final = "/"
-"""No name of a Service has it."""
+"""Separates name and address in a part's key; it cannot occur in a Service's name."""
 
-_SHARED_FIELDS: Final = tuple(one.name for one in fields(Service) if one.name != "ingress")
+_SHARED_FIELDS: Final = tuple(field.name for field in fields(Service) if field.name != "ingress")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,7 +26,7 @@ class Part(Service):
 
 
 def addresses_of(service: Service) -> tuple[IPAddress, ...]:
-    """Return the addresses of the status; nothing if one of the entries has none."""
+    """Return the addresses in a Service's status; empty if any entry lacks a valid one."""
     found: list[IPAddress] = []
     for entry in service.ingress:
         if entry.ip is None or isinstance(entry.ip, BadAddress):
@@ -36,7 +36,7 @@ def addresses_of(service: Service) -> tuple[IPAddress, ...]:
 
 
 def parts_of(service: Service, view: View) -> tuple[Service, ...]:
-    """Return what has an election of its own: usually only the Service itself."""
+    """Split a Service into parts with one address per family; usually it is its only part."""
     if len(service.ingress) < 2 or not view.knows_placement:
         return (service,)
     addresses, counts = addresses_of(service), {4: 0, 6: 0}
@@ -55,7 +55,7 @@ def parts_of(service: Service, view: View) -> tuple[Service, ...]:
 
 
 def keyed_parts(service: Service, view: View) -> dict[ServiceKey, Service]:
-    """Return the parts under the keys of their states in a speaker; the first has the Service's."""
+    """Return a Service's parts, each under a unique key; the first has the Service's own key."""
     parts, key = parts_of(service, view), service.key
     keyed = {key: parts[0]}
     for part in parts[1:]:

@@ -1,4 +1,4 @@
-"""Which pool holds an address, without looking at all of them."""
+"""Finds the pool of an address by binary search."""
 
 from __future__ import annotations
 
@@ -23,7 +23,9 @@ class PoolIndex:
                 found[prefix.version].append((first, first + prefix.num_addresses - 1, pool.name))
         self._ranges = {version: sorted(ranges) for version, ranges in found.items()}
         # the first addresses alone, for bisect
-        self._firsts = {v: [one[0] for one in ranges] for v, ranges in self._ranges.items()}
+        self._firsts = {
+            version: [span[0] for span in ranges] for version, ranges in self._ranges.items()
+        }
 
     def pool_of(self, addresses: Sequence[IPAddress]) -> PoolName | None:
         """Return the one pool that holds all of the addresses, None where there is none."""

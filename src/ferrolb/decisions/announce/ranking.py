@@ -31,7 +31,7 @@ class Subject(NamedTuple):
     addresses: tuple[IPAddress, ...]
     endpoints: Endpoints
     first: tuple[NodeName, ...]
-    """The holder, and the nodes that follow it."""
+    """Nodes to rank first: the address's current owner, then its successors."""
 
 
 def is_shared(service: Service) -> bool:
@@ -107,7 +107,7 @@ def _candidates(
     verdicts = (NodeVerdict(node, NodeRule.OUTSIDE_SUBNET) for node in outside)
     return (
         tuple(node for node in candidates if node not in outside),
-        tuple(sorted((*excluded, *verdicts), key=lambda one: one.node)),
+        tuple(sorted((*excluded, *verdicts), key=lambda verdict: verdict.node)),
     )
 
 
@@ -118,27 +118,29 @@ def _in_front(order: tuple[NodeName, ...], first: Iterable[NodeName]) -> tuple[N
 def _unfit(
     order: tuple[NodeName, ...], subject: Subject, standing: Standing, view: View
 ) -> frozenset[NodeName]:
-    """Return the candidates that would not stay in front of the fittest one."""
+    """Return the candidates that would lose the address to a healthier node."""
     ailing = {*standing.hindered, *standing.failed, *subject.endpoints.terminating}
     if not ailing or ailing.isdisjoint(order):
         return frozenset()
     best = _fittest_first(order, subject, standing, view)[0]
     pairs = ((node, best) for node in ailing.intersection(order))
-    return frozenset(p[0] for p in pairs if _fittest_first(p, subject, standing, view)[0] != p[0])
+    return frozenset(
+        pair[0] for pair in pairs if _fittest_first(pair, subject, standing, view)[0] != pair[0]
+    )
 
 
 def _fittest_first(
     order: tuple[NodeName, ...], subject: Subject, standing: Standing, view: View
 ) -> tuple[NodeName, ...]:
-    """Pass over a first node that is hindered, or whose endpoints are terminating."""
+    """Reorder the candidates if the first is hindered or has only terminating endpoints."""
     service, addresses, endpoints, _ = subject
     hindered = standing.hindered
     failed = failed_interfaces(service, addresses, standing)
     if failed and not all(node in failed for node in order):  # else it hides the other hindrances
         hindered = {**hindered, **dict.fromkeys(failed, Hindrance.NO_INTERFACE)}
     if order and order[0] in hindered:
-        there = frozenset[str]().union(*(one.segments for one in failed.values()))
-        attached = {node for node, some in view.fitness.segments.items() if some & there}
+        there = frozenset[str]().union(*(failure.segments for failure in failed.values()))
+        attached = {node for node, segments in view.fitness.segments.items() if segments & there}
         order = _pass_over(order, hindered, attached=attached, foreign=standing.foreign)
     if order and order[0] in endpoints.terminating and service.is_local and view.skips_terminating:
         order = _prefer_ready(order, endpoints.ready, hindered)

@@ -48,9 +48,9 @@ class Pods(Enum):
     """How this node reaches the endpoints on other nodes."""
 
     ROUTED = auto()
-    """Each has a route other than the default one, or there are none."""
+    """Every remote endpoint has a route other than the default route, or there are none."""
     ANSWERING = auto()
-    """Those without such a route have answered an echo, or are this node's own."""
+    """The endpoints without a specific route have answered an ICMP echo, or are local."""
     UNREACHED = auto()
 
 
@@ -75,7 +75,7 @@ class Reporter:
         self._without_proxy: dict[NodeName, None] = {}
         self._node_ready_at: float | None = None
         self.awaited: Awaited | None = Awaited.NODE
-        """None once the speaker has started."""
+        """What the speaker is waiting for; None once it has started."""
         self.given_up: frozenset[Awaited] = frozenset()
         """What the speaker has started without, and has not seen since."""
 
@@ -94,9 +94,11 @@ class Reporter:
         return bool(working) and all(report.has_pod_routes for report in working)
 
     def on_members(self, reports: Mapping[NodeName, Report]) -> None:
-        """Take the reports of the present members."""
-        self._without_proxy |= {n: None for n, r in self._others.items() if r.forgoes_proxy}
-        self._others = {name: one for name, one in reports.items() if name != self._node}
+        """Record the current members' reports, and remember what they would forget on restart."""
+        self._without_proxy |= {
+            name: None for name, report in self._others.items() if report.forgoes_proxy
+        }
+        self._others = {name: report for name, report in reports.items() if name != self._node}
         for name, report in self._others.items():
             if not report.is_starting:
                 self._without_proxy.pop(name, None)
@@ -109,13 +111,18 @@ class Reporter:
                 del memory[name]
         if self.awaited is not None:
             own = node_id(self._node)
-            for failed in {one for r in reports.values() for n, one in r.remembered if n == own}:
+            for failed in {
+                failure
+                for report in reports.values()
+                for node, failure in report.remembered
+                if node == own
+            }:
                 self._reach.inherit(failed)
 
     def on_health(
         self, *, is_node_ready: bool, proxy: Proxy, now: float, pods: Pods = Pods.ROUTED
     ) -> None:
-        """Take the state of the node; only once the other speakers are known."""
+        """Update what the starting speaker waits for. Call it only once the members are known."""
         self._proxy, self._pods, others = proxy, pods, self._others.values()
         is_expected = proxy is not Proxy.ABSENT or any(report.has_proxy for report in others)
         missing = [Awaited.PROXY] if is_expected and proxy is not Proxy.HEALTHY else []
@@ -131,7 +138,7 @@ class Reporter:
             awaited = missing if now - self._node_ready_at < PROXY_WAIT_S else []
             own = node_id(self._node)
             if proxy is Proxy.ABSENT and any(own in report.without_proxy for report in others):
-                awaited = [what for what in awaited if what is not Awaited.PROXY]
+                awaited = [part for part in awaited if part is not Awaited.PROXY]
             self.awaited = next(iter(awaited), None)
             self.given_up = frozenset(() if awaited else missing)
 
@@ -142,7 +149,12 @@ class Reporter:
             for name, failed in self._remembered.items()
             if name not in self._others or self._others[name].is_starting
         )
-        wanted = {name for r in self._others.values() for one in r.failed for name in one.segments}
+        wanted = {
+            name
+            for report in self._others.values()
+            for failure in report.failed
+            for name in failure.segments
+        }
         return Report(
             is_starting=self.awaited is not None or pools is None,
             has_proxy=self._proxy is not Proxy.ABSENT,
@@ -151,7 +163,9 @@ class Reporter:
             has_pod_routes=self._pods is Pods.ROUTED or Awaited.PODS in self.given_up,
             failed=() if pools is None else self._reach.failed(pools.overlaps),
             segments=self._reach.segments(wanted),
-            remembered=frozenset((node_id(name), one) for name, some in absent for one in some),
+            remembered=frozenset(
+                (node_id(name), failure) for name, failures in absent for failure in failures
+            ),
         )
 
 

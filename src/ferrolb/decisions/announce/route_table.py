@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class RouteTable:
-    """What `merge_routes` returns, without looking at every Service for each change of one."""
+    """The merged routes of all Services for each router, updated incrementally."""
 
     def __init__(self) -> None:
         self._announced: dict[ServiceKey, Mapping[str, tuple[Route, ...]]] = {}

@@ -37,10 +37,10 @@ class Advertise:
     """This node announces these addresses to routers."""
 
     addresses: tuple[IPAddress, ...]
-    """In the order of the status."""
+    """The addresses to announce, in the order of the Service's status."""
     pool: PoolName
     routes: Mapping[str, tuple[Route, ...]]
-    """By name of the BGPPeer, which may not be able to carry all of them; no list is empty."""
+    """The routes by BGPPeer name, never empty. The session may lack a route's address family."""
 
 
 def decide_routes(
@@ -54,8 +54,8 @@ def decide_routes(
 ) -> Advertise | Withhold:
     """Return the routes that `node` announces for a Service; None is a deleted Service.
 
-    `bgp` is the configuration of that node. The first reason that keeps it from announcing is
-    given, in MetalLB's order; membership in the gossip is no matter, nor is a cordon.
+    `bgp` is that node's configuration. Of several reasons against announcing, the first in
+    MetalLB's order is returned.
     """
     if service is None:
         return Withhold(reason=WithholdReason.SERVICE_DELETED)
@@ -66,9 +66,13 @@ def decide_routes(
     pool = view.pool_of(service, addresses)
     if pool is None:
         return Withhold(reason=WithholdReason.IP_NOT_ALLOWED)
-    every = bgp.advertisements_of(pool)
-    matching = tuple(one for one in every if one.selects(service.labels))
-    reason = _advertisement_reason(every, matching, addresses)
+    pool_advertisements = bgp.advertisements_of(pool)
+    matching = tuple(
+        advertisement
+        for advertisement in pool_advertisements
+        if advertisement.selects(service.labels)
+    )
+    reason = _advertisement_reason(pool_advertisements, matching, addresses)
     reason = reason or _node_reason(view, node) or _endpoint_reason(service, endpoints, node)
     if reason is not None:
         return Withhold(reason=reason)
@@ -91,7 +95,7 @@ def decide_routes(
 
 
 def is_giving_way(service: Service, endpoints: Endpoints, view: View, *, node: NodeName) -> bool:
-    """Return whether the decision of `node` depends on the sessions of other nodes."""
+    """Return whether `node` would leave the Service's routes to healthier nodes, if any."""
     return bool(reluctance(view, node)) or _is_terminating(service, endpoints, node)
 
 
@@ -114,7 +118,11 @@ def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
         return Withhold(reason=WithholdReason.NODE_IN_MAINTENANCE)
     if not _is_terminating(others.service, others.endpoints, others.node):
         return wanted
-    kept = {(one.peer.name, one.version) for one in outlets if not others.has_ready_endpoint(one)}
+    kept = {
+        (outlet.peer.name, outlet.version)
+        for outlet in outlets
+        if not others.has_ready_endpoint(outlet)
+    }
     if len(kept) == len(outlets):
         return wanted
     if not kept:
@@ -122,7 +130,7 @@ def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
     routes = {
         name: left
         for name, routes in wanted.routes.items()
-        if (left := tuple(one for one in routes if (name, one.prefix.version) in kept))
+        if (left := tuple(route for route in routes if (name, route.prefix.version) in kept))
     }
     return replace(wanted, routes=routes)
 
@@ -130,8 +138,8 @@ def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
 def merge_routes(
     told: Iterable[Advertise], peers: Iterable[BgpPeer]
 ) -> dict[str, tuple[Route, ...]]:
-    """Return `routes_by_peer` for these decisions."""
-    return routes_by_peer((one.routes for one in told), peers)
+    """Merge the routes of these decisions by BGPPeer name, with one route per prefix."""
+    return routes_by_peer((decision.routes for decision in told), peers)
 
 
 def routes_by_peer(
@@ -142,11 +150,11 @@ def routes_by_peer(
     Each peer is there, even without routes. Of several routes to one prefix the
     communities add up, and the highest local preference, MED and prepend count apply.
     """
-    carriers = {peer.name: peer for peer in peers}
-    found: dict[str, dict[IPNetwork, Route]] = {name: {} for name in carriers}
-    for one in services:
-        for name, routes in one.items():
-            peer = carriers.get(name)
+    peers_by_name = {peer.name: peer for peer in peers}
+    found: dict[str, dict[IPNetwork, Route]] = {name: {} for name in peers_by_name}
+    for by_peer in services:
+        for name, routes in by_peer.items():
+            peer = peers_by_name.get(name)
             for route in routes if peer is not None else ():
                 if peer is not None and peer.carries(route.prefix.version):
                     _add(route, found[name])
@@ -154,27 +162,32 @@ def routes_by_peer(
 
 
 def _advertisement_reason(
-    every: Sequence[BgpAdvertisement],
+    pool_advertisements: Sequence[BgpAdvertisement],
     matching: Sequence[BgpAdvertisement],
     addresses: Sequence[IPAddress],
 ) -> WithholdReason | None:
-    if not every:
+    if not pool_advertisements:
         return WithholdReason.NOT_OWNER
     if not matching:
         return WithholdReason.NO_MATCHING_ADVERTISEMENT
     versions: set[int] = {address.version for address in addresses}
-    if any(_contradict(one, other, versions) for one, other in combinations(matching, 2)):
+    if any(
+        _contradict(advertisement, other, versions)
+        for advertisement, other in combinations(matching, 2)
+    ):
         return WithholdReason.CONFLICTING_ADVERTISEMENTS
     return None
 
 
-def _contradict(one: BgpAdvertisement, other: BgpAdvertisement, versions: set[int]) -> bool:
+def _contradict(
+    advertisement: BgpAdvertisement, other: BgpAdvertisement, versions: set[int]
+) -> bool:
     """Return whether a router may be given two local preferences for one prefix."""
-    if one.local_pref == other.local_pref:
+    if advertisement.local_pref == other.local_pref:
         return False
-    if one.peers and other.peers and one.peers.isdisjoint(other.peers):
+    if advertisement.peers and other.peers and advertisement.peers.isdisjoint(other.peers):
         return False
-    return any(one.length(version) == other.length(version) for version in versions)
+    return any(advertisement.length(version) == other.length(version) for version in versions)
 
 
 def _node_reason(view: View, node: NodeName) -> WithholdReason | None:
@@ -201,7 +214,7 @@ def _by_peer(
     known: dict[tuple[bool, ...], tuple[Route, ...]] = {}
     found: dict[str, tuple[Route, ...]] = {}
     for peer in peers:
-        applying = tuple(one.allows(peer.name) for one in matching)
+        applying = tuple(advertisement.allows(peer.name) for advertisement in matching)
         if any(applying):
             if applying not in known:
                 known[applying] = _routes(list(compress(matching, applying)), addresses)
@@ -213,30 +226,30 @@ def _routes(
     advertisements: Sequence[BgpAdvertisement], addresses: Sequence[IPAddress]
 ) -> tuple[Route, ...]:
     found: dict[IPNetwork, Route] = {}
-    for one in advertisements:
+    for advertisement in advertisements:
         for address in addresses:
-            prefix = ip_network((address, one.length(address.version)), strict=False)
+            prefix = ip_network((address, advertisement.length(address.version)), strict=False)
             route = Route(
                 prefix=prefix,
-                communities=one.communities,
-                local_pref=one.local_pref,
-                med=one.med,
-                prepend=one.prepend,
+                communities=advertisement.communities,
+                local_pref=advertisement.local_pref,
+                med=advertisement.med,
+                prepend=advertisement.prepend,
             )
             _add(route, found)
     return tuple(found.values())
 
 
-def join_routes(one: Route, other: Route) -> Route:
+def join_routes(route: Route, other: Route) -> Route:
     """Return the combination of two routes to one prefix."""
-    if one == other:
-        return one
+    if route == other:
+        return route
     return replace(
-        one,
-        communities=one.communities | other.communities,
-        local_pref=max(one.local_pref, other.local_pref),
-        med=other.med if one.med is None else max(one.med, other.med or 0),
-        prepend=max(one.prepend, other.prepend),
+        route,
+        communities=route.communities | other.communities,
+        local_pref=max(route.local_pref, other.local_pref),
+        med=other.med if route.med is None else max(route.med, other.med or 0),
+        prepend=max(route.prepend, other.prepend),
     )
 
 

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
 
 _BLOCK_BITS: Final = 8
-"""Addresses that differ only in so many last bits share the names of all larger subnets."""
+"""Subnet checksums are cached per block of addresses that differ only in so many low bits."""
 
 
 def attached_nodes(
@@ -27,7 +27,7 @@ def attached_nodes(
     block = type(ip)(int(ip) >> _BLOCK_BITS << _BLOCK_BITS)
     small = _names(ip, range(ip.max_prefixlen - _BLOCK_BITS + 1, ip.max_prefixlen))
     names = _names_of_block(block).union(small)
-    return frozenset(node for node, some in subnets.items() if not names.isdisjoint(some))
+    return frozenset(node for node, segments in subnets.items() if not names.isdisjoint(segments))
 
 
 @lru_cache(maxsize=256)

@@ -14,8 +14,8 @@ pools, Services and advertisements one after the other is done by then, and so i
 only pod (C-25)."""
 
 TOLD_AT_ONCE: Final = 50
-"""Events in one go, about one go a second: one missing advertisement may concern every Service,
-and events that are worth reading must not wait behind thousands of the same."""
+"""Most warnings per batch, at about one batch a second. One missing advertisement may concern
+every Service, and other events must not wait behind thousands of these."""
 
 
 class UnannouncedReason(StrEnum):
@@ -36,7 +36,7 @@ class Unannounced(NamedTuple):
 
     reason: UnannouncedReason
     message: str = ""
-    """Empty if there is no event."""
+    """The event's text; empty if there is no event."""
 
 
 class WarningDelays:
@@ -45,9 +45,8 @@ class WarningDelays:
     def __init__(self, *, is_steady: bool = False) -> None:
         """Start with no unannounced Service.
 
-        Args:
-            is_steady: another reason for what has been reported must last as long as the first
-                one did: for reasons that change whenever a pod or a speaker starts again.
+        With `is_steady`, a changed reason is delayed like the first one. This suits reasons that
+        change whenever a Pod or a speaker restarts.
         """
         self._is_steady = is_steady
         # in the order in which they began, since the delay is the same for all
@@ -59,7 +58,7 @@ class WarningDelays:
         return len(self._waiting.keys() | self._reported.keys())
 
     def update(self, key: ServiceKey, why: str | None, *, now: float) -> bool:
-        """Record why the Service has no announcer; None: it has or may have one, or needs none.
+        """Record why no node announces the Service; None clears its warning.
 
         Returns:
             True where what has been reported is true no longer.
@@ -101,5 +100,5 @@ class WarningDelays:
         return told
 
     def next_deadline(self) -> float | None:
-        """Return when `take_due` has something to give, None while nothing waits."""
+        """Return when the next warning is due; None if none is waiting."""
         return next((since + DELAY_S for since, _ in self._waiting.values()), None)

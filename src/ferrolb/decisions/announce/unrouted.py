@@ -22,17 +22,19 @@ def explain_unrouted(
     None if one may work. Without `labels`, None means that one may work for every Service.
     """
     found = []
-    for one in reach:
-        why = one.obstacle or _unselected(one, labels) or _excluded(one, view)
+    for entry in reach:
+        why = entry.obstacle or _unselected(entry, labels) or _excluded(entry, view)
         if not why:
             return None
-        found.append(f"BGPAdvertisement {quote(one.advertisement.name)} reaches no router: {why}")
+        found.append(f"BGPAdvertisement {quote(entry.advertisement.name)} reaches no router: {why}")
     return "; ".join(found)
 
 
 def _unselected(reach: BgpReach, labels: Mapping[str, str] | None) -> str:
     selectors = reach.advertisement.service_selectors
-    if not selectors or (labels is not None and any(one.matches(labels) for one in selectors)):
+    if not selectors or (
+        labels is not None and any(selector.matches(labels) for selector in selectors)
+    ):
         return ""
     return f"the Service needs labels that match its serviceSelectors ({quote_some(selectors)})"
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 def unusable(
     addresses: tuple[IPAddress, ...], rule: InterfaceRule, existing: Collection[str]
 ) -> tuple[IPAddress, ...]:
-    """Return the addresses that no interface is there for: all of them, or none.
+    """Return all the addresses if none of the rule's interfaces exists, otherwise none.
 
     They count as not announced: no responder, no `nodeAssigned`, no metric, no status.
     """

@@ -37,33 +37,33 @@ class NodeVerdict:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Placing:
-    """What decides the node of an address together with the places of other addresses."""
+    """The inputs for placing an address whose node depends on where other addresses are."""
 
     able: frozenset[NodeName]
-    """The candidates that no other one is preferred to for its health or its endpoints."""
+    """The candidates that are healthy enough to keep the address."""
     eldest: IPAddress | None = None
     """The first address of a Service whose addresses avoid each other's nodes."""
     spread: str = ""
     """The L2Advertisement whose addresses are spread evenly."""
     failback_s: float = 0.0
-    """What the advertisements say, also with `spread`."""
+    """The failback delay that the advertisements configure, whether or not they use `spread`."""
     evens_out: bool = False
     """Whether addresses also leave working nodes to make the spread even."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeVerdicts:
-    """Every node: its rank, or what excluded it. Both empty where no election was held."""
+    """The ranking of an election, and why the other nodes are excluded; empty if none was held."""
 
     order: tuple[NodeName, ...] = ()
     """The candidates; the first of them announces."""
     excluded: tuple[NodeVerdict, ...] = ()
-    """The others, by name."""
+    """The nodes that are not candidates, each with the reason, sorted by name."""
     failback_s: float = 0.0
-    """How long the node that has the address comes first; 0 if that does not count."""
+    """Seconds for which the current owner keeps the address from a better node; 0 for none."""
     placing: Placing | None = None
     is_placed: bool = False
-    """Whether the Service's other addresses or the nodes' subnets have counted."""
+    """Whether the ranking depends on the Service's other addresses or on the nodes' subnets."""
     unfit: frozenset[NodeName] = field(default=frozenset(), compare=False)
     """The candidates that could not keep the address, because another one is in better health."""
 

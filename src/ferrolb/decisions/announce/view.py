@@ -33,8 +33,8 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce.former import Former
 
 MAX_STANDINGS: Final = 1024
-"""Sets of advertisements of which the candidates are remembered. Usual is one a pool; service
-selectors make more of them, up to one a Service. One entry costs a few hundred bytes a node."""
+"""Most cached `Standing` values. There is usually one per pool, with service selectors up to one
+per Service. Each costs a few hundred bytes per node."""
 
 _NO_POOLS: Final = PoolSet()
 
@@ -62,29 +62,29 @@ class Standing:
     """
 
     candidates: tuple[NodeName, ...]
-    """The nodes that may announce, by name."""
+    """The nodes that may announce, sorted by name."""
     excluded: tuple[NodeVerdict, ...]
-    """All others, by name."""
+    """The nodes that may not announce, each with the reason, sorted by name."""
     listed: frozenset[NodeName]
     """Nodes that at least one of the advertisements lists, whatever excludes them."""
     scores: Mapping[NodeName, int]
-    """Sum of the preferences that count; a node that is not in it has 0."""
+    """Each node's total weight from `preferredNodeSelectors`; 0 if it is missing here."""
     has_selectors: bool
     """Whether one of the advertisements selects Services."""
     hindered: Mapping[NodeName, Hindrance] = field(default_factory=lambda: MappingProxyType({}))
-    """Candidates that leave what they are elected for to a node that is hindered less."""
+    """Candidates that give way to healthier nodes, each with the reason."""
     foreign: frozenset[NodeName] = frozenset()
-    """Members that do not know which nodes are hindered, and replace no node."""
+    """Nodes with MetalLB's speakers, which never take over from a hindered node."""
     failed: Mapping[NodeName, Sequence[FailedInterface]] = field(
         default_factory=lambda: MappingProxyType({})
     )
     """The candidates' failed interfaces that the advertisements admit."""
     failback_s: float = 0.0
-    """The longest that the advertisements name."""
+    """The longest failback delay among the advertisements."""
     spread: str = ""
-    """The first of the advertisements that says `spread`."""
+    """The name of the first advertisement with the placement `spread`; empty if there is none."""
     evens_out: bool = False
-    """Whether one of those evens the spread out."""
+    """Whether a `spread` advertisement moves addresses off working nodes to balance them."""
     subnet_bound: frozenset[NodeName] = frozenset()
     """The nodes that only advertisements with `in-subnet` list."""
 
@@ -93,7 +93,7 @@ class Standing:
         return tuple(sorted(self._eligible.intersection(homes)))
 
     def all_but(self, kept: Sequence[NodeName]) -> tuple[NodeVerdict, ...]:
-        """Return what excludes each node, if only these candidates have an endpoint."""
+        """Return why each other node is excluded, if only the nodes in `kept` have an endpoint."""
         verdicts = list(self._without_endpoints)
         for node in sorted(kept, reverse=True):
             del verdicts[bisect_left(verdicts, node, key=_NODE)]
@@ -103,8 +103,8 @@ class Standing:
     def by_rule(self) -> Mapping[NodeRule, Sequence[NodeName]]:
         """The nodes that each rule excludes, by name, if no candidate has an endpoint."""
         found: dict[NodeRule, list[NodeName]] = {rule: [] for rule in NodeRule}
-        for one in self._without_endpoints:
-            found[one.rule].append(one.node)
+        for verdict in self._without_endpoints:
+            found[verdict.rule].append(verdict.node)
         return found
 
     @cached_property
@@ -118,8 +118,8 @@ class Standing:
 
     def failed_for(self, addresses: Collection[IPAddress]) -> dict[NodeName, FailedInterface]:
         """Return the candidates on which an interface has failed that served these addresses."""
-        every = ((node, one) for node, some in self.failed.items() for one in some)
-        return {node: one for node, one in every if one.serves(addresses)}
+        pairs = ((node, failure) for node, failures in self.failed.items() for failure in failures)
+        return {node: failure for node, failure in pairs if failure.serves(addresses)}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -134,7 +134,7 @@ class View:
         default_factory=lambda: MappingProxyType({})
     )
     default_advertisements: tuple[L2Advertisement, ...] = ()
-    """Those that apply to a pool of which no object exists any more (C-17)."""
+    """The advertisements that select every pool; they also apply to a deleted pool (C-17)."""
     routed_pools: frozenset[PoolName] = frozenset()
     """Pools advertised over BGP: these cannot be reported as unannounced."""
     nodes: Mapping[NodeName, Node] = field(default_factory=lambda: MappingProxyType({}))
@@ -158,11 +158,11 @@ class View:
     guests: Mapping[ServiceKey, tuple[IPAddress, ...]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """The result of `guests_of`."""
+    """Services of other classes that `ferrolb.io/announce-classes` admits, with their addresses."""
     former: tuple[Former, ...] = field(default=(), repr=False, compare=False)
     """Configurations that were in force until lately, the newest last."""
     index: PoolIndex = field(default=PoolIndex(_NO_POOLS), repr=False, compare=False)
-    """Rebuilt if it is not that of `pools`."""
+    """Finds the pool of an address; rebuilt when `pools` changes."""
     _standings: dict[tuple[int, ...], Standing] = field(
         init=False, repr=False, compare=False, default_factory=dict
     )
@@ -174,14 +174,14 @@ class View:
 
     @cached_property
     def everybody(self) -> tuple[NodeName, ...]:
-        """Every node and every member, by name."""
+        """The sorted names of all Nodes and all gossip members."""
         strangers = (self.members or frozenset()).difference(self.nodes)
         return tuple(sorted((*self.nodes, *strangers)))
 
     @cached_property
     def without_endpoints(self) -> NodeVerdicts:
         """The verdict on a Service that has no usable endpoint."""
-        verdicts = (NodeVerdict(one, NodeRule.NO_ENDPOINT) for one in self.everybody)
+        verdicts = (NodeVerdict(node, NodeRule.NO_ENDPOINT) for node in self.everybody)
         return NodeVerdicts((), tuple(verdicts))
 
     @property
@@ -194,7 +194,7 @@ class View:
         return is_served(service.load_balancer_class, self.lb_class)
 
     def announces(self, service: Service) -> bool:
-        """Return whether a Service is ours, or a guest with the addresses that it has now."""
+        """Return whether the Service has our class, or a pool announces it for another class."""
         return self.handles(service) or self.guests.get(service.key) == service.addresses_in_status
 
     def pool_of(self, service: Service, addresses: Sequence[IPAddress]) -> PoolName | None:
@@ -220,7 +220,9 @@ class View:
         if pin.namespaces and service.key.namespace not in pin.namespaces:
             return True
         selectors = pin.service_selectors
-        return bool(selectors) and not any(one.matches(service.labels) for one in selectors)
+        return bool(selectors) and not any(
+            selector.matches(service.labels) for selector in selectors
+        )
 
     def advertisements_of_pool(self, pool: PoolName) -> tuple[L2Advertisement, ...]:
         """Return all advertisements of a pool, also of a pool that no longer exists (C-17)."""
@@ -231,15 +233,15 @@ class View:
     ) -> tuple[L2Advertisement, ...]:
         """Return the advertisements of a pool that select a Service with these labels."""
         return tuple(
-            one
-            for one in self.advertisements_of_pool(pool)
-            if not one.service_selectors
-            or any(selector.matches(labels) for selector in one.service_selectors)
+            advertisement
+            for advertisement in self.advertisements_of_pool(pool)
+            if not advertisement.service_selectors
+            or any(selector.matches(labels) for selector in advertisement.service_selectors)
         )
 
     def standing(self, advertisements: tuple[L2Advertisement, ...]) -> Standing:
-        """Return what these advertisements, all of this view, mean for every node."""
-        # the view holds them, so no other object can come to have one of their identities
+        """Return the candidates and excluded nodes for some of this view's advertisements."""
+        # the view keeps the advertisements alive, so their ids cannot be reused
         key = tuple(map(id, advertisements))
         found = self._standings.get(key)
         if found is None:
@@ -257,36 +259,36 @@ class View:
 
     def depends_on_subnets(self) -> bool:
         """Return whether an advertisement says `in-subnet`."""
-        every = (self.default_advertisements, *self.advertisements.values())
-        return any(one.is_in_subnet for some in every for one in some)
+        groups = (self.default_advertisements, *self.advertisements.values())
+        return any(advertisement.is_in_subnet for group in groups for advertisement in group)
 
     def named_interfaces(self) -> frozenset[str]:
         """Return the interfaces that advertisements name."""
         return frozenset(
-            name for some in self.advertisements.values() for one in some for name in one.interfaces
+            name
+            for group in self.advertisements.values()
+            for advertisement in group
+            for name in advertisement.interfaces
         )
 
     def former_views(self) -> Sequence[View]:
-        """Return what `former` comes to with everything else as it is now, in the same order."""
+        """Return a view for each former configuration, with the current nodes and members."""
         if len(self._former_views) != len(self.former):
             self._former_views[:] = [
                 replace(
                     self,
-                    pools=one.index.pools,
-                    index=one.index,
-                    advertisements=one.advertisements.by_pool,
-                    default_advertisements=one.advertisements.defaults,
+                    pools=former.index.pools,
+                    index=former.index,
+                    advertisements=former.advertisements.by_pool,
+                    default_advertisements=former.advertisements.defaults,
                     former=(),
                 )
-                for one in self.former
+                for former in self.former
             ]
         return self._former_views
 
     def covered_pools(self) -> frozenset[PoolName]:
-        """Return the pools whose every Service may be announced, whatever it looks like.
-
-        Where endpoints are missing, no node announces all the same.
-        """
+        """Return the pools for which every Service with an endpoint has a node to announce it."""
         found = set(self.routed_pools)
         for pool, advertisements in self.advertisements.items():
             standing = self.standing(advertisements)
@@ -306,7 +308,9 @@ class View:
         return None
 
     def _stand(self, advertisements: tuple[L2Advertisement, ...]) -> Standing:
-        listed = frozenset[NodeName]().union(*(one.nodes for one in advertisements))
+        listed = frozenset[NodeName]().union(
+            *(advertisement.nodes for advertisement in advertisements)
+        )
         candidates: list[NodeName] = []
         excluded: list[NodeVerdict] = []
         for node in self.everybody:
@@ -316,8 +320,8 @@ class View:
             else:
                 excluded.append(NodeVerdict(node, rule))
         scores: dict[NodeName, int] = {}
-        for one in () if self.is_mixed else advertisements:
-            for node, weight in one.preferred.items():
+        for advertisement in () if self.is_mixed else advertisements:
+            for node, weight in advertisement.preferred.items():
                 scores[node] = scores.get(node, 0) + weight
         hindrances = {
             node: self._hindrance(node, advertisements)
@@ -325,22 +329,37 @@ class View:
             if node not in self.foreign
         }
         placed = advertisements if self.knows_placement else ()
-        bound = frozenset[NodeName]().union(*(one.nodes for one in placed if one.is_in_subnet))
+        bound = frozenset[NodeName]().union(
+            *(advertisement.nodes for advertisement in placed if advertisement.is_in_subnet)
+        )
         return Standing(
             candidates=tuple(candidates),
             excluded=tuple(excluded),
             listed=listed,
             scores=MappingProxyType(scores),
-            has_selectors=any(one.service_selectors for one in advertisements),
-            hindered={node: one for node, one in hindrances.items() if one},
+            has_selectors=any(advertisement.service_selectors for advertisement in advertisements),
+            hindered={node: hindrance for node, hindrance in hindrances.items() if hindrance},
             foreign=self.foreign,
-            failback_s=max((one.failback_s for one in advertisements), default=0.0),
-            spread=min((one.name for one in placed if one.is_spread), default=""),
-            evens_out=any(one.is_spread and one.evens_out for one in placed),
-            subnet_bound=bound.difference(*(one.nodes for one in placed if not one.is_in_subnet)),
+            failback_s=max(
+                (advertisement.failback_s for advertisement in advertisements), default=0.0
+            ),
+            spread=min(
+                (advertisement.name for advertisement in placed if advertisement.is_spread),
+                default="",
+            ),
+            evens_out=any(
+                advertisement.is_spread and advertisement.evens_out for advertisement in placed
+            ),
+            subnet_bound=bound.difference(
+                *(advertisement.nodes for advertisement in placed if not advertisement.is_in_subnet)
+            ),
             failed={
-                node: [one for one in some if interfaces_of(advertisements, node).admits(one.name)]
-                for node, some in self.fitness.failed.items()
+                node: [
+                    failure
+                    for failure in failures
+                    if interfaces_of(advertisements, node).admits(failure.name)
+                ]
+                for node, failures in self.fitness.failed.items()
                 if node in hindrances
             },
         )
@@ -361,7 +380,9 @@ class View:
 
 
 def interfaces_of(advertisements: Sequence[L2Advertisement], node: NodeName) -> InterfaceRule:
-    """Return through which interfaces a node announces: the union of what lists the node."""
-    lists = [one.interfaces for one in advertisements if node in one.nodes]
+    """Return the interfaces that a node may use, by all advertisements that select it."""
+    lists = [
+        advertisement.interfaces for advertisement in advertisements if node in advertisement.nodes
+    ]
     names = frozenset[str]().union(*lists)
     return InterfaceRule(names) if all(lists) else InterfaceRule(preferred=names)

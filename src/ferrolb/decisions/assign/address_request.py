@@ -37,15 +37,15 @@ class AddressRequest:
     """The requested addresses and pool. `error` is set if the addresses cannot be parsed."""
 
     ips: tuple[IPAddress, ...] = ()
-    """As written, not sorted; empty: any."""
+    """The requested addresses in their written order; empty if any address will do."""
     pool: PoolName | None = None
     error: str = ""
     source: str = ""
-    """Where `ips` or `error` come from, if MetalLB does not read it; `error` then has a remedy."""
+    """The annotation or field that `ips` or `error` come from; empty for MetalLB's own."""
     count: int = 1
-    """Addresses of each family, including those of `ips`; more if `ips` has more."""
+    """How many addresses of each family are wanted, including `ips`, which may name more."""
     is_several: bool = False
-    """It asks for more than one address of a family, or may mean that by what cannot be read."""
+    """The request is for several addresses of a family, or is unreadable and might be."""
 
     def fit(self, held: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
         """Return those of `held` that are wanted: the named ones, and the oldest of the others."""
@@ -69,7 +69,7 @@ def address_request_of(
 ) -> AddressRequest:
     """Read a Service's request. Without `pools`, `spec.externalIPs` never count as one.
 
-    With `is_patient` they still do if the pool that gave them has just gone.
+    With `is_patient`, assigned external IPs still count if their pool has just been deleted.
     """
     request, marks = _metallb_request(service), service.annotations
     has_ours = ADDRESS_COUNT_ANNOTATION in marks or ADDRESSES_ANNOTATION in marks
@@ -122,7 +122,7 @@ def _external_ips(service: Service, pools: PoolSet, *, is_patient: bool) -> tupl
 
 
 def _is_rule_unknown(ips: Sequence[IPAddress], pools: PoolSet, *, is_patient: bool) -> bool:
-    """Return whether their pool may take external IPs as requests, but cannot say so now."""
+    """Return whether the external-IP rule of the addresses' pool is unreadable or just gone."""
     for pool in pools.pools.values():
         if any(ip in prefix for prefix in pool.prefixes for ip in ips):
             return PoolRule.EXTERNAL_IPS in pool.rules.unreadable

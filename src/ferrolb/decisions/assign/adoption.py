@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def is_settled(service: Service, allocator: Allocator) -> bool:
-    """Return whether the Service holds exactly what its status shows, on its present terms."""
+    """Return whether the allocation matches the Service's status, ports and sharing key."""
     held = allocator.allocations.get(service.key)
     if allocator.leaving(service.key):
         return False
@@ -32,33 +32,40 @@ def is_settled(service: Service, allocator: Allocator) -> bool:
 def adopt_all(
     services: Iterable[Service], allocator: Allocator, pools: PoolSet, *, is_patient: bool
 ) -> None:
-    """Replace what these Services hold, and are leaving, by what their statuses show.
+    """Reset the allocations of these Services to the addresses in their statuses.
 
-    Of two that show one address and may not share it, the one that held it before is adopted, else
-    the older one, else the one with the smaller uid. With `is_patient`, what is not legal is held
-    in doubt.
+    If two show one address and may not share it, its previous holder wins, else the older Service,
+    else the smaller uid. With `is_patient`, illegal addresses are held provisionally.
     """
     ordered = sorted(services, key=_seniority)
-    before = {one.key: held.ips for one in ordered if (held := allocator.allocations.get(one.key))}
+    before = {
+        service.key: held.ips
+        for service in ordered
+        if (held := allocator.allocations.get(service.key))
+    }
     kept = {
-        one.key for one in ordered if set(one.addresses_in_status) & set(before.get(one.key, ()))
+        service.key
+        for service in ordered
+        if set(service.addresses_in_status) & set(before.get(service.key, ()))
     }
     # the removal of these addresses was decided already: it gets no second delay
     losing = {
-        one.key for one in ordered if set(one.addresses_in_status) & set(allocator.leaving(one.key))
+        service.key
+        for service in ordered
+        if set(service.addresses_in_status) & set(allocator.leaving(service.key))
     }
-    ordered.sort(key=lambda one: one.key not in kept)
+    ordered.sort(key=lambda service: service.key not in kept)
     for service in ordered:
         allocator.unassign(service.key)
         allocator.set_leaving(service.key, ())
     rest = [
-        one
-        for one in ordered
-        if not (one.addresses_in_status and Pass(one, allocator, pools).adopt())
+        service
+        for service in ordered
+        if not (service.addresses_in_status and Pass(service, allocator, pools).adopt())
     ]
     for service in rest:
         if is_patient and service.addresses_in_status and service.key not in losing:
-            Pass(service, allocator, pools).adopt_in_doubt()
+            Pass(service, allocator, pools).adopt_provisionally()
     for service in rest:
         if service.key in before and service.key not in allocator.allocations:
             allocator.assign(claim_of(service), before[service.key])  # a refusal changes nothing

@@ -28,7 +28,7 @@ class RequestAllocator:
     situation: Situation
 
     def allocate(self) -> Assigned | Refused:
-        """Give at most one address of each family; a refusal changes nothing."""
+        """Allocate at most one address of each family; a refusal changes nothing."""
         claim, requested = self.request.claim, self.request.requested
         if claim.family == Family.UNKNOWN:
             text = events.family_error(self.request.service.cluster_ips)
@@ -50,7 +50,7 @@ class RequestAllocator:
         return Refused(Reason.POOL_INVALID, text, (verdict,), cause)
 
     def would_give(self, ip: IPAddress) -> bool:
-        """Return whether the Service requests this address, and nothing speaks against it."""
+        """Return whether the Service requests this address and would be assigned it."""
         if ip not in self.request.requested.ips or self.refusal_of([ip]):
             return False
         first = self._first_requested()
@@ -78,7 +78,7 @@ class RequestAllocator:
         return Refused(Reason.FAMILY_MISMATCH, text, cause=self._explain_family())
 
     def refusal_of(self, ips: Sequence[IPAddress]) -> Refused | None:
-        """Return what speaks against giving these addresses, at most one of each family."""
+        """Return why these addresses, at most one per family, cannot be assigned; else None."""
         claim, requested = self.request.claim, self.request.requested
         pool = self.allocator.check(claim, ips)
         if isinstance(pool, Refused):

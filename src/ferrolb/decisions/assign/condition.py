@@ -42,7 +42,7 @@ _UNSUITABLE: Final = {
 """Refusals by a pool that may be meant for other Services."""
 
 POOL_REASONS: Final = (*_CLOSE, *_UNSUITABLE)
-"""All that can rule out a pool; the earlier, the more likely the Service was meant to use it."""
+"""The reasons that rule out a pool; those that suggest it was the intended pool come first."""
 
 _MESSAGES: Final = {
     **_CLOSE,
@@ -58,16 +58,16 @@ _MESSAGES: Final = {
 
 
 def reason_of(verdict: Verdict) -> Reason:
-    """Return the verdict's reason; after an automatic search, that of a pool it came close to."""
+    """Return the reason to show; after a failed search, that of the likely intended pool."""
     if verdict.reason is not Reason.NO_SUITABLE_POOL:
         return verdict.reason
     reasons = {pool.reason for pool in verdict.pools}
-    return next((one for one in _CLOSE if one in reasons), verdict.reason)
+    return next((reason for reason in _CLOSE if reason in reasons), verdict.reason)
 
 
 def refusal_text(reason: str) -> str:
-    """Return the clause for the reason of a Service's condition; empty for an unknown one."""
-    return next((text for one, text in _MESSAGES.items() if one == reason), "")
+    """Return the text that explains a condition's reason; empty for an unknown reason."""
+    return next((text for known, text in _MESSAGES.items() if known == reason), "")
 
 
 def decide_condition(

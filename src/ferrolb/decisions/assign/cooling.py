@@ -36,52 +36,55 @@ class Cooling:
                 self._put(Freed(ip=ip, service=key, at=now))
 
     def restore(self, freed: Iterable[Freed]) -> None:
-        """Take over what another controller noted; of two notes the later counts."""
-        for one in sorted(freed, key=lambda one: one.at):
-            known = self._freed.get(one.ip)
-            if self._duration_s(one.ip) and (known is None or known.at < one.at):
-                self._put(one)
+        """Load freed addresses from a previous leader; the later entry for an address wins."""
+        for entry in sorted(freed, key=lambda entry: entry.at):
+            known = self._freed.get(entry.ip)
+            if self._duration_s(entry.ip) and (known is None or known.at < entry.at):
+                self._put(entry)
 
     def expire(self, now: float) -> None:
-        """Treat the addresses whose time is over like any other."""
+        """Forget the freed addresses whose `reuse-after` time has passed."""
         while (due := self._ends.pop(now)) is not None:
             self._drop(due[0])
 
     def on_pools(self) -> None:
-        """Follow the pools' times. An address in no pool keeps its time: the pool may come back."""
-        for ip, one in list(self._freed.items()):
+        """Recompute the expiry times after the pools have changed.
+
+        An address in no pool keeps its time, because the pool may come back.
+        """
+        for ip, entry in list(self._freed.items()):
             if (duration_s := self._duration_s(ip)) == 0:
                 self._drop(ip)
             elif duration_s is not None:
-                self._ends.set(ip, one.at + duration_s)
+                self._ends.set(ip, entry.at + duration_s)
 
     def of(self, key: ServiceKey) -> tuple[IPAddress, ...]:
-        """Return the cooling addresses that this Service had last."""
+        """Return the recently freed addresses whose last holder was this Service."""
         return tuple(self._by_service.get(key, ()))
 
     def entries(self) -> tuple[Freed, ...]:
-        """Return all, the oldest first."""
+        """Return all recently freed addresses, the oldest first."""
         return tuple(self._freed.values())
 
     def _duration_s(self, ip: IPAddress) -> float | None:
         pool = self._allocator.pool_covering(ip)
         return None if pool is None else pool.rules.reuse_after_s
 
-    def _put(self, one: Freed) -> None:
-        self._drop(one.ip)
-        self._freed[one.ip] = one
-        self._by_service.setdefault(one.service, []).append(one.ip)
-        self._ends.set(one.ip, one.at + (self._duration_s(one.ip) or 0.0))
-        self._allocator.set_freed_at(one.ip, one.at)
+    def _put(self, entry: Freed) -> None:
+        self._drop(entry.ip)
+        self._freed[entry.ip] = entry
+        self._by_service.setdefault(entry.service, []).append(entry.ip)
+        self._ends.set(entry.ip, entry.at + (self._duration_s(entry.ip) or 0.0))
+        self._allocator.set_freed_at(entry.ip, entry.at)
         self.changes += 1
         if len(self._freed) > MAX_COOLING:
             self._drop(next(iter(self._freed)))
 
     def _drop(self, ip: IPAddress) -> None:
-        if (one := self._freed.pop(ip, None)) is None:
+        if (entry := self._freed.pop(ip, None)) is None:
             return
-        self._by_service[one.service].remove(ip)
-        if not self._by_service[one.service]:
-            del self._by_service[one.service]
+        self._by_service[entry.service].remove(ip)
+        if not self._by_service[entry.service]:
+            del self._by_service[entry.service]
         self._ends.discard(ip)
         self._allocator.set_freed_at(ip, None)

@@ -43,9 +43,9 @@ class Decision:
 
     verdict: Verdict
     new_events: tuple[EventNote, ...] = ()
-    """Of what happened in this pass."""
+    """Events about changes made in this pass."""
     standing_events: tuple[EventNote, ...] = ()
-    """Of what stays so until something changes; the same in every pass until then."""
+    """Events about lasting problems; every pass repeats them until something changes."""
     waits: Waits = NOTHING
     wanted_pool: PoolName | None = None
     """The pool asked for by name."""
@@ -58,13 +58,13 @@ class Decision:
 
     @property
     def waits_for_speakers(self) -> bool:
-        """Whether older speakers keep the Service from its other addresses."""
+        """Whether the Service lacks addresses because older speakers cannot announce several."""
         lack = self.verdict.shortfall
         return lack is not None and lack.reason is Reason.OLDER_SPEAKERS
 
 
 class Pass:
-    """One pass over one Service. Call one of `adopt`, `adopt_in_doubt` and `decide`, once."""
+    """One pass over one Service. Call one of `adopt`, `adopt_provisionally` and `decide`, once."""
 
     def __init__(
         self,
@@ -78,7 +78,7 @@ class Pass:
         self._pools = pools
         self._situation = situation
         self._validator = Validator(self._request, allocator, pools, situation)
-        self._giver = RequestAllocator(self._request, allocator, pools, situation)
+        self._request_allocator = RequestAllocator(self._request, allocator, pools, situation)
         self._shortfall: Verdict | None = None
         self._contested = {
             ip: allocator.holders(ip)
@@ -93,7 +93,7 @@ class Pass:
         self._waits = NOTHING
 
     def adopt(self) -> bool:
-        """Let the Service hold what its status says, if that is legal; return whether it is."""
+        """Allocate the addresses in the Service's status if they are legal; return whether so."""
         if self._unmet_condition() is not None:
             return False
         ips = self._wanted_of_status()
@@ -103,12 +103,11 @@ class Pass:
         self._record(ips, validated)
         return True
 
-    def adopt_in_doubt(self) -> None:
-        """Let the Service hold for now what its status says, although it is not legal.
+    def adopt_provisionally(self) -> None:
+        """Let the Service provisionally hold the illegal addresses in its status.
 
-        The configuration and the Services that share the address may be complete only later. Not
-        what another Service holds rightfully: one of the two loses it at once (C-19), unless they
-        mean to share.
+        The configuration and the Services that share an address may still be incomplete. An address
+        that another Service holds legally is left out (C-19), unless both have one sharing key.
         """
         request, unmet = self._request, self._unmet_condition()
         is_foreign = unmet is Reason.NO_POOLS and request.service.allocated_from is None
@@ -117,7 +116,7 @@ class Pass:
         self._allocator.adopt_in_doubt(request.claim, self._wanted_of_status())
 
     def decide(self) -> Decision:
-        """Run the whole sequence."""
+        """Decide which addresses the Service keeps or gets, and update the allocator."""
         if (unmet := self._unmet_condition()) is not None:
             return self._refuse(unmet)
         request = self._request
@@ -204,7 +203,7 @@ class Pass:
         return f"no pool has {outside} any more" if outside else refused.cause
 
     def _candidates(self) -> Iterable[tuple[IPAddress, ...]]:
-        """Return what the Service may want to keep, the best first."""
+        """Return the sets of addresses that the Service might keep, the preferred one first."""
         status, held = self._wanted_of_status(), self._wanted(self._held())
         if set(held) == set(status):
             return [status]
@@ -215,7 +214,7 @@ class Pass:
         return self._wanted(self._shown())
 
     def _shown(self) -> tuple[IPAddress, ...]:
-        """Return the addresses of the status, without those that are evidently another's work.
+        """Return the addresses in the status, except those of another load balancer.
 
         A missing pool annotation alone proves nothing: `kubectl replace` removes it.
         """
@@ -223,11 +222,13 @@ class Pass:
         if request.service.allocated_from or request.may_hold_family_of(request.status):
             return ips
         return tuple(
-            ip for ip in ips if self._allocator.pool_covering(ip) and self._giver.is_unused(ip)
+            ip
+            for ip in ips
+            if self._allocator.pool_covering(ip) and self._request_allocator.is_unused(ip)
         )
 
     def _wanted(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
-        """Return those that the Service still wants; naming others frees no frozen ones (C-17)."""
+        """Return the addresses still wanted; a new request does not free frozen ones (C-17)."""
         request = self._request
         is_frozen = self._pools.is_frozen and self._allocator.is_uncovered(ips)
         if is_frozen and not request.requested.is_several and request.may_hold_family_of(ips):
@@ -245,7 +246,7 @@ class Pass:
             self._allocator.assign(self._request.claim, ips)
 
     def _keep_for_now(self) -> bool:
-        """Let the Service keep in doubt what it holds, if it may; False: it may not."""
+        """Let the Service keep illegal addresses provisionally; return whether it may."""
         held = self._request.still_wanted(self._held())
         if not held or not self._validator.may_keep_for_now(held):
             return False
@@ -258,7 +259,7 @@ class Pass:
 
         A Service that requires both families keeps them only if their pool has the other family.
         """
-        request, filler = self._request, Filler(self._giver)
+        request, filler = self._request, Filler(self._request_allocator)
         for ips in self._validator.legal_parts((*self._shown(), *self._held())):
             is_enough = request.may_hold_family_of(ips)
             # another balancer's status stays, so a failed attempt would recur in every pass
@@ -294,7 +295,7 @@ class Pass:
         else:
             considered = self._add_other_family(held.pool) or considered
             self._fill()
-            if self._shortfall is None and (refused := self._giver.wrong_families()):
+            if self._shortfall is None and (refused := self._request_allocator.wrong_families()):
                 reason, text = Reason.BAD_REQUEST, refused.explanation
                 self._standing_events.append(events.load_balancer_failed(text))
         return self._decision(reason, text, considered)
@@ -330,9 +331,9 @@ class Pass:
         """Give the Service the other addresses that it asks for, or let it wait for them."""
         request = self._request
         may_lack = request.requested.is_several or request.requested.ips
-        if not may_lack or not (refusals := Filler(self._giver).fill()):
+        if not may_lack or not (refusals := Filler(self._request_allocator).fill()):
             return
-        first = min(refusals, key=lambda one: one.reason is not Reason.OLDER_SPEAKERS)
+        first = min(refusals, key=lambda refusal: refusal.reason is not Reason.OLDER_SPEAKERS)
         text = self._explained(first, request.requested.ips)
         self._shortfall = Verdict(
             reason=first.reason,
@@ -352,7 +353,7 @@ class Pass:
             text = events.LOST_POOLS_TEXT
             self._standing_events.append(events.allocation_failed(self._request.claim.key, text))
             return self._decision(Reason.NO_POOLS, text)
-        given = self._giver.allocate()
+        given = self._request_allocator.allocate()
         if isinstance(given, Refused):
             text = self._explained(given, self._request.requested.ips)
             self._standing_events.append(events.allocation_failed(self._request.claim.key, text))
@@ -398,7 +399,7 @@ class Pass:
             else error
         )
 
-    # the end of every way through
+    # the result, which every path builds here
 
     def _decision(
         self,

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     )
 
 SPEAKERS_AGAIN_S: Final = 10.0
-"""Between passes over a Service that waits for older speakers, whose Pods are not watched."""
+"""Seconds between passes over a Service that waits for older speakers; Pods are not watched."""
 
 
 class Engine:
@@ -74,8 +74,8 @@ class Engine:
         self._known: dict[ServiceKey, Known] = {}
         self._waiting = WaitingRoom()
         self._duplicates_resolved = 0
-        # since when each Service holds its addresses in doubt
-        self._doubts: dict[ServiceKey, float] = {}
+        # since when each Service has held its addresses provisionally
+        self._provisional_since: dict[ServiceKey, float] = {}
         self._former = Former()
         self._unconfirmed = Unconfirmed()
         self._written = Written()
@@ -162,17 +162,17 @@ class Engine:
             self._known[service.key] = Known(wanted_pool=wanted)
 
     def restore_freed(self, freed: Iterable[Freed], *, now: float = 0.0) -> None:
-        """Take over the addresses that were freed before this engine; after `set_pools`."""
+        """Load the addresses that a previous leader freed recently. Call `set_pools` first."""
         self._now = max(self._now, now)
         self.cooling.restore(freed)
 
     def set_older_speakers(self, nodes: Iterable[NodeName]) -> frozenset[ServiceKey]:
-        """Note whose speakers cannot follow several addresses; return the Services to wake."""
+        """Record the nodes that cannot announce several addresses; return the Services to wake."""
         before, self._older_speakers = self._older_speakers, frozenset(nodes)
         return self.waiting_for_speakers() if before != self._older_speakers else frozenset()
 
     def waiting_for_speakers(self) -> frozenset[ServiceKey]:
-        """Return the Services that older speakers keep from their other addresses."""
+        """Return the Services that get further addresses only once all speakers are upgraded."""
         return frozenset(key for key, known in self._known.items() if known.waits_for_speakers)
 
     def set_node(
@@ -231,7 +231,7 @@ class Engine:
         self._remember(service, decision)
         concerned |= self._note_request(service)
         if self._allocator.allocations.get(key) != held:
-            # the change may give back their right to Services that hold the same address in doubt
+            # the change may make the address legal again for its provisional holders
             concerned |= self._allocator.doubtful(addresses)
         pool = decision.verdict.pool
         if decision.verdict.reason in AS_MARKED and service.allocated_from is not None:
@@ -282,7 +282,7 @@ class Engine:
             self._former.put(key, held.ips)
         self._known.pop(key, None)
         self._unconfirmed.drop(key)
-        self._doubts.pop(key, None)
+        self._provisional_since.pop(key, None)
         self._written.drop(key)
         self._missing_pools.drop(key)
         self._replacer.forget(key)
@@ -294,7 +294,7 @@ class Engine:
         return (self._woken() | concerned) - {key}
 
     def current_events(self, key: ServiceKey) -> tuple[EventNote, ...]:
-        """Return the warnings that still stand, to be said again before they expire (C-10)."""
+        """Return a Service's current warnings, to be sent again before they expire (C-10)."""
         standing = self._known.get(key, NOTHING_KNOWN).standing_events
         return tuple(event for event in standing if event.type == EventType.WARNING)
 
@@ -340,7 +340,7 @@ class Engine:
         return tuple(ip for ip in ips if ip not in unwritten)
 
     def _report_delay_s(self, service: Service, pools: PoolSet, now: float) -> float | None:
-        """Return how long it is still too early to say that the pool it names is missing."""
+        """Return the seconds until a missing requested pool may be reported; None for no delay."""
         if not self._takeaway_delay_s:
             return None
         wanted = PoolName(service.annotation(Annotation.ADDRESS_POOL)) or None
@@ -349,7 +349,7 @@ class Engine:
     def _situation_of(self, key: ServiceKey, now: float, *, is_unreported: bool) -> Situation:
         delay_s = self._takeaway_delay_s
         return Situation(
-            is_patient=delay_s > 0 and now < self._doubts.get(key, now) + delay_s,
+            is_patient=delay_s > 0 and now < self._provisional_since.get(key, now) + delay_s,
             leaves_foreign=delay_s > 0,
             wanted_pool=self._known.get(key, NOTHING_KNOWN).wanted_pool,
             former=self._former.get(key) or self.cooling.of(key),
@@ -362,11 +362,11 @@ class Engine:
         )
 
     def _look_again_s(self, key: ServiceKey, decision: Decision, now: float) -> float | None:
-        """Remember since when the Service holds its addresses in doubt; return what is left."""
+        """Track the delay of an address's removal; return the seconds until the next pass."""
         if decision.verdict.reason is not Reason.KEPT_FOR_NOW:
-            self._doubts.pop(key, None)
+            self._provisional_since.pop(key, None)
             return SPEAKERS_AGAIN_S if decision.waits_for_speakers else None
-        return self._doubts.setdefault(key, now) + self._takeaway_delay_s - now
+        return self._provisional_since.setdefault(key, now) + self._takeaway_delay_s - now
 
     def _let_go(self, service: Service, concerned: frozenset[ServiceKey]) -> Outcome:
         """Release what a Service of another class still holds from us; else leave it alone.
@@ -404,7 +404,7 @@ class Engine:
     def _mark_leaving(
         self, service: Service, taken_back: frozenset[IPAddress] = frozenset()
     ) -> None:
-        """Keep others from what the status shows, or may show, although the Service lost it."""
+        """Reserve the addresses that the Service has lost while its status may still show them."""
         key = service.key
         shown = addresses_in(service.addresses_in_status)
         may_be_shown = dict.fromkeys((*shown, *sorted(taken_back, key=int)))

@@ -27,8 +27,8 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, PoolName, PoolSet, RequestedAddress, Withheld
 
 MESSAGE_LIMIT_BYTES: Final = 1024
-"""Longest message of an event, in UTF-8: what the API server takes. Texts quote what users wrote,
-so any of them could be longer; the tail is lost."""
+"""The API server's limit on an event's message, in bytes of UTF-8. Messages quote user input, so
+any of them may need truncating."""
 
 NO_POOLS_TEXT: Final = "no address pools are configured"
 """Why a Service gets nothing where the configuration has no pool at all."""
@@ -39,7 +39,7 @@ LOST_POOLS_TEXT: Final = (
 )
 
 _MAX_USES: Final = 5
-"""Other uses of an address that are listed; one address may stand in thousands of Services."""
+"""Most other uses of an address that an event lists; there may be thousands."""
 
 _MAX_POOLS: Final = 5
 """Pools that an event lists with their addresses."""
@@ -49,7 +49,7 @@ _REMEDIES: Final = {
     "or labels: add this Service there",
     Reason.NOT_AUTO_ASSIGN: "a pool with autoAssign: false must be requested by its name",
 }
-"""For pools that an automatic search skips."""
+"""Advice for the user, by the reason for which an automatic search skipped a pool."""
 
 _ADVICE: Final = {
     UseKind.OTHER_CLASS: "clients reach one of the two, so give one of them another address",
@@ -63,41 +63,41 @@ _ELLIPSIS: Final = "..."
 
 
 def allocation_failed(key: ServiceKey, error: str) -> EventNote:
-    """Say why no address was given."""
+    """Return the warning that no address could be assigned."""
     return _warn("AllocationFailed", f"Failed to allocate IP for {quote(key)}: {error}")
 
 
 def ip_allocated(ips: Sequence[IPAddress]) -> EventNote:
-    """Say which addresses were given."""
+    """Return the event that names the assigned addresses."""
     return _normal("IPAllocated", f"Assigned IP {quote_list(ips)}")
 
 
 def additional_ip_allocated(ip: IPAddress) -> EventNote:
-    """Say which address was given beside the one held."""
+    """Return the event that the Service was assigned a further address."""
     return _normal("IPAllocated", f"Assigned additional IP {quote(ip)}")
 
 
 def additional_assign_failed(error: str) -> EventNote:
-    """Say why a Service that would like two addresses keeps one."""
+    """Return the event that a PreferDualStack Service could not get its second address."""
     return _normal(
         "AdditionalAssignFailed", f"cannot assign additional IP in PreferDualStack: {error}"
     )
 
 
 def addresses_missing(held: Sequence[IPAddress], error: str) -> EventNote:
-    """Say why a Service has fewer addresses than it asks for."""
+    """Return the warning that a Service has fewer addresses than it asks for."""
     return _warn(
         "AddressesMissing", f"the Service asks for more addresses than {quote_list(held)}: {error}"
     )
 
 
 def addresses_released(ips: Sequence[IPAddress]) -> EventNote:
-    """Say which of several addresses are removed."""
+    """Return the event that some of a Service's addresses were released."""
     return _normal("IPReleased", f"Released IP {quote_list(ips)}")
 
 
 def clear_assignment(key: ServiceKey, error: str) -> EventNote:
-    """Say why an address is taken away."""
+    """Return the event that explains why a Service loses its address."""
     return _normal(
         "ClearAssignment",
         f"current IP for {quote(key)} not allowed by config, "
@@ -106,12 +106,12 @@ def clear_assignment(key: ServiceKey, error: str) -> EventNote:
 
 
 def load_balancer_failed(error: str) -> EventNote:
-    """Say that the request for an address cannot be read."""
+    """Return the warning that the requested addresses are invalid."""
     return _warn("LoadBalancerFailed", f"invalid requested loadbalancer IPs: {error}")
 
 
 def not_enough_cluster_ips(cluster_ips: Iterable[RequestedAddress]) -> EventNote:
-    """Say that two addresses need two cluster IPs."""
+    """Return the warning that a RequireDualStack Service lacks a second cluster IP."""
     listed = " ".join(str(ip) for ip in cluster_ips)
     return _warn(
         "not enough clusterips",
@@ -120,7 +120,7 @@ def not_enough_cluster_ips(cluster_ips: Iterable[RequestedAddress]) -> EventNote
 
 
 def no_family_of_status(ips: Sequence[RequestedAddress]) -> EventNote:
-    """Say that the addresses in the status make no sense together."""
+    """Return the warning that the status has neither one valid address nor a dual-stack pair."""
     return _warn(
         "nolbIPsIPFamily",
         f"Failed to retrieve LBIPs IPFamily for {quote_list(ips)}: {family_error(ips)}",
@@ -128,7 +128,7 @@ def no_family_of_status(ips: Sequence[RequestedAddress]) -> EventNote:
 
 
 def no_family_of_cluster_ips(ips: Sequence[RequestedAddress]) -> EventNote:
-    """Say that the cluster IPs make no sense together."""
+    """Return the warning that the cluster IPs are neither one address nor a dual-stack pair."""
     return _warn(
         "noclusterIPsIPFamily",
         f"Failed to retrieve ClusterIPs IPFamily for {quote_list(ips)} {ips[0]}: "
@@ -139,7 +139,7 @@ def no_family_of_cluster_ips(ips: Sequence[RequestedAddress]) -> EventNote:
 def address_frozen(
     key: ServiceKey, ips: Sequence[IPAddress], invalid: Iterable[PoolName]
 ) -> EventNote:
-    """Say that an address is kept although no valid pool holds it (C-17)."""
+    """Return the warning that an address is kept although no valid pool contains it (C-17)."""
     names = ", ".join(sorted(invalid))
     return _warn(
         "AddressFrozen",
@@ -149,20 +149,20 @@ def address_frozen(
 
 
 def address_without_definition(key: ServiceKey, ips: Sequence[IPAddress]) -> EventNote:
-    """Report that an address is kept although its pool went with the definition."""
+    """Return the warning that an address is kept although the IPAddressPool CRD is gone."""
     return _warn("AddressFrozen", f"Keeping {quote_list(ips)} for {quote(key)}: {LOST_POOLS_TEXT}")
 
 
 def address_in_use(uses: Sequence[ForeignUse]) -> EventNote:
-    """Report what else uses an address that the Service holds."""
-    told = [f"{quote(one.ip)} is also {one.describe()}: {_ADVICE[one.kind]}" for one in uses]
+    """Return the warning that something else also uses one of the Service's addresses."""
+    told = [f"{quote(use.ip)} is also {use.describe()}: {_ADVICE[use.kind]}" for use in uses]
     if len(told) > _MAX_USES:
         told[_MAX_USES:] = [f"and {len(told) - _MAX_USES} more"]
     return _warn("AddressInUse", "; ".join(told))
 
 
 def duplicate_address(holders: Mapping[IPAddress, Collection[ServiceKey]]) -> EventNote:
-    """Say that the status showed addresses which other Services hold, and which these are."""
+    """Return the warning that the status showed addresses which other Services hold."""
     told = [
         f"{quote(ip)} was also assigned to {min(keys)}, which keeps it"
         for ip, keys in holders.items()
@@ -175,7 +175,7 @@ def duplicate_address(holders: Mapping[IPAddress, Collection[ServiceKey]]) -> Ev
 
 
 def link_local(ips: Sequence[IPAddress]) -> EventNote:
-    """Say that no router forwards traffic to the address."""
+    """Return the warning that an address is link-local, so routers do not forward to it."""
     found = quote_list([ip for ip in ips if ip.is_link_local])
     return _warn(
         "LinkLocalAddress",
@@ -184,7 +184,7 @@ def link_local(ips: Sequence[IPAddress]) -> EventNote:
 
 
 def pool_not_found(pool: PoolName, existing: Collection[PoolName], *, annotation: str) -> EventNote:
-    """Say that the requested pool does not exist, and which one may be meant."""
+    """Return the warning that the requested pool does not exist, with a suggested name."""
     return _warn(
         "AddressPoolNotFound",
         f"the annotation {annotation} names the address pool {quote_short(pool)}, which does not "
@@ -193,7 +193,10 @@ def pool_not_found(pool: PoolName, existing: Collection[PoolName], *, annotation
 
 
 def address_not_in_pool(ips: Sequence[IPAddress], pools: PoolSet, namespace: str) -> EventNote:
-    """Explain "is not allowed in config", which itself must stay unchanged (REQ-7)."""
+    """Return the warning that no pool contains the requested addresses.
+
+    It supplements MetalLB's "is not allowed in config", which must stay unchanged (REQ-7).
+    """
     text = (
         f"no address pool in the namespace {quote(namespace)} contains {quote_some(ips)}: "
         "add it to spec.addresses of an IPAddressPool, or request an address from a pool"
@@ -211,12 +214,12 @@ def address_not_in_pool(ips: Sequence[IPAddress], pools: PoolSet, namespace: str
 
 
 def annotations_ignored(sentences: Iterable[str]) -> EventNote:
-    """Say which annotations have no effect."""
+    """Return the warning that some annotations have no effect."""
     return _warn("AnnotationIgnored", "; ".join(sentences))
 
 
 def stale_pool_annotation(value: str, pool: PoolName) -> EventNote:
-    """Say that an annotation of an earlier release is wrong."""
+    """Return the warning that the legacy `ip-allocated-from-pool` annotation is outdated."""
     name = Annotation.IP_ALLOCATED_FROM_POOL.legacy
     return _warn(
         "StaleAnnotation",
@@ -226,7 +229,7 @@ def stale_pool_annotation(value: str, pool: PoolName) -> EventNote:
 
 
 def where_pools_are_looked_for(namespace: str) -> EventNote:
-    """Say which namespace counts; pools in another one are a usual mistake."""
+    """Return the warning that pools are read from one namespace only, which has none."""
     return _warn(
         "NoAddressPool",
         f"address pools are looked for in the namespace {quote(namespace)} only; "
@@ -242,10 +245,10 @@ def where_pools_are_explained(namespace: str) -> str:
     return f"`kubectl get configurationstates -n {namespace} -o yaml` says why"
 
 
-def withheld(one: Withheld, namespace: str) -> str:
-    """Say why an address that stands in a pool object is not given."""
+def withheld(entry: Withheld, namespace: str) -> str:
+    """Return why an address cannot be assigned although a pool object lists it."""
     look = f"`kubectl get configurationstates -n {namespace} -o yaml` says more"
-    return f"it is in address pool {quote(one.pool)}, but {one.why}; {look}"
+    return f"it is in address pool {quote(entry.pool)}, but {entry.why}; {look}"
 
 
 def family_error(ips: Sequence[RequestedAddress]) -> str:
@@ -258,9 +261,9 @@ def family_error(ips: Sequence[RequestedAddress]) -> str:
 
 
 def search_error(refused: Refused, namespace: str = "") -> str:
-    """Return the sentence of a refusal; a failed automatic search names every pool (C-18).
+    """Return the text of a refusal; a failed automatic search names every pool (C-18).
 
-    With the namespace of the pools also the cause, and where to look.
+    If the pools' `namespace` is given, the text includes causes and advice.
     """
     if refused.reason != Reason.NO_SUITABLE_POOL:
         return refused.explanation if namespace else refused.text

@@ -17,67 +17,78 @@ if TYPE_CHECKING:
 class Filler:
     """Adds addresses one by one, from the pool of those that the Service holds."""
 
-    giver: RequestAllocator
+    request_allocator: RequestAllocator
 
     def fill(self) -> list[Refused]:
-        """Add all that can be had; return what speaks against the others."""
-        requested = self.giver.request.requested
+        """Assign as many missing addresses as possible; return the refusals for the rest."""
+        requested = self.request_allocator.request.requested
         refusals = [self._add(ip) for ip in requested.ips if ip not in self._held]
         refusals += map(self._add_unnamed, sorted({ip.version for ip in self._held}))
         return [refused for refused in refusals if refused is not None]
 
     def can_add_other_family(self, kept: IPAddress) -> bool:
-        """Return whether an address of the other family can be had beside this; changes nothing."""
-        giver = self.giver
-        if named := [ip for ip in giver.request.requested.ips if ip.version != kept.version]:
-            return any(giver.refusal_of([kept, ip]) is None for ip in named)
-        return giver.allocator.has_other_family(giver.request.claim, kept)
+        """Return whether the Service could get an address of the other family than `kept`."""
+        request_allocator = self.request_allocator
+        if named := [
+            ip for ip in request_allocator.request.requested.ips if ip.version != kept.version
+        ]:
+            return any(request_allocator.refusal_of([kept, ip]) is None for ip in named)
+        return request_allocator.allocator.has_other_family(request_allocator.request.claim, kept)
 
     def add_other_family(self) -> Refused | None:
         """Add one address of the family that the Service lacks: a named one, if it names any."""
         version = other_family(self._held[0].version)
         refused = None
-        for ip in self.giver.request.requested.ips:
+        for ip in self.request_allocator.request.requested.ips:
             if ip.version == version and (refused := self._add(ip)) is None:
                 return None
         return refused or self._choose(version)
 
     @property
     def _held(self) -> tuple[IPAddress, ...]:
-        return self.giver.allocator.allocations[self.giver.request.claim.key].ips
+        return self.request_allocator.allocator.allocations[
+            self.request_allocator.request.claim.key
+        ].ips
 
     def _add(self, ip: IPAddress) -> Refused | None:
-        giver = self.giver
-        if not giver.request.has_family_of(ip):
-            return giver.family_mismatch([ip])
-        if refused := self._older_speakers(ip.version) or giver.refusal_of([ip]):
+        request_allocator = self.request_allocator
+        if not request_allocator.request.has_family_of(ip):
+            return request_allocator.family_mismatch([ip])
+        if refused := self._older_speakers(ip.version) or request_allocator.refusal_of([ip]):
             return refused
-        given = giver.allocator.assign(giver.request.claim, (*self._held, ip))
+        given = request_allocator.allocator.assign(
+            request_allocator.request.claim, (*self._held, ip)
+        )
         return given if isinstance(given, Refused) else None
 
     def _add_unnamed(self, version: int) -> Refused | None:
-        while self.giver.request.requested.lacks_unnamed(self._held, version):
+        while self.request_allocator.request.requested.lacks_unnamed(self._held, version):
             if refused := self._older_speakers(version) or self._choose(version):
                 return refused
         return None
 
     def _choose(self, version: int) -> Refused | None:
         """Add an address that nobody has requested, if possible one that the Service had before."""
-        giver = self.giver
-        for ip in giver.situation.former:
-            is_new = ip.version == version and ip not in self._held and giver.is_unused(ip)
+        request_allocator = self.request_allocator
+        for ip in request_allocator.situation.former:
+            is_new = (
+                ip.version == version and ip not in self._held and request_allocator.is_unused(ip)
+            )
             if is_new and not self._is_requested(ip) and self._add(ip) is None:
                 return None
-        given = giver.allocator.allocate_another(
-            giver.request.claim, version, avoids=self._is_requested
+        given = request_allocator.allocator.allocate_another(
+            request_allocator.request.claim, version, avoids=self._is_requested
         )
         return given if isinstance(given, Refused) else None
 
     def _is_requested(self, ip: IPAddress) -> bool:
-        return ip in self.giver.request.requested.ips or self.giver.situation.is_promised(ip)
+        return (
+            ip in self.request_allocator.request.requested.ips
+            or self.request_allocator.situation.is_promised(ip)
+        )
 
     def _older_speakers(self, version: int) -> Refused | None:
-        nodes = self.giver.situation.older_speakers
+        nodes = self.request_allocator.situation.older_speakers
         if not nodes or all(ip.version != version for ip in self._held):
             return None
         return Refused(

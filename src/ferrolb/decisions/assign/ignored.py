@@ -31,11 +31,13 @@ _REQUESTS: Final = (
 )
 """The annotations that users write."""
 
-_BY_LETTERS: Final = {one.lower().replace("-", ""): one for one in _REQUESTS}
+_BY_LETTERS: Final = {annotation.lower().replace("-", ""): annotation for annotation in _REQUESTS}
 
 _OURS: Final = {"addresscount": ADDRESS_COUNT_ANNOTATION, "addresses": ADDRESSES_ANNOTATION}
 
-_NAMES: Final = {name: one for one in _REQUESTS for name in (one.stable, one.legacy)}
+_NAMES: Final = {
+    name: annotation for annotation in _REQUESTS for name in (annotation.stable, annotation.legacy)
+}
 
 
 def ignored_annotations(service: Service, pool: PoolName | None) -> list[str]:
@@ -85,7 +87,7 @@ def meant_annotation(name: str) -> str:
 @lru_cache(maxsize=256)
 def _explain_unknown(name: str) -> str:
     """Return what to write instead; "" for an annotation that may belong to another program."""
-    own = next((one for one in ANNOTATION_PREFIXES if name.lower().startswith(one)), None)
+    own = next((prefix for prefix in ANNOTATION_PREFIXES if name.lower().startswith(prefix)), None)
     text = f"the annotation {quote(name)} is unknown and has no effect"
     if meant := meant_annotation(name):
         return f"{text}: write {meant}"
@@ -93,19 +95,21 @@ def _explain_unknown(name: str) -> str:
         return f"the {explain_annotation('Service', name)}"
     if own is None:
         return ""
-    return f"{text}: remove it, or write one of {', '.join(own + one for one in _REQUESTS)}"
+    return f"{text}: remove it, or write one of {', '.join(own + known for known in _REQUESTS)}"
 
 
 def _overridden(service: Service) -> list[str]:
     found = []
     for name, ignored in service.annotations.items():
-        one = _NAMES.get(name)
-        if one is None or (used := service.annotation(one)) == ignored:
+        annotation = _NAMES.get(name)
+        if annotation is None or (used := service.annotation(annotation)) == ignored:
             continue
-        if one is not Annotation.LOAD_BALANCER_IPS or _addresses(used) != _addresses(ignored):
+        if annotation is not Annotation.LOAD_BALANCER_IPS or _addresses(used) != _addresses(
+            ignored
+        ):
             found.append(
                 f"the annotation {name} ({quote_short(ignored)}) has no effect, because "
-                f"{one.stable} ({quote_short(used)}) overrides it: remove one of them"
+                f"{annotation.stable} ({quote_short(used)}) overrides it: remove one of them"
             )
     return found
 

@@ -21,11 +21,11 @@ class Known:
     """Any change of the pools may matter: it lacks addresses, is frozen, or has external IPs."""
     standing_events: tuple[EventNote, ...] = ()
     duplicates: frozenset[IPAddress] = frozenset()
-    """Counted already, and still in the status."""
+    """Duplicate addresses that the metric has counted and that are still in the status."""
     refused_version: str = ""
     """Resource version that was refused: after an edit the refusal is reported again."""
     waits_for_speakers: bool = False
-    """It gets its other addresses once all speakers can follow them."""
+    """The Service gets further addresses once all speakers can announce several."""
 
     def reported_of(self, service: Service) -> tuple[EventNote, ...]:
         """Return the standing events of the last pass, unless the Service was edited since."""
@@ -36,7 +36,7 @@ class Known:
 NOTHING_KNOWN: Final = Known()
 
 AS_MARKED: Final = frozenset({Reason.FROZEN, Reason.KEPT_FOR_NOW})
-"""Kept although no pool in force may hold it: the annotation stays, and any change may matter."""
+"""Reasons for which a Service keeps its pool annotation, although that pool may be gone."""
 
 
 def known_after(service: Service, decision: Decision) -> Known:

@@ -18,8 +18,8 @@ MAX_FORMER: Final = 10_000
 back. As many as a large cluster has; each costs some 300 bytes."""
 
 MAX_WRITTEN: Final = 1_000
-"""Services of which it is known when their addresses were written. Needed for the seconds in which
-another controller that gives from the same pools may have written the same."""
+"""Most Services for which the resource version of the status write is remembered. It decides who
+was first if another controller assigns the same address within seconds."""
 
 MISSING_POOL_DELAY_S: Final = 1.0
 """Seconds for which a pool must be missing before the Service that names it is warned: one `kubectl
@@ -55,10 +55,10 @@ class Unconfirmed:
         return self._ips.get(key, frozenset())
 
     def put(self, service: Service, addresses: tuple[IPAddress, ...]) -> frozenset[IPAddress]:
-        """Note what a pass gave; return what it took back that the status may show all the same.
+        """Record a pass's addresses; return unconfirmed earlier ones that it has withdrawn.
 
-        A write may land and its answer be lost. That such an address is not in the status is sure
-        only after another write, which fails if the Service has changed since it was read.
+        The status may show those, since a write can succeed while its response is lost. Only
+        another write settles this: it fails if the Service has changed since it was read.
         """
         shown = frozenset(addresses_in(service.addresses_in_status))
         before = self._ips.pop(service.key, frozenset()) - shown
@@ -68,7 +68,7 @@ class Unconfirmed:
         return before.difference(addresses)
 
     def drop(self, key: ServiceKey) -> None:
-        """Its status was written, or the Service is no longer ours."""
+        """Forget a Service, because its status was written or it is no longer ours."""
         self._ips.pop(key, None)
 
 
@@ -79,14 +79,14 @@ class Written:
         self._versions: OrderedDict[ServiceKey, Mapping[IPAddress, int]] = OrderedDict()
 
     def put(self, key: ServiceKey, ips: Sequence[IPAddress], version: int) -> None:
-        """Note a status as written."""
+        """Record that a status with these addresses was written at this resource version."""
         before = self._versions.pop(key, _NOTHING)
         self._versions[key] = {ip: before.get(ip, version) for ip in ips}
         if len(self._versions) > MAX_WRITTEN:
             self._versions.popitem(last=False)
 
     def get(self, key: ServiceKey) -> Mapping[IPAddress, int]:
-        """Return the version for each address that is known."""
+        """Return the resource version at which each of a Service's addresses was first written."""
         return self._versions.get(key, _NOTHING)
 
     def forget_versions(self, key: ServiceKey) -> None:

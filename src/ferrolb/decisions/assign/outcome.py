@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outcome:
-    """One pass over one Service.
+    """What the controller must write, report and queue after a pass over one Service.
 
     The order for the caller: if `is_changed`, write the status; once that has succeeded, call
     `Engine.on_status_written` with the Service as written; unless `is_repeat`, record `events`;
@@ -27,10 +27,10 @@ class Outcome:
     pool: PoolName | None
     """The value of `ip-allocated-from-pool`; None: no such annotation."""
     is_changed: bool
-    """Addresses or annotation differ from the Service that was read, or may differ from it now:
-    after a write that failed the next one may change nothing but prove that."""
+    """The status must be written: addresses or annotation differ, or may differ after a write
+    whose result is unknown."""
     events: tuple[EventNote, ...]
-    """What is to be said now; a refusal that still stands is among them in every pass."""
+    """The events to record; a lasting refusal is among them in every pass."""
     is_repeat: bool
     """Nothing in `events` is new: the last pass over this Service returned the same."""
     verdict: Verdict
@@ -59,7 +59,7 @@ def untouched(
 
 
 def differs(service: Service, addresses: tuple[IPAddress, ...], pool: PoolName | None) -> bool:
-    """Return whether there is something to write; the order of two addresses is nothing."""
+    """Return whether the Service shows other addresses, ignoring order, or another pool."""
     shown = [entry.ip for entry in service.ingress]
     return (
         len(shown) != len(addresses)

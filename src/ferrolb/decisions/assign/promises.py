@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Promises:
-    """Knows the open requests. One that would be refused keeps no address from anybody."""
+    """Reserves addresses for the Services that request them, unless they would be refused."""
 
     def __init__(self, allocator: Allocator) -> None:
         self._allocator = allocator
@@ -31,7 +31,10 @@ class Promises:
         self._passed_over: dict[ServiceKey, dict[IPAddress, set[ServiceKey]]] = {}
 
     def note(self, key: ServiceKey, service: Service | None) -> frozenset[ServiceKey]:
-        """Record a Service, None if not ours; return those that left it an address in vain."""
+        """Update a Service's request; None removes it.
+
+        Returns the Services that skipped an address for its sake and may now take it.
+        """
         for ip in self._open.pop(key)[1] if key in self._open else ():
             self._by_address[ip].remove(key)
             if not self._by_address[ip]:

@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress, PoolSet, Service, ServiceKey
 
 MAX_REPLACEMENTS: Final = 8
-"""For one Service. A host that answers for a whole pool would otherwise drive it through all of
-the pool; each step takes about a second."""
+"""Most replacements for one Service. Otherwise a host that answers for a whole pool would make
+it try every address, at about one a second."""
 
 MAX_AVOIDED: Final = 4096
 """Addresses of other hosts that are assigned last; the oldest is forgotten first."""
@@ -49,7 +49,7 @@ class Replacer:
         return keys
 
     def on_withdrawn(self, ip: IPAddress) -> None:
-        """The report has ended, so the address may be announced by now."""
+        """Forget that a host uses the address; a speaker may be announcing it by now."""
         for hosts in self._reported.values():
             hosts.pop(ip, None)
 

@@ -28,7 +28,7 @@ class Request:
 
     @property
     def is_prefer_dual(self) -> bool:
-        """Whether it takes one address where two cannot be had."""
+        """Whether the Service prefers dual stack but accepts a single address."""
         policy = self.claim.policy
         return self.claim.family == Family.DUAL and policy == IPFamilyPolicy.PREFER_DUAL_STACK
 
@@ -64,7 +64,7 @@ class Request:
 def request_of(
     service: Service, pools: PoolSet | None = None, *, is_patient: bool = False
 ) -> Request:
-    """Read a Service."""
+    """Parse the fields of a Service that a pass needs."""
     claim, requested = claim_of(service), address_request_of(service, pools, is_patient=is_patient)
     return Request(
         service=service,
@@ -75,5 +75,5 @@ def request_of(
 
 
 def addresses_in(ips: Sequence[RequestedAddress]) -> tuple[IPAddress, ...]:
-    """Return those that are addresses."""
+    """Return the valid addresses, without the `BadAddress` entries."""
     return tuple(ip for ip in ips if not isinstance(ip, BadAddress))

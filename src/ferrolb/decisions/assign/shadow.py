@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Shadow(Engine):
-    """Between calls, each Service occupies exactly what its status shows."""
+    """An engine that mirrors the Services' statuses, and tries out passes without keeping them."""
 
     def __init__(self, *, lb_class: str = "", former: Former | None = None) -> None:
         super().__init__(lb_class=lb_class)
@@ -32,7 +32,7 @@ class Shadow(Engine):
         return Shadow(lb_class=lb_class, former=self._former)
 
     def follow(self, service: Service) -> None:
-        """Record the Service as it is now."""
+        """Reset the Service's allocation to what its status shows."""
         self._unconfirmed.drop(service.key)
         self._allocator.unassign(service.key)
         self._allocator.set_leaving(service.key, ())

@@ -33,7 +33,7 @@ class Situation:
     """An event may say that the requested pool is missing. False at first, because the same
     `kubectl apply` may be about to create the pool."""
     older_speakers: frozenset[NodeName] = frozenset()
-    """Nodes whose speakers cannot follow several addresses of a family."""
+    """Nodes whose speakers cannot announce several addresses of one family for a Service."""
     is_promised: Callable[[IPAddress], bool] = frozenset[object]().__contains__
     """Whether another Service requests an address, and will get it in its next pass."""
     namespace: str = ""

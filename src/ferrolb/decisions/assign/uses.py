@@ -18,7 +18,7 @@ _SUBNET_BITS: Final = 64
 
 
 def uses_of_service(service: Service, *, is_handled: bool) -> tuple[ForeignUse, ...]:
-    """Return what stands in the Service beside addresses that we have given."""
+    """Return a Service's cluster IPs, external IPs and addresses from other load balancers."""
     found = [(ip, UseKind.CLUSTER_IP) for ip in service.cluster_ips]
     found += [(ip, UseKind.EXTERNAL_IP) for ip in service.external_ips]
     if service.is_load_balancer and not is_handled:
@@ -49,7 +49,7 @@ def uses_of_node(node: NodeName, addresses: Iterable[RequestedAddress]) -> tuple
 
 
 def version_number(resource_version: str) -> int:
-    """Return a resource version as the number that it is; 0 where it is none."""
+    """Return a resource version as an integer; 0 if it is not a number."""
     is_number = resource_version.isascii() and resource_version.isdigit()
     return int(resource_version) if is_number and len(resource_version) < 20 else 0
 

@@ -35,7 +35,7 @@ class Illegal:
     """Addresses that the Service may not go on holding."""
 
     refused: Refused | None = None
-    """Why not; None: they are legal, but not what the Service asks for now."""
+    """The reason; None if the addresses merely do not match the Service's request."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,13 +90,13 @@ class Validator:
         return bool(requested.error) or not (is_elsewhere or self._names_another_pool(ips))
 
     def _names_another_pool(self, ips: Sequence[IPAddress]) -> bool:
-        """Return whether the Service can have a requested address only by leaving these."""
+        """Return whether the requested addresses lie in another pool than `ips`."""
         named = self.request.requested.ips
         if not named or any(ip in named for ip in ips):
             return False
         theirs, own = (
-            {pool.name for ip in some if (pool := self.allocator.pool_covering(ip))}
-            for some in (named, ips)
+            {pool.name for ip in addresses if (pool := self.allocator.pool_covering(ip))}
+            for addresses in (named, ips)
         )
         return bool(theirs) and theirs.isdisjoint(own)
 
@@ -135,7 +135,9 @@ class Validator:
 
     def _is_assigned(self, ip: IPAddress) -> bool:
         held = (self.allocator.allocations[key] for key in self.allocator.holders(ip))
-        return any(one.pool is not None and not one.is_doubtful for one in held)
+        return any(
+            allocation.pool is not None and not allocation.is_doubtful for allocation in held
+        )
 
     def was_written_first_elsewhere(self, ips: Sequence[IPAddress]) -> bool:
         """Return whether another load balancer wrote one of these IPs to a status before we did.

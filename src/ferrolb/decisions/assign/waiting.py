@@ -27,9 +27,9 @@ class Waits:
     addresses: frozenset[IPAddress] = frozenset()
     pools: frozenset[PoolName] = frozenset()
     sharing: str = ""
-    """Its sharing key: an address that is still in use helps it only under the same."""
+    """The Service's sharing key; it can join a used address only if that has the same key."""
     is_limited: bool = False
-    """Its namespace is at a pool's limit: it also helps if a Service leaves a shared address."""
+    """Its namespace is at a pool's limit, so wake it even if a released address stays in use."""
 
 
 NOTHING: Final = Waits()
@@ -37,8 +37,8 @@ NOTHING: Final = Waits()
 
 def waits_after(request: Request, refusals: Sequence[Refused], *, also: Waits = NOTHING) -> Waits:
     """Return what a refused Service waits for: the addresses it asks for, or room in a pool."""
-    verdicts = [one for refused in refusals for one in refused.pools]
-    limited = {one.pool for one in verdicts if one.reason is Reason.NAMESPACE_LIMIT}
+    verdicts = [verdict for refused in refusals for verdict in refused.pools]
+    limited = {verdict.pool for verdict in verdicts if verdict.reason is Reason.NAMESPACE_LIMIT}
     chooses = request.requested.count > 1 or not request.requested.ips
     full = {verdict.pool for verdict in verdicts if verdict.reason in _OCCUPIED and chooses}
     if not (request.requested.ips or full or limited):
@@ -52,10 +52,10 @@ def waits_after(request: Request, refusals: Sequence[Refused], *, also: Waits = 
 
 
 class WaitingRoom:
-    """The Services that wait, found by what they wait for.
+    """An index of waiting Services by the addresses and pools that they wait for.
 
-    A free address wakes all that wait for it. Which Service it helps depends on families, ports
-    and pools, so if it woke one only, that might be the wrong one.
+    A freed address wakes all that wait for it, because which of them can use it depends on
+    families, ports and pools.
     """
 
     def __init__(self) -> None:

@@ -24,7 +24,7 @@ _MAPPED_BITS: Final = 96
 
 @dataclass(frozen=True, slots=True)
 class BadEntry:
-    """Text that means no addresses, and why."""
+    """An entry of `spec.addresses` that cannot be parsed, with the error message."""
 
     message: str
 
@@ -62,7 +62,7 @@ def _parse_prefix(text: str) -> IPNetwork | None:
     if isinstance(address, BadAddress) or not (length_text.isascii() and length_text.isdigit()):
         return None
     digits = length_text.lstrip("0") or "0"
-    # int() refuses endless digits by raising, and no length has more than three
+    # int() raises on very long input, and no prefix length has more than three digits
     length = int(digits) if len(digits) <= 3 else 129
     is_ipv6_text = ":" in address_text
     if length > (128 if is_ipv6_text else 32):

@@ -1,4 +1,4 @@
-"""One L2Advertisement by itself: what it says, before pools and nodes matter."""
+"""Parses one L2Advertisement, without resolving its pools and nodes."""
 
 from __future__ import annotations
 
@@ -25,12 +25,12 @@ class AdvertisementDraft:
     node_selectors: tuple[LabelSelector, ...] = ()
     interfaces: frozenset[str] = frozenset()
     service_selectors: tuple[LabelSelector, ...] = ()
-    """Sorted by their text, so that the order in which they are written is no difference."""
+    """Selectors of Services, sorted so that reordering them is not a change."""
     preferred: tuple[tuple[int, LabelSelector], ...] = ()
-    """(weight, selector of nodes)."""
+    """`preferredNodeSelectors`, as pairs of weight and node selector."""
     failback_s: float = 0.0
     asks_for_failback: bool = False
-    """`failback_s` is written and finite. Only then does it even out a spread."""
+    """The failback annotation is set and is not `never`. Only then is a spread rebalanced."""
     is_spread: bool = False
     is_in_subnet: bool = False
 
@@ -41,11 +41,13 @@ class AdvertisementDraft:
 
     def selects_pool(self, labels: Mapping[str, str]) -> bool:
         """Return whether a pool with these labels is selected, other than by its name."""
-        return self.selects_every_pool or any(one.matches(labels) for one in self.pool_selectors)
+        return self.selects_every_pool or any(
+            selector.matches(labels) for selector in self.pool_selectors
+        )
 
 
 def read_l2_advertisement(raw: Json) -> tuple[AdvertisementDraft, list[Issue]]:
-    """Parse one L2Advertisement; the draft holds what of it is valid."""
+    """Parse one L2Advertisement; return its valid parts and the issues."""
     reader = Reader()
     spec = reader.mapping(reader.mapping(raw, "").get("spec"), "spec")
     name = object_name(raw)[1]
@@ -56,16 +58,18 @@ def read_l2_advertisement(raw: Json) -> tuple[AdvertisementDraft, list[Issue]]:
     )
     for parsed in (pool_selectors, nodes, services):
         reader.issues += parsed.duplicates
-    for one in nodes.invalid:
+    for invalid in nodes.invalid:
         _report(
-            reader, one.issue, f"invalid label selector {one.selector}\n{_failed('node', name)}"
+            reader,
+            invalid.issue,
+            f"invalid label selector {invalid.selector}\n{_failed('node', name)}",
         )
-    for one in services.invalid:
-        text = f"invalid service selector {one.selector}: {one.issue.message}"
-        reader.report(one.issue.path, f"{text}\n{_failed('service', name)}")
+    for invalid in services.invalid:
+        text = f"invalid service selector {invalid.selector}: {invalid.issue.message}"
+        reader.report(invalid.issue.path, f"{text}\n{_failed('service', name)}")
     preferred = _preferred(spec, name, reader)
-    for one in pool_selectors.invalid:
-        _report(reader, one.issue, f"invalid label selector {one.selector}")
+    for invalid in pool_selectors.invalid:
+        _report(reader, invalid.issue, f"invalid label selector {invalid.selector}")
     draft = AdvertisementDraft(
         name=name,
         pools=pools,
@@ -78,8 +82,8 @@ def read_l2_advertisement(raw: Json) -> tuple[AdvertisementDraft, list[Issue]]:
     return draft, reader.issues
 
 
-def _failed(what: str, name: str) -> str:
-    return f"failed to parse {what} selector for {name}"
+def _failed(kind: str, name: str) -> str:
+    return f"failed to parse {kind} selector for {name}"
 
 
 def _report(reader: Reader, issue: Issue, context: str) -> None:
@@ -109,10 +113,10 @@ def _preferred(
         entry = reader.mapping(item, where)
         weight = reader.integer(entry.get("weight"), f"{where}.weight", default=0)
         parsed = _preference(entry.get("preference"), f"{where}.preference")
-        for one in parsed.invalid:
-            text = f"invalid preferred node selector {one.selector}"
+        for bad in parsed.invalid:
+            text = f"invalid preferred node selector {bad.selector}"
             _report(
-                reader, one.issue, f"{text}\nfailed to parse preferred node selectors for {name}"
+                reader, bad.issue, f"{text}\nfailed to parse preferred node selectors for {name}"
             )
         found += [(weight, selector) for selector in parsed.selectors]
     return tuple(found)
@@ -124,8 +128,8 @@ def _preference(raw: Json, path: str) -> ParsedSelectors:
     # it stands alone, so there is no index in its path
     invalid = tuple(
         replace(
-            one, issue=replace(one.issue, path=path + one.issue.path.removeprefix(f"{path}[0]"))
+            bad, issue=replace(bad.issue, path=path + bad.issue.path.removeprefix(f"{path}[0]"))
         )
-        for one in parsed.invalid
+        for bad in parsed.invalid
     )
     return replace(parsed, invalid=invalid)

@@ -42,19 +42,19 @@ _Drafts = tuple[AdvertisementDraft, ...]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AdvertisementObjects:
-    """The objects as the API has them, of any shape and in any order; they are not modified."""
+    """The raw objects that `parse_advertisements` reads, in any order; they are not modified."""
 
     l2_advertisements: Sequence[Json] = ()
     pools: Sequence[Json] = ()
     """IPAddressPools, also invalid ones: of each only name and labels matter."""
     legacy_pools: Sequence[Json] = ()
-    """AddressPools; one of the protocol `layer2` is announced everywhere, by all."""
+    """AddressPools; every node announces those with the protocol `layer2`, on all interfaces."""
     nodes: Mapping[NodeName, Node] = field(default_factory=lambda: MappingProxyType({}))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AcceptedAdvertisements:
-    """The versions in force: `AdvertisementConfig.accepted` of the last parse; empty at start."""
+    """The last valid version of each L2Advertisement, from the previous parse; empty at start."""
 
     l2: Mapping[ObjectRef, AdvertisementDraft] = field(default_factory=lambda: MappingProxyType({}))
     legacy_protocols: Mapping[PoolName, str] = field(default_factory=lambda: MappingProxyType({}))
@@ -63,23 +63,23 @@ class AcceptedAdvertisements:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AdvertisementConfig:
-    """What is in force, and what is wrong."""
+    """The layer-2 advertisements in force for each pool, and the errors in the objects."""
 
     by_pool: Mapping[PoolName, tuple[L2Advertisement, ...]]
-    """For each pool object, valid or not, and each pool that an advertisement names.
+    """The advertisements of each pool that exists, valid or not, or that an advertisement names.
 
-    Pools of the same advertisements share one tuple.
+    Pools with the same advertisements share one tuple.
     """
     defaults: tuple[L2Advertisement, ...]
-    """Those that select every pool: what holds for a pool without an object (C-17).
+    """The advertisements that select every pool; only these apply to a deleted pool (C-17).
 
     The labels of such a pool went with it: a speaker that kept them would, after a restart, elect
     differently from the others.
     """
     errors: tuple[ConfigError, ...]
-    """By name of the object, then in the order in which MetalLB checks its fields."""
+    """The errors, sorted by object name, then in the order in which MetalLB checks fields."""
     accepted: AcceptedAdvertisements
-    """To be handed to the next parse."""
+    """The last valid version of each object; pass it to the next parse."""
     drafts_by_pool: Mapping[PoolName, _Drafts] = field(repr=False)
     default_drafts: _Drafts = field(repr=False)
 
@@ -90,13 +90,15 @@ class AdvertisementConfig:
 
     @property
     def node_labels(self) -> frozenset[str]:
-        """The keys of the labels that `for_nodes` reads."""
+        """The keys of the Node labels that the advertisements select by."""
         drafts = self.accepted.l2.values()
-        selecting = label_keys(one for draft in drafts for one in draft.node_selectors)
-        return selecting | label_keys(one for draft in drafts for _, one in draft.preferred)
+        selecting = label_keys(selector for draft in drafts for selector in draft.node_selectors)
+        return selecting | label_keys(
+            selector for draft in drafts for _, selector in draft.preferred
+        )
 
     def for_nodes(self, nodes: Mapping[NodeName, Node]) -> AdvertisementConfig:
-        """Return the same configuration with these nodes."""
+        """Return a copy whose node selectors are resolved against these nodes."""
         resolver = _Resolver(nodes)
         return replace(
             self,
@@ -214,13 +216,13 @@ class _Resolver:
         self._merged: dict[tuple[int, ...], tuple[L2Advertisement, ...]] = {}
 
     def resolve(self, drafts: _Drafts) -> tuple[L2Advertisement, ...]:
-        """Return what the drafts mean together, those that mean the same merged."""
+        """Return the drafts as advertisements with their selected nodes, without duplicates."""
         key = tuple(map(id, drafts))
         if key not in self._merged:
-            self._merged[key] = _merge(self._one(draft) for draft in drafts)
+            self._merged[key] = _merge(self._resolve_draft(draft) for draft in drafts)
         return self._merged[key]
 
-    def _one(self, draft: AdvertisementDraft) -> L2Advertisement:
+    def _resolve_draft(self, draft: AdvertisementDraft) -> L2Advertisement:
         if id(draft) not in self._advertisements:
             nodes = self._nodes.names
             if draft.node_selectors:
@@ -255,14 +257,19 @@ class _Resolver:
 
 
 def _merge(advertisements: Iterable[L2Advertisement]) -> tuple[L2Advertisement, ...]:
-    """Leave out what an earlier one says already; those with preferences or annotations stay."""
+    """Drop duplicate advertisements, except those with preferences or annotations."""
     found: list[L2Advertisement] = []
     seen: set[tuple[frozenset[NodeName], frozenset[str], tuple[LabelSelector, ...]]] = set()
-    for one in advertisements:
-        meaning = (one.nodes, one.interfaces, one.service_selectors)
-        if one.preferred or one.failback_s or one.is_spread or one.is_in_subnet:
-            found.append(one)
+    for advertisement in advertisements:
+        meaning = (advertisement.nodes, advertisement.interfaces, advertisement.service_selectors)
+        if (
+            advertisement.preferred
+            or advertisement.failback_s
+            or advertisement.is_spread
+            or advertisement.is_in_subnet
+        ):
+            found.append(advertisement)
         elif meaning not in seen:
             seen.add(meaning)
-            found.append(one)
+            found.append(advertisement)
     return tuple(found)

@@ -14,13 +14,13 @@ if TYPE_CHECKING:
 MAX_LENGTH: Final = {4: 32, 6: 128}
 
 LENGTH_KEYS: Final = {4: "aggregationLength", 6: "aggregationLengthV6"}
-"""By IP version the field that has the length."""
+"""The name of the aggregation length's field for each IP version."""
 
 
 def aggregation_issues(
     lengths: Mapping[int, int], entries: Iterable[AddressEntry], *, path: str
 ) -> list[Issue]:
-    """Return an issue for each entry that is smaller than a route; `path` has the fields.
+    """Return an issue for each pool entry that is smaller than its aggregated route.
 
     As in MetalLB the message has the IPv4 length, whatever the entry is.
     """

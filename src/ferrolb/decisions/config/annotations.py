@@ -1,4 +1,4 @@
-"""Which kind of object each of FerroLB's annotations is for, and what to say about any other."""
+"""Detects FerroLB annotations that are misspelt or set on the wrong kind of object."""
 
 from __future__ import annotations
 

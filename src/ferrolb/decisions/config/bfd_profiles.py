@@ -19,11 +19,11 @@ _RANGES: Final = {
     "minimumTtl": (1, 254, "minimum ttl"),
     "echoInterval": (10, 60_000, "echo interval"),
 }
-"""In the order in which MetalLB checks them, with its words."""
+"""Minimum, maximum and MetalLB's name of each field, in the order in which it checks them."""
 
 
 def read_bfd_profile(raw: Json) -> tuple[BfdProfile, list[Issue]]:
-    """Parse one BFDProfile; the value holds what of it is valid."""
+    """Parse one BFDProfile; return its valid parts and the issues."""
     reader = Reader()
     spec = reader.mapping(reader.mapping(raw, "").get("spec"), "spec")
     name = object_name(raw)[1]

@@ -48,7 +48,7 @@ _BGP: Final = "bgp"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BgpObjects:
-    """The objects as the API has them, of any shape and in any order; they are not modified."""
+    """The raw objects that `parse_bgp` reads, in any order; they are not modified."""
 
     peers: Sequence[Json] = ()
     advertisements: Sequence[Json] = ()
@@ -60,20 +60,20 @@ class BgpObjects:
     pool_drafts: Mapping[ObjectRef, PoolDraft] = field(default_factory=lambda: MappingProxyType({}))
     """The pools in force: `AcceptedPools.pools`."""
     communities: Mapping[str, Community] = field(default_factory=lambda: MappingProxyType({}))
-    """By alias."""
+    """The BGP communities, by alias."""
     secrets: Sequence[Json] | None = None
-    """Those that peers may name; None: references to Secrets are not checked."""
+    """The Secrets that peers may refer to; with None, references are not checked."""
     names_secrets: bool = False
-    """Another program reads the passwords: those of peers stay out of here."""
+    """Peers keep only their Secret's name, because another program reads the password."""
     node_labels: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
-    """Of the own node; what is meant for others is not reported."""
+    """This node's labels. Errors in objects that select only other nodes are not reported."""
     is_frr: bool = False
-    """FRR speaks, which refuses everything where peers contradict each other."""
+    """FRR runs the sessions. It rejects the whole configuration if peers contradict each other."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AcceptedBgp:
-    """The versions in force: `BgpConfig.accepted` of the last parse; empty at start."""
+    """The last valid version of each BGP object, from the previous parse; empty at start."""
 
     peers: Mapping[ObjectRef, BgpPeer] = field(default_factory=lambda: MappingProxyType({}))
     advertisements: Mapping[ObjectRef, BgpAdvertisement] = field(
@@ -86,18 +86,18 @@ class AcceptedBgp:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BgpConfig:
-    """What is in force on this node, and what is wrong."""
+    """The BGP configuration in force on this node, and the errors in the objects."""
 
     peers: tuple[BgpPeer, ...] = ()
     """The routers that this node talks to, by name."""
     bfd_profiles: tuple[BfdProfile, ...] = ()
-    """By name, whether used or not."""
+    """All BFDProfiles in force, used or not, sorted by name."""
     by_pool: Mapping[PoolName, tuple[BgpAdvertisement, ...]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """Advertisements of this node, by name, for each pool object."""
+    """This node's advertisements for each pool, sorted by name."""
     defaults: tuple[BgpAdvertisement, ...] = ()
-    """Those for every pool: what holds for a pool without an object (C-17)."""
+    """The advertisements that select every pool; they also apply to a deleted pool (C-17)."""
     other_peers: tuple[BgpPeer, ...] = ()
     """Valid BGPPeers that select only other nodes."""
     other_by_pool: Mapping[PoolName, tuple[BgpAdvertisement, ...]] = field(
@@ -108,14 +108,14 @@ class BgpConfig:
     without_password: tuple[tuple[BgpPeer, str], ...] = ()
     """This node's peers that are not in force because of their Secret, each with the error."""
     accepted: AcceptedBgp = field(default_factory=AcceptedBgp, compare=False, repr=False)
-    """To be handed to the next parse."""
+    """The last valid version of each object; pass it to the next parse."""
 
     @property
     def node_labels(self) -> frozenset[str]:
         """The keys of the labels by which its peers and advertisements select nodes."""
         by_pool = (self.defaults, *self.by_pool.values(), *self.other_by_pool.values())
-        of_routes = (one.node_selectors for some in by_pool for one in some)
-        of_peers = (one.node_selectors for one in (*self.peers, *self.other_peers))
+        of_routes = (advertisement.node_selectors for group in by_pool for advertisement in group)
+        of_peers = (peer.node_selectors for peer in (*self.peers, *self.other_peers))
         return label_keys(chain(*of_routes, *of_peers))
 
     def advertisements_of(self, pool: PoolName) -> tuple[BgpAdvertisement, ...]:
@@ -134,7 +134,7 @@ def parse_bgp(objects: BgpObjects, *, accepted: AcceptedBgp) -> BgpConfig:
         accepted.bfd_profiles,
         _Independent,
     )
-    known_profiles = {one.name for one in profiles.values()}
+    known_profiles = {profile.name for profile in profiles.values()}
     listed = objects.secrets
     secrets = None if listed is None else {object_name(raw)[1]: raw for raw in listed}
     reads = not objects.names_secrets
@@ -160,13 +160,21 @@ def parse_bgp(objects: BgpObjects, *, accepted: AcceptedBgp) -> BgpConfig:
         is_here=lambda advertisement: advertisement.is_at(labels),
     )
     in_force = tuple(advertisements.values())
-    elsewhere = tuple(one for one in _valid(all_advertisements) if not one.is_at(labels))
+    elsewhere = tuple(
+        advertisement
+        for advertisement in _valid(all_advertisements)
+        if not advertisement.is_at(labels)
+    )
     return BgpConfig(
         peers=tuple(peers.values()),
         bfd_profiles=tuple(profiles.values()),
         by_pool=MappingProxyType(_by_pool(in_force, objects)),
-        defaults=tuple(one for one in in_force if not one.pools and not one.pool_selectors),
-        other_peers=tuple(one for one in _valid(all_peers) if not one.is_at(labels)),
+        defaults=tuple(
+            advertisement
+            for advertisement in in_force
+            if not advertisement.pools and not advertisement.pool_selectors
+        ),
+        other_peers=tuple(peer for peer in _valid(all_peers) if not peer.is_at(labels)),
         other_by_pool=MappingProxyType(_by_pool(elsewhere, objects) if elsewhere else {}),
         errors=peer_errors + profile_errors + advertisement_errors,
         without_password=_without_password(objects.peers, peer_errors, peers),
@@ -183,9 +191,9 @@ def _without_password(
 ) -> tuple[tuple[BgpPeer, str], ...]:
     by_name = {object_name(raw)[1]: raw for raw in raws}
     return tuple(
-        (read_peer(by_name[one.object.name])[0], one.text)
-        for one in errors
-        if one.path == "spec.passwordSecret" and one.object not in in_force
+        (read_peer(by_name[error.object.name])[0], error.text)
+        for error in errors
+        if error.path == "spec.passwordSecret" and error.object not in in_force
     )
 
 
@@ -199,7 +207,11 @@ def _candidate(kind: str, raw: Json, read: tuple[DraftT, list[Issue]]) -> Candid
 
 
 def _valid(candidates: Iterable[Candidate[DraftT]]) -> list[DraftT]:
-    return [one.draft for one in sorted(candidates, key=lambda one: one.ref) if not one.issues]
+    return [
+        candidate.draft
+        for candidate in sorted(candidates, key=lambda candidate: candidate.ref)
+        if not candidate.issues
+    ]
 
 
 def _resolve(
@@ -208,15 +220,16 @@ def _resolve(
     new_ledger: Callable[[], Ledger[DraftT]],
     is_here: Callable[[DraftT], bool] = lambda _: True,
 ) -> tuple[dict[ObjectRef, DraftT], tuple[ConfigError, ...]]:
-    """Return what is in force of one kind, by name, and what is wrong with the others."""
+    """Resolve conflicts among objects of one kind; return those in force, and the errors."""
     here = sorted(
-        (one for one in candidates if is_here(one.draft)), key=lambda one: (one.ref.name, one.ref)
+        (candidate for candidate in candidates if is_here(candidate.draft)),
+        key=lambda candidate: (candidate.ref.name, candidate.ref),
     )
     found = resolve_conflicts(here, accepted, new_ledger)
     errors = (
         error
-        for one, issues in zip(here, found.issues, strict=True)
-        for error in errors_of(one.ref, issues)
+        for candidate, issues in zip(here, found.issues, strict=True)
+        for error in errors_of(candidate.ref, issues)
     )
     return dict(found.in_force), tuple(errors)
 
@@ -228,7 +241,7 @@ def _completed(
     *,
     reads: bool,
 ) -> tuple[BgpPeer, list[Issue]]:
-    """Return a peer, and an issue for each object that is not there (yet).
+    """Parse a BGPPeer, adding an issue if its BFDProfile or Secret is missing.
 
     If `reads`, the peer has the password that its Secret holds.
     """
@@ -257,25 +270,30 @@ def _by_pool(
 ) -> dict[PoolName, tuple[BgpAdvertisement, ...]]:
     found: dict[PoolName, tuple[BgpAdvertisement, ...]] = {}
     # a frozen address belongs to a pool of which only the name is known (C-17)
-    for name in sorted({name for one in advertisements for name in one.pools}):
+    for name in sorted({name for advertisement in advertisements for name in advertisement.pools}):
         found[name] = tuple(
-            one
-            for one in advertisements
-            if name in one.pools or not (one.pools or one.pool_selectors)
+            advertisement
+            for advertisement in advertisements
+            if name in advertisement.pools
+            or not (advertisement.pools or advertisement.pool_selectors)
         )
     # an advertisement never applies to an AddressPool, which brings its own
     for raw in objects.legacy_pools:
         found[PoolName(object_name(raw)[1])] = _legacy_advertisements(raw, objects.communities)
     for raw in objects.pools:
         name, labels = PoolName(object_name(raw)[1]), label_map(raw)
-        found[name] = tuple(one for one in advertisements if selects_pool(one, name, labels))
+        found[name] = tuple(
+            advertisement
+            for advertisement in advertisements
+            if selects_pool(advertisement, name, labels)
+        )
     return found
 
 
 def _legacy_advertisements(
     raw: Json, communities: Mapping[str, Community]
 ) -> tuple[BgpAdvertisement, ...]:
-    """Return what an AddressPool says itself, to all routers; `parse_pools` reports errors."""
+    """Return the BGP advertisements inside an AddressPool; `parse_pools` reports their errors."""
     spec = object_at(raw).get("spec")
     if not isinstance(spec, dict) or spec.get("protocol") != _BGP:
         return ()
@@ -286,22 +304,22 @@ def _legacy_advertisements(
         read_bgp_advertisement({"metadata": metadata, "spec": entry}, communities)
         for entry in entries
     )
-    return tuple(one for one, issues in read if not issues)
+    return tuple(advertisement for advertisement, issues in read if not issues)
 
 
 class _Independent:
     """The ledger for a kind whose objects cannot conflict with each other."""
 
     def conflicts(self, draft: object) -> list[Issue]:
-        """Return nothing."""
+        """Return no issues, since these objects never conflict."""
         del draft
         return []
 
     def add(self, draft: object, place: int) -> None:
-        """Remember nothing."""
+        """Do nothing, since no later object can conflict with this one."""
 
     def covers(self, draft: object) -> bool:
-        """Report that there is nothing to claim."""
+        """Return True, since these objects claim nothing exclusively."""
         del draft
         return True
 
@@ -322,13 +340,13 @@ class _PeerLedger:
         return [] if found is None else [found]
 
     def add(self, draft: BgpPeer, place: int) -> None:
-        """Put a peer in force; the place is of no matter here."""
+        """Put a peer in force; `place` is ignored."""
         del place
         self._peers.append(draft)
 
     def covers(self, draft: BgpPeer) -> bool:
         """Return whether there is a session to this router already."""
-        return any(one.endpoint == draft.endpoint for one in self._peers)
+        return any(peer.endpoint == draft.endpoint for peer in self._peers)
 
 
 class _AdvertisementLedger:
@@ -340,18 +358,20 @@ class _AdvertisementLedger:
         self._advertisements: list[BgpAdvertisement] = []
 
     def conflicts(self, draft: BgpAdvertisement) -> list[Issue]:
-        """Return what speaks against it, given the pools and the others."""
+        """Return an advertisement's conflicts with the pools and the advertisements in force."""
         return pool_issues(draft, self._advertisements, self._pools, [self._labels])
 
     def add(self, draft: BgpAdvertisement, place: int) -> None:
-        """Put an advertisement in force; the place is of no matter here."""
+        """Put an advertisement in force; `place` is ignored."""
         del place
         self._advertisements.append(draft)
 
     def covers(self, draft: BgpAdvertisement) -> bool:
-        """Return whether nothing but its communities, MED and prepending is new."""
+        """Return whether it equals one in force, apart from communities, MED and prepending."""
         return any(
-            replace(one, communities=draft.communities, med=draft.med, prepend=draft.prepend)
+            replace(
+                advertisement, communities=draft.communities, med=draft.med, prepend=draft.prepend
+            )
             == draft
-            for one in self._advertisements
+            for advertisement in self._advertisements
         )

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 BGP_ADVERTISEMENT_KIND: Final = "BGPAdvertisement"
 
 Nodes: TypeAlias = "Sequence[Mapping[str, str]]"
-"""The labels of each."""
+"""The labels of each node."""
 
 _MAX_LOCAL_PREF: Final = 2**32 - 1
 
@@ -29,7 +29,7 @@ _MAX_LOCAL_PREF: Final = 2**32 - 1
 def read_bgp_advertisement(
     raw: Json, communities: Mapping[str, Community]
 ) -> tuple[BgpAdvertisement, list[Issue]]:
-    """Parse one BGPAdvertisement, with these aliases; the value holds what of it is valid."""
+    """Parse one BGPAdvertisement, resolving aliases; return its valid parts and the issues."""
     reader = Reader()
     spec = reader.mapping(reader.mapping(raw, "").get("spec"), "spec")
     name = object_name(raw)[1]
@@ -52,7 +52,7 @@ def read_bgp_advertisement(
         local_pref=reader.number(spec, "localPref", (0, _MAX_LOCAL_PREF)) or 0,
         communities=frozenset(values),
         peers=frozenset(peers),
-        pools=frozenset(PoolName(one) for one in pools),
+        pools=frozenset(PoolName(pool) for pool in pools),
         pool_selectors=pool_selectors,
         node_selectors=_selectors(spec, "nodeSelectors", _failed("node", name), reader),
         service_selectors=_selectors(spec, "serviceSelectors", _failed("service", name), reader),
@@ -68,7 +68,7 @@ def pool_issues(
     pools: Iterable[tuple[PoolDraft, Json]],
     nodes: Nodes,
 ) -> list[Issue]:
-    """Return what speaks against it, given the other advertisements, pools, and nodes' labels.
+    """Return an advertisement's conflicts of aggregation length and of local preference.
 
     Each pool comes with its object, whose labels select it.
     """
@@ -86,7 +86,7 @@ def pool_issues(
         issues += aggregation_issues(lengths, pool.entries, path="spec")
         versions = {entry.prefixes[0].version for entry in pool.entries}
         for other in competing:
-            is_same_length = any(other.length(one) == lengths[one] for one in versions)
+            is_same_length = any(other.length(version) == lengths[version] for version in versions)
             if is_same_length and selects_pool(other, pool.name, labels):
                 text = (
                     f"invalid local preference {advertisement.local_pref}: local preferernce "
@@ -98,24 +98,28 @@ def pool_issues(
     return list(dict.fromkeys(issues))
 
 
-def selects_pool(one: BgpAdvertisement, pool: PoolName, labels: Mapping[str, str]) -> bool:
+def selects_pool(
+    advertisement: BgpAdvertisement, pool: PoolName, labels: Mapping[str, str]
+) -> bool:
     """Return whether the advertisement is for the pool of this name and these labels."""
-    if not one.pools and not one.pool_selectors:
+    if not advertisement.pools and not advertisement.pool_selectors:
         return True
-    return pool in one.pools or any(selector.matches(labels) for selector in one.pool_selectors)
+    return pool in advertisement.pools or any(
+        selector.matches(labels) for selector in advertisement.pool_selectors
+    )
 
 
-def _meet(one: BgpAdvertisement, other: BgpAdvertisement, nodes: Nodes) -> bool:
-    """Return whether a node may announce a Service to a router through both."""
-    if one.service_selectors or other.service_selectors:
+def _meet(advertisement: BgpAdvertisement, other: BgpAdvertisement, nodes: Nodes) -> bool:
+    """Return whether two advertisements without service selectors share a node and a peer."""
+    if advertisement.service_selectors or other.service_selectors:
         return False
-    if one.peers and other.peers and not one.peers & other.peers:
+    if advertisement.peers and other.peers and not advertisement.peers & other.peers:
         return False
-    return any(one.is_at(labels) and other.is_at(labels) for labels in nodes)
+    return any(advertisement.is_at(labels) and other.is_at(labels) for labels in nodes)
 
 
-def _failed(what: str, name: str) -> str:
-    return f"failed to parse {what} selector for {name}"
+def _failed(kind: str, name: str) -> str:
+    return f"failed to parse {kind} selector for {name}"
 
 
 def _unique(spec: JsonObject, key: str, words: str, reader: Reader) -> dict[str, str]:
@@ -133,9 +137,9 @@ def _selectors(
 ) -> tuple[LabelSelector, ...]:
     parsed = parse_selectors(spec.get(key), path=f"spec.{key}", field=key)
     reader.issues += parsed.duplicates
-    for one in parsed.invalid:
-        text = f"{one.issue.message}\ninvalid label selector {one.selector}"
-        reader.report(one.issue.path, f"{text}\n{context}" if context else text)
+    for invalid in parsed.invalid:
+        text = f"{invalid.issue.message}\ninvalid label selector {invalid.selector}"
+        reader.report(invalid.issue.path, f"{text}\n{context}" if context else text)
     return parsed.selectors
 
 

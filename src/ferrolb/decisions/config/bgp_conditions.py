@@ -28,7 +28,7 @@ WITHOUT_RESTART: Final = (
 _EXTRAS_KEY: Final = "extras"
 
 _NAMES_SHOWN: Final = 5
-"""Objects of one kind that are named; there may be hundreds."""
+"""Most objects of one kind that a message names; there may be hundreds."""
 
 
 def without_bfd(fault: str) -> str:
@@ -45,7 +45,7 @@ def native_condition(
     bfd_faults: Mapping[str, str] | None = None,
     without_restart: Collection[str] = (),
 ) -> Condition | None:
-    """Return the condition where the speaker itself speaks BGP, or None where nothing asks for it.
+    """Return the `bgpServed` condition for the built-in BGP engine; None if BGP is unused.
 
     Args:
         peers: those of the own node.
@@ -57,17 +57,21 @@ def native_condition(
     """
     lines = []
     faults = bfd_faults or {}
-    for fault in sorted({faults[one.name] for one in peers if one.name in faults}):
-        found = [one for one in peers if faults.get(one.name) == fault]
+    for fault in sorted({faults[peer.name] for peer in peers if peer.name in faults}):
+        found = [peer for peer in peers if faults.get(peer.name) == fault]
         lines.append(f"{without_bfd(fault)}: BGPPeer {_names(found)}")
-    if refused := [one for one in peers if one.name in without_restart]:
+    if refused := [peer for peer in peers if peer.name in without_restart]:
         lines.append(f"{WITHOUT_RESTART}: BGPPeer {_names(refused)}")
-    if useless := [one for one in advertisements if one.prepend and _is_internal(one, peers)]:
+    if useless := [
+        advertisement
+        for advertisement in advertisements
+        if advertisement.prepend and _is_internal(advertisement, peers)
+    ]:
         lines.append(
             f"{PREPEND} has no effect within one AS, use localPref or {MED}: "
             f"BGPAdvertisement {_names(useless)}"
         )
-    lines += [_left(one, peers) for one in left]
+    lines += [_left(configuration, peers) for configuration in left]
     lines += _unread(extras)
     if not (lines or peers):
         return None
@@ -83,7 +87,7 @@ def frr_k8s_condition(
     knows_state: bool = True,
     advertisements: Sequence[BgpAdvertisement] = (),
 ) -> Condition | None:
-    """Return the condition where frr-k8s speaks BGP, or None where nothing asks for it.
+    """Return the `bgpServed` condition for frr-k8s; None if BGP is unused.
 
     Args:
         peers: those of the own node.
@@ -96,7 +100,11 @@ def frr_k8s_condition(
     if not (peers or faults):
         return None
     lines = [*faults, *_unread(extras)]
-    if annotated := [one for one in advertisements if one.med or one.prepend]:
+    if annotated := [
+        advertisement
+        for advertisement in advertisements
+        if advertisement.med or advertisement.prepend
+    ]:
         lines.append(
             f"{MED} and {PREPEND} have no effect with frr-k8s, routes are sent without them: "
             f"BGPAdvertisement {_names(annotated)}"
@@ -115,11 +123,11 @@ def frr_k8s_condition(
 def _is_internal(advertisement: BgpAdvertisement, peers: Sequence[BgpPeer]) -> bool:
     """Return whether an advertisement has routers, and all of them are in the own AS."""
     own = [peer for peer in peers if advertisement.allows(peer.name)]
-    return bool(own) and all(one.is_internal for one in own)
+    return bool(own) and all(peer.is_internal for peer in own)
 
 
 def _condition(faults: Sequence[str], reason: ConditionReason, message: str) -> Condition:
-    """Return the faults, a line each; or where there is none, what serves BGP."""
+    """Return the BGP condition: false with a line per fault, or else true with `message`."""
     return Condition(
         type=BGP_CONDITION,
         is_true=not faults,
@@ -143,7 +151,7 @@ def _unread(extras: Sequence[Json]) -> list[str]:
 
 
 def _left(configuration: Json, peers: Sequence[BgpPeer]) -> str:
-    """Return what comes of an FRRConfiguration that is left, and the command that ends it."""
+    """Describe the effect of a leftover FRRConfiguration, and the command that deletes it."""
     namespace, name = object_name(configuration)
     served = frr_endpoints([configuration])
     held = [peer for peer in peers if peer.endpoint in served]
@@ -160,6 +168,6 @@ def _left(configuration: Json, peers: Sequence[BgpPeer]) -> str:
 
 
 def _names(found: Sequence[BgpPeer | BgpAdvertisement]) -> str:
-    names = sorted(one.name for one in found)
+    names = sorted(resource.name for resource in found)
     more = len(names) - _NAMES_SHOWN
     return " ".join(names[:_NAMES_SHOWN]) + (f" and {more} more" if more > 0 else "")

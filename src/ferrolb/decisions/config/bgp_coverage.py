@@ -21,7 +21,7 @@ def pools_with_bgp(
 ) -> frozenset[PoolName]:
     """Return the pools that may be announced to routers.
 
-    In doubt a pool is one of them: an advertisement that cannot be read counts for all.
+    An advertisement that cannot be read is assumed to select every pool.
     """
     found = {PoolName(object_name(raw)[1]) for raw in legacy_pools if _protocol(raw) == _BGP}
     named: set[str] = set()
@@ -41,7 +41,11 @@ def pools_with_bgp(
         is_everywhere |= is_unreadable or not (names or parsed.selectors)
     for raw in pools:
         name, labels = object_name(raw)[1], label_map(raw)
-        if is_everywhere or name in named or any(one.matches(labels) for one in selectors):
+        if (
+            is_everywhere
+            or name in named
+            or any(selector.matches(labels) for selector in selectors)
+        ):
             found.add(PoolName(name))
     return frozenset(found)
 

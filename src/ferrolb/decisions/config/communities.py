@@ -62,7 +62,7 @@ def parse_community(text: str) -> Community | BadCommunity:
 
 
 def resolve_community(text: str, aliases: Mapping[str, Community]) -> Community | BadCommunity:
-    """Return what a reference means: an alias of that exact name first, else the value."""
+    """Return the community with this alias, or else parse the text as a community."""
     return aliases[text] if text in aliases else parse_community(text)
 
 
@@ -113,7 +113,7 @@ def _numbers(parts: list[str], text: str, limit: int) -> list[int] | BadCommunit
         digits = part.lstrip("0") or "0"
         if not (part.isascii() and part.isdigit()):
             cause = "invalid syntax"
-        # int() refuses endless digits by raising, and the limit has ten
+        # int() raises on very long input, and the limit has ten digits
         elif len(digits) > len(str(_MAX_32)) or int(digits) > limit:
             cause = "value out of range"
         if cause:
@@ -141,7 +141,7 @@ class CommunityLedger:
         ]
 
     def add(self, draft: CommunityDraft, place: int) -> None:
-        """Put the aliases of `draft` in force; the place is of no matter here."""
+        """Put the aliases of `draft` in force; `place` is ignored."""
         del place
         self._names.update(name for name, _ in draft.aliases)
 

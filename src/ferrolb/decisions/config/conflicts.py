@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from ferrolb.model import ObjectRef
 
 MAX_ROUNDS: Final = 16
-"""Times that the objects are gone through because one fell back to its accepted version. Each
-time costs a pass over all prefixes; one or two are usual, and more take a chain of objects which
-all moved, at once, to where the next one was."""
+"""Most rounds of conflict resolution; another is needed when an object falls back to its
+accepted version. Each visits all prefixes. More than two take a chain of objects that each
+moved to the addresses of the next."""
 
 _TOO_MANY: Final = "too many conflicting changes at once, the version in force is kept"
 
@@ -36,7 +36,7 @@ class Ledger(Protocol[_InputT_contra]):
     """Holds the objects accepted so far, and finds their conflicts with another one."""
 
     def conflicts(self, draft: _InputT_contra, /) -> list[Issue]:
-        """Return what speaks against putting `draft` in force as well."""
+        """Return the conflicts between `draft` and the objects in force."""
         ...
 
     def add(self, draft: _InputT_contra, place: int, /) -> None:
@@ -44,7 +44,7 @@ class Ledger(Protocol[_InputT_contra]):
         ...
 
     def covers(self, draft: _InputT_contra, /) -> bool:
-        """Return whether `draft` claims nothing but what is in force."""
+        """Return whether the objects in force already claim all that `draft` claims."""
         ...
 
 
@@ -90,18 +90,20 @@ class _Resolver(Generic[DraftT]):
         self._candidates = candidates
         self._accepted = _accepted_by_index(candidates, accepted)
         self._is_changed = [
-            bool(one.issues) or index not in self._accepted or self._accepted[index] != one.draft
-            for index, one in enumerate(candidates)
+            bool(candidate.issues)
+            or index not in self._accepted
+            or self._accepted[index] != candidate.draft
+            for index, candidate in enumerate(candidates)
         ]
         self._ranks = [self._rank(index, new_ledger) for index in range(len(candidates))]
         self._new_ledger = new_ledger
         # indexes of candidates that are not in force as written, with the conflicts that say why
         self._rejected: dict[int, list[Issue]] = {
-            index: [] for index, one in enumerate(candidates) if one.issues
+            index: [] for index, candidate in enumerate(candidates) if candidate.issues
         }
 
     def resolve(self) -> Resolution[DraftT]:
-        """Go round until no conflict is left in which something accepted would be lost."""
+        """Reject conflicting changes round by round, until every accepted object is in force."""
         for _ in range(MAX_ROUNDS):
             in_force, ledger, newly_rejected = self._round()
             if not newly_rejected:
@@ -116,7 +118,7 @@ class _Resolver(Generic[DraftT]):
     def _round(
         self,
     ) -> tuple[dict[int, DraftT], Ledger[DraftT], dict[int, list[Issue]]]:
-        """Put in force what can be; return it, and which changes of accepted objects cannot."""
+        """Try each object once; return those in force, their ledger, and the rejected changes."""
         ledger = self._new_ledger()
         in_force: dict[int, DraftT] = {}
         newly_rejected: dict[int, list[Issue]] = {}
@@ -151,12 +153,12 @@ class _Resolver(Generic[DraftT]):
         self, in_force: dict[int, DraftT], ledger: Ledger[DraftT]
     ) -> Resolution[DraftT]:
         issues: list[list[Issue]] = []
-        for index, one in enumerate(self._candidates):
+        for index, candidate in enumerate(self._candidates):
             conflicts = self._rejected.get(index, [])
             if index not in in_force:
-                # now that all is known; an accepted version would stand in the way of its own
-                conflicts = ledger.conflicts(one.draft) or conflicts
-            issues.append([*one.issues, *conflicts])
+                # check against the final ledger; an object in force would conflict with itself
+                conflicts = ledger.conflicts(candidate.draft) or conflicts
+            issues.append([*candidate.issues, *conflicts])
         return Resolution(
             in_force={self._candidates[index].ref: in_force[index] for index in sorted(in_force)},
             issues=tuple(issues),
@@ -168,6 +170,6 @@ def _accepted_by_index(
 ) -> dict[int, DraftT]:
     """Give each accepted version to one candidate, also where an object is listed twice."""
     first: dict[ObjectRef, int] = {}
-    for index, one in enumerate(candidates):
-        first.setdefault(one.ref, index)
+    for index, candidate in enumerate(candidates):
+        first.setdefault(candidate.ref, index)
     return {index: accepted[ref] for ref, index in first.items() if ref in accepted}

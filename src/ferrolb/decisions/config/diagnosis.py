@@ -20,14 +20,13 @@ if TYPE_CHECKING:
     from ferrolb.model import AddressEntry, IPNetwork
 
 MAX_EXPLAINED_CHARS: Final = 1024
-"""Longest line that is looked into: some thirty ranges in one text. Each of some twenty patterns
-goes over it, and over its parts."""
+"""Longest line that is diagnosed, about thirty ranges. Some twenty patterns scan it."""
 
 _SHORT_CHARS: Final = 40
-"""What is longer is cut where a part of the line is quoted again."""
+"""Longest part of a line that a message quotes."""
 
 _SHOWN: Final = 3
-"""Of several entries in one text that many are written out."""
+"""Most entries that a message lists when one line contains several."""
 
 _PLACEHOLDER: Final = re.compile(
     r"\{\{.*?(?:\}\}|$)|\$\{?\w+\}?|\$\(\w+\)|<[^<>]*>|__\w+?__|%\w+%", re.DOTALL
@@ -98,11 +97,11 @@ def _explain_address(text: str, *, is_list: bool) -> str:
         return f"it is a range; write one address, such as {meant[0]}"
     if len(meant) > 1 and not is_list:
         return f"it has {len(meant)} addresses; write only one"
-    if len(meant) > len({":" in one for one in meant}):
+    if len(meant) > len({":" in address for address in meant}):
         return f"it has {len(meant)} addresses; write one, or one IPv4 and one IPv6 address"
     wrong = [odd_characters(text), *_address_slips(typed, is_several=len(meant) > 1)]
-    what = " and ".join(dict.fromkeys(filter(None, wrong))) or "a wrong or extra separator"
-    return f"it has {what}; write {','.join(meant)}"
+    mistakes = " and ".join(dict.fromkeys(filter(None, wrong))) or "a wrong or extra separator"
+    return f"it has {mistakes}; write {','.join(meant)}"
 
 
 @lru_cache(maxsize=256)
@@ -145,10 +144,10 @@ def _is_valid(text: str) -> bool:
 
 
 def _repair(text: str) -> tuple[list[Slip], str]:
-    """Return the corrected text, and of the slips only those that make a difference."""
+    """Return the typing mistakes that need correcting, and the corrected text."""
     slips, mended = _apply(SLIPS, text)
     for slip in list(slips):
-        others = [one for one in slips if one is not slip]
+        others = [other for other in slips if other is not slip]
         if _apply(others, text)[1] == mended:
             slips = others
     return slips, mended

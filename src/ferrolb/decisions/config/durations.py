@@ -1,4 +1,4 @@
-"""Durations as Go writes them (`1m30s`) for MetalLB's fields, and as people do for ours."""
+"""Parses durations: Go's syntax (`1m30s`) for MetalLB's fields, a looser one for annotations."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def read_seconds(text: str, *, needs_unit: bool = True) -> float | None:
 
 
 def parse_duration(text: str) -> int | None:
-    """Return nanoseconds; None for what is no duration."""
+    """Parse a Go duration into nanoseconds; None if it is invalid."""
     sign = -1 if text.startswith("-") else 1
     rest = text[1:] if text[:1] in ("-", "+") else text
     if rest == "0":
@@ -70,7 +70,7 @@ def parse_duration(text: str) -> int | None:
 
 
 def format_duration(nanoseconds: int) -> str:
-    """Return the text as Go prints it."""
+    """Format nanoseconds as a Go duration, such as `1m30s`."""
     if nanoseconds < 0:
         return "-" + format_duration(-nanoseconds)
     for unit in ("ns", "µs", "ms"):

@@ -32,7 +32,7 @@ class Issue:
 
     @property
     def text(self) -> str:
-        """What users read: the message, then the cause, which is never what is cut off."""
+        """The message followed by the cause; if that is too long, the message is shortened."""
         return _text(self.message, self.cause)
 
 
@@ -53,15 +53,15 @@ class ConfigError:
 
     @property
     def text(self) -> str:
-        """What users read: the message, then the cause, which is never what is cut off."""
+        """The message followed by the cause; if that is too long, the message is shortened."""
         return _text(self.message, self.cause)
 
     @property
     def summary(self) -> str:
-        """The text, with the object where MetalLB's message does not name it."""
+        """The error's text, with the object's name appended unless it is already there."""
         name = self.object.name
         named = (f"address pool {name}:", f"pool {quote(name)}", f"{self.object}:")
-        is_named = any(one in self.message for one in named)
+        is_named = any(mention in self.message for mention in named)
         return self.text if is_named else f"{self.text} ({self.object})"
 
 
@@ -75,7 +75,7 @@ class ConfigRemark:
 
 
 def errors_of(ref: ObjectRef, issues: list[Issue]) -> tuple[ConfigError, ...]:
-    """Return the issues of one object as errors, within the limits above."""
+    """Convert one object's issues to errors, limiting their number and length."""
     errors = [
         ConfigError(
             object=ref,
@@ -94,7 +94,7 @@ def errors_of(ref: ObjectRef, issues: list[Issue]) -> tuple[ConfigError, ...]:
 
 
 def remarks_of(ref: ObjectRef, issues: list[Issue]) -> tuple[ConfigRemark, ...]:
-    """Return the issues of one object as remarks, within the same limits."""
+    """Convert one object's issues to remarks, limiting their number and length."""
     remarks = [
         ConfigRemark(
             object=ref,

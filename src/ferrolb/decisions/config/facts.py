@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 FACTS_CONDITION: Final = "ferrolb.io/nodeFacts"
 
 MAX_FACTS: Final = 64
-"""Entries of each list. The controller and the commands hold the facts of every node."""
+"""Most entries in each list. The controller and the commands hold the facts of every node."""
 
 _LISTS: Final = (
     "interfaces",
@@ -74,17 +74,17 @@ class InterfaceFacts(_Fact, frozen=True, kw_only=True):
 
 
 class GossipFacts(_Fact, frozen=True, kw_only=True):
-    """The speaker's part in the gossip."""
+    """The speaker's gossip settings, and the problems that it has seen there."""
 
     port: int
     is_encrypted: bool = True
     is_fast: bool = True
     mark: str = ""
-    """Its report about its node, in the words of `election.reports`."""
+    """The speaker's gossip metadata; `election.reports` describes the format."""
     nodes_without_echo: tuple[str, ...] = ()
     """Watched nodes whose speakers answer, while their kernels have answered no ICMP echo."""
     hears_other_key: bool = False
-    """It has lately received gossip that its key, or its lack of one, does not fit."""
+    """The speaker has recently received gossip whose encryption does not match its own."""
 
 
 class UnreachedFacts(_Fact, frozen=True, kw_only=True):
@@ -130,7 +130,7 @@ class SessionFacts(_Fact, frozen=True, kw_only=True):
     flapping: str = ""
     """If sessions keep ending soon after they begin, why the last one did."""
     loses_echo: bool = False
-    """The router has ended one of those sessions because its BFD echo packets did not return."""
+    """The router has ended a flapping session because its BFD echo packets did not return."""
     has_rival: bool = False
     """Another program on the node has a BGP connection with this router."""
     bfd: str = ""
@@ -168,9 +168,9 @@ class ConnectionFacts(_Fact, frozen=True, kw_only=True):
     obstacle: str = ""
     """Why this node keeps no connections; empty if it does."""
     nodes_without: tuple[str, ...] = ()
-    """Nodes whose speakers keep none."""
+    """Nodes whose speakers do not keep connections."""
     nodes_elsewhere: tuple[str, ...] = ()
-    """Nodes that keep them, and share no subnet with this one."""
+    """Nodes that keep connections but share no subnet with this one."""
     nodes_filtered: tuple[str, ...] = ()
     """Nodes that are not on the clients' segment, so strict `rp_filter` may drop what they pass."""
     has_seen_traffic: bool = False
@@ -186,7 +186,7 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     started: _Time
     written: _Time
     features: tuple[str, ...] = ()
-    """What the speaker can follow and older ones cannot; see `speaker_features`."""
+    """Features that this speaker supports and older ones lack; see `speaker_features`."""
     lb_class: str = ""
     ignores_exclude_label: bool = False
     is_frr_k8s: bool = False
@@ -208,22 +208,22 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     stand_ins: tuple[StandInFacts, ...] = ()
     claimants: tuple[ClaimantFacts, ...] = ()
     kept: tuple[KeptFacts, ...] = ()
-    """Without those of kube-proxy, which `lacks_strict_arp` stands for."""
+    """Pool addresses on the node's interfaces, except kube-proxy's; see `lacks_strict_arp`."""
     contested: tuple[str, ...] = ()
     """Addresses that this speaker and another one keep announcing."""
     sessions: tuple[SessionFacts, ...] = ()
     questions: tuple[QuestionFacts, ...] = ()
     """Addresses that were asked for. Only the first request and the first answer cause a write."""
     connections: ConnectionFacts | None = None
-    """None without `--keep-connections`."""
+    """The state of `--keep-connections`; None without that flag."""
     truncated: tuple[str, ...] = ()
     """Names of the lists above that are incomplete."""
 
     def questions_for(self, ip: IPAddress) -> QuestionFacts | None:
-        """Return lower bounds for the requests and answers; None if they are not known."""
+        """Return lower bounds for an address's ARP or NDP requests and replies; None if unknown."""
         address = str(ip)
         unlisted = None if "questions" in self.truncated else QuestionFacts(address=address)
-        return next((one for one in self.questions if one.address == address), unlisted)
+        return next((counts for counts in self.questions if counts.address == address), unlisted)
 
     def limited(self, entries: int = MAX_FACTS) -> NodeFacts:
         """Return the facts with at most so many entries in each list."""
@@ -247,7 +247,12 @@ def facts_condition(facts: NodeFacts) -> Condition:
 def read_facts(state: Json) -> NodeFacts | None:
     """Return the facts in a ConfigurationState; None if it has none, or they are malformed."""
     message = next(
-        (one.message for one in read_conditions(state) if one.type == FACTS_CONDITION), ""
+        (
+            condition.message
+            for condition in read_conditions(state)
+            if condition.type == FACTS_CONDITION
+        ),
+        "",
     )
     try:
         return msgspec.json.decode(message, type=NodeFacts)

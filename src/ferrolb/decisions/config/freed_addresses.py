@@ -29,15 +29,15 @@ class Freed:
     ip: IPAddress
     service: ServiceKey
     at: float
-    """Monotonic seconds."""
+    """When the address was freed, in monotonic seconds."""
 
 
 def freed_condition(freed: Sequence[Freed], *, wall: datetime, now: float) -> Condition:
-    """Return the condition with the newest that fit, about 600; `wall` is the time at `now`."""
+    """Return a condition with the last 600 or so freed addresses; `wall` is the time at `now`."""
     lines, room = [], MAX_CONDITION_CHARS
-    for one in reversed(freed):
-        at = (wall + timedelta(seconds=one.at - now)).astimezone(UTC)
-        line = f"{one.ip} {one.service} {at:%Y-%m-%dT%H:%M:%SZ}"
+    for entry in reversed(freed):
+        at = (wall + timedelta(seconds=entry.at - now)).astimezone(UTC)
+        line = f"{entry.ip} {entry.service} {at:%Y-%m-%dT%H:%M:%SZ}"
         if (room := room - len(line) - 1) < 0:
             break
         lines.append(line)
@@ -46,7 +46,9 @@ def freed_condition(freed: Sequence[Freed], *, wall: datetime, now: float) -> Co
 
 def read_freed(state: Json, *, wall: datetime, now: float = 0.0) -> list[Freed]:
     """Return the addresses in the controller's ConfigurationState, the oldest first."""
-    message = next((one.message for one in read_conditions(state) if one.type == _TYPE), "")
+    message = next(
+        (condition.message for condition in read_conditions(state) if condition.type == _TYPE), ""
+    )
     freed = []
     for found in map(_LINE.fullmatch, reversed(message.splitlines())):
         if found is None or isinstance(ip := parse_address(found[1]), BadAddress):

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def frr_endpoints(configurations: Iterable[Json]) -> frozenset[tuple[str, int, str]]:
-    """Return where sessions of frr-k8s lead, each as `BgpPeer.endpoint`; bad fields are skipped.
+    """Return address, port and VRF of each neighbor in FRRConfigurations, skipping bad fields.
 
     A router keeps one session with a node. A second connection only disturbs that session.
     """
@@ -30,19 +30,19 @@ def frr_prefixes(configuration: Json) -> dict[tuple[str, int, str], frozenset[st
         told = reader.mapping(neighbor.get("toAdvertise"), "toAdvertise")
         allowed = reader.mapping(told.get("allowed"), "allowed")
         prefixes = reader.items(allowed.get("prefixes"), "prefixes")
-        found[endpoint] = frozenset(one for one in prefixes if isinstance(one, str))
+        found[endpoint] = frozenset(prefix for prefix in prefixes if isinstance(prefix, str))
     return found
 
 
 def _neighbors(raw: Json, reader: Reader) -> Iterator[tuple[tuple[str, int, str], JsonObject]]:
-    """Yield each neighbor with where its session leads."""
+    """Yield each neighbor of an FRRConfiguration with its address, port and VRF."""
     spec = reader.mapping(reader.mapping(raw, "").get("spec"), "spec")
     bgp = reader.mapping(spec.get("bgp"), "bgp")
     for item in reader.items(bgp.get("routers"), "routers"):
         router = reader.mapping(item, "router")
         vrf = reader.text(router.get("vrf"), "vrf")
-        for each in reader.items(router.get("neighbors"), "neighbors"):
-            neighbor = reader.mapping(each, "neighbor")
+        for raw_neighbor in reader.items(router.get("neighbors"), "neighbors"):
+            neighbor = reader.mapping(raw_neighbor, "neighbor")
             address = reader.text(neighbor.get("address") or neighbor.get("interface"), "")
             port = reader.integer(neighbor.get("port"), "port", default=BGP_PORT)
             if address:

@@ -18,11 +18,11 @@ class GossipGaps:
     blocked: tuple[tuple[str, str], ...]
     """Pairs of running speakers, by node; the first does not reach the second."""
     silent: frozenset[str]
-    """Nodes that went silent and miss no other speaker. Kubernetes notices a dead node late."""
+    """Nodes that are probably dead: they went silent, and report no speaker as unreachable."""
 
 
 def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:
-    """Return the gaps, from the facts of the speakers whose Pods are ready."""
+    """Find blocked gossip paths and dead nodes in the facts of speakers whose Pods are ready."""
     reports = [
         (node, other)
         for node, own in facts.items()
@@ -31,6 +31,10 @@ def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:
         if other.node in facts and facts[other.node].started <= own.written
     ]
     reporting = {node for node, _ in reports}
-    silent = frozenset(one.node for _, one in reports if one.was_member) - reporting
-    blocked = sorted((node, one.node) for node, one in reports if one.node not in silent)
+    silent = (
+        frozenset(unreached.node for _, unreached in reports if unreached.was_member) - reporting
+    )
+    blocked = sorted(
+        (node, unreached.node) for node, unreached in reports if unreached.node not in silent
+    )
     return GossipGaps(blocked=tuple(blocked), silent=silent)

@@ -1,4 +1,4 @@
-"""Which known prefix a new one overlaps with, without looking at all of them."""
+"""An index that finds overlapping prefixes by binary search."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPNetwork
 
 Place: TypeAlias = tuple[int, int]
-"""Where a prefix stands: the place of its pool, and its own in the pool."""
+"""A prefix's position: the index of its pool, and its index within that pool."""
 
 PlacedPrefix: TypeAlias = "tuple[Place, IPNetwork]"
 
@@ -22,7 +22,7 @@ class PrefixIndex:
         self._families = {4: _FamilyIndex(), 6: _FamilyIndex()}
 
     def add(self, prefix: IPNetwork, place: Place) -> None:
-        """File a prefix, which must overlap none of those filed before."""
+        """Add a prefix, which must not overlap any in the index."""
         self._families[prefix.version].add(prefix, place)
 
     def first(self, prefix: IPNetwork) -> IPNetwork | None:
@@ -31,7 +31,7 @@ class PrefixIndex:
         return entry[1] if entry else None
 
     def find(self, prefix: IPNetwork) -> PlacedPrefix | None:
-        """Return the same with its place."""
+        """Return the first overlapping prefix together with its position, or None."""
         return self._families[prefix.version].first(prefix)
 
 
@@ -68,7 +68,7 @@ class _FamilyIndex:
             if _bounds(before[1])[1] >= last:
                 return before
         found = min(
-            (self.entries[one] for one in self.firsts[start:end]), key=_place_of, default=None
+            (self.entries[number] for number in self.firsts[start:end]), key=_place_of, default=None
         )
         if found is not None and found[1].prefixlen > length:
             self.inside[key] = found

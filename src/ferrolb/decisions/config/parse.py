@@ -57,7 +57,7 @@ MAX_WITHHELD: Final = 1_000
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PoolObjects:
-    """The objects as the API has them, of any shape and in any order; they are not modified."""
+    """The raw objects that `parse_pools` reads, in any order; they are not modified."""
 
     pools: Sequence[Json] = ()
     """IPAddressPools."""
@@ -74,7 +74,7 @@ class PoolObjects:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AcceptedPools:
-    """The versions in force: `PoolConfig.accepted` of the last parse; empty at start."""
+    """The last valid version of each pool and Community, from the previous parse."""
 
     pools: Mapping[ObjectRef, PoolDraft] = field(default_factory=lambda: MappingProxyType({}))
     communities: Mapping[ObjectRef, CommunityDraft] = field(
@@ -84,17 +84,17 @@ class AcceptedPools:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PoolConfig:
-    """What is in force, and what is wrong."""
+    """The pools and communities in force, and the errors in the objects."""
 
     pools: PoolSet
     communities: Mapping[str, Community]
-    """By alias, in name order."""
+    """The BGP communities by alias, sorted."""
     errors: tuple[ConfigError, ...]
-    """Those of communities first, then of IPAddressPools, then of AddressPools (S-107)."""
+    """The errors of Communities, then of IPAddressPools, then of AddressPools (S-107)."""
     accepted: AcceptedPools
-    """To be handed to the next parse."""
+    """The last valid version of each object; pass it to the next parse."""
     remarks: tuple[ConfigRemark, ...] = ()
-    """What is valid and may still surprise, in the same order."""
+    """Warnings about valid but surprising configuration."""
 
     @property
     def is_valid(self) -> bool:
@@ -145,7 +145,7 @@ def parse_pools(objects: PoolObjects, *, accepted: AcceptedPools) -> PoolConfig:
 def _with_rules(
     drafts: Mapping[ObjectRef, PoolDraft], objects: PoolObjects, accepted: AcceptedPools
 ) -> tuple[dict[ObjectRef, PoolDraft], list[ConfigError]]:
-    """Add the rules, which apply whichever version of the spec is in force."""
+    """Add each pool's current annotation rules, even if an older spec of it is in force."""
     in_force, errors = dict(drafts), list[ConfigError]()
     for raw in sorted(objects.pools, key=_sort_key):
         ref = ObjectRef(POOL_KIND, *object_name(raw))
@@ -162,8 +162,8 @@ def _remarks(
     candidates: Sequence[Candidate[PoolDraft]],
     in_force: Mapping[ObjectRef, PoolDraft],
 ) -> Iterator[ConfigRemark]:
-    for one in candidates:
-        yield from remarks_of(one.ref, pool_remarks(one.draft))
+    for candidate in candidates:
+        yield from remarks_of(candidate.ref, pool_remarks(candidate.draft))
     for kind, raws in (
         (POOL_KIND, objects.pools),
         (LEGACY_POOL_KIND, objects.legacy_pools),
@@ -214,33 +214,33 @@ def _invalid(
     candidates: Sequence[Candidate[PoolDraft]], resolution: Resolution[PoolDraft]
 ) -> frozenset[PoolName]:
     pairs = zip(candidates, resolution.issues, strict=True)
-    return frozenset(one.draft.name for one, issues in pairs if issues)
+    return frozenset(candidate.draft.name for candidate, issues in pairs if issues)
 
 
 def _withheld(
     candidates: Sequence[Candidate[PoolDraft]], resolution: Resolution[PoolDraft]
 ) -> Iterator[Withheld]:
-    for one in candidates:
-        for entry in one.draft.entries:
+    for candidate in candidates:
+        for entry in candidate.draft.entries:
             for prefix, kind in never_given_in(entry):
                 why = f"{kind} addresses are never given"
-                yield Withheld(prefix=prefix, pool=one.draft.name, why=why)
-    for one, issues in zip(candidates, resolution.issues, strict=True):
-        for line in one.draft.bad_lines:
+                yield Withheld(prefix=prefix, pool=candidate.draft.name, why=why)
+    for candidate, issues in zip(candidates, resolution.issues, strict=True):
+        for line in candidate.draft.bad_lines:
             for prefix in intended_prefixes(line):
                 why = f"its line {quote_short(line)} cannot be parsed: {explain_line(line)}"
-                yield Withheld(prefix=prefix, pool=one.draft.name, why=why)
+                yield Withheld(prefix=prefix, pool=candidate.draft.name, why=why)
         if issues:
-            for _, prefix in one.draft.prefixes():
+            for _, prefix in candidate.draft.prefixes():
                 why = "its configuration is invalid"
-                yield Withheld(prefix=prefix, pool=one.draft.name, why=why)
+                yield Withheld(prefix=prefix, pool=candidate.draft.name, why=why)
 
 
 def _errors(
     candidates: Sequence[Candidate[DraftT]], resolution: Resolution[DraftT]
 ) -> tuple[ConfigError, ...]:
     pairs = zip(candidates, resolution.issues, strict=True)
-    return tuple(error for one, issues in pairs for error in errors_of(one.ref, issues))
+    return tuple(error for candidate, issues in pairs for error in errors_of(candidate.ref, issues))
 
 
 def _resolved(

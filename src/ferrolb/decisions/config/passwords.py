@@ -21,7 +21,7 @@ _KEY: Final = "password"
 
 
 def names_password(peer: Json) -> bool:
-    """Return whether a BGPPeer, of any shape, leaves its password to a Secret."""
+    """Return whether a raw BGPPeer has a `passwordSecret`."""
     spec = object_at(peer).get("spec")
     return isinstance(spec, dict) and bool(spec.get("passwordSecret"))
 

@@ -17,7 +17,8 @@ MED: Final = "ferrolb.io/med"
 PREPEND: Final = "ferrolb.io/as-path-prepend"
 
 _LIMITS: Final = {MED: 2**32 - 1, PREPEND: 10}
-"""Ten repetitions are FRR's limit for `last-as`; many networks filter much longer paths."""
+"""The maximum of each annotation. Ten repetitions are FRR's limit for `last-as`; many networks
+filter much longer paths."""
 
 _MEANINGS: Final = {MED: "the metric", PREPEND: "how often to repeat the own AS number"}
 _PREFIXES: Final = ("ferrolb.", "metallb.")
@@ -25,7 +26,7 @@ _PREFIXES: Final = ("ferrolb.", "metallb.")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PathAnnotations:
-    """An invalid annotation counts as missing, so that it costs no route."""
+    """A BGPAdvertisement's MED and prepend count; an invalid annotation counts as missing."""
 
     med: int | None
     prepend: int

@@ -40,9 +40,9 @@ _LINK_LOCAL: Final = re.compile(r"\W*fe80:[^%]*(?:%(?P<interface>[\w.-]{1,15}))?
 
 
 def read_peer(raw: Json) -> tuple[BgpPeer, list[Issue]]:
-    """Parse one BGPPeer (v1beta2); the value holds what of it is valid.
+    """Parse one BGPPeer (v1beta2); return its valid parts and the issues.
 
-    Whether its Secret and BFD profile exist is not asked.
+    This does not check that its Secret and BFDProfile exist.
     """
     reader = Reader()
     spec = reader.mapping(reader.mapping(raw, "").get("spec"), "spec")
@@ -83,7 +83,7 @@ def read_peer(raw: Json) -> tuple[BgpPeer, list[Issue]]:
         is_mp_disabled=reader.switch(spec, "disableMP"),
     )
     prefix = f"parsing peer {name} "
-    return peer, [replace(one, message=prefix + one.message) for one in reader.issues]
+    return peer, [replace(issue, message=prefix + issue.message) for issue in reader.issues]
 
 
 def missing_profile(peer: BgpPeer, profiles: Collection[str]) -> list[Issue]:
@@ -117,7 +117,7 @@ def conflicting_peer(
 def contradicting_peer(
     peer: BgpPeer, others: Iterable[BgpPeer], nodes: Iterable[Mapping[str, str]]
 ) -> Issue | None:
-    """Return what FRR cannot do of what our own BGP can: it has one identity for each VRF."""
+    """Return an issue if peers of one node differ in a port, router ID or AS as FRR forbids."""
     known = list(nodes)
     for other in others:
         if not _share_node(peer, other, known):
@@ -145,8 +145,8 @@ def _shown(peer: BgpPeer) -> str:
     return peer.endpoint[0] + (f"-{peer.vrf}" if peer.vrf else "")
 
 
-def _share_node(one: BgpPeer, other: BgpPeer, nodes: list[Mapping[str, str]]) -> bool:
-    return not nodes or any(one.is_at(labels) and other.is_at(labels) for labels in nodes)
+def _share_node(peer: BgpPeer, other: BgpPeer, nodes: list[Mapping[str, str]]) -> bool:
+    return not nodes or any(peer.is_at(labels) and other.is_at(labels) for labels in nodes)
 
 
 def _asns(spec: JsonObject, reader: Reader) -> tuple[int, int | DynamicAsn, int | None]:
@@ -194,7 +194,7 @@ def _address(spec: JsonObject, key: str, complaint: str, reader: Reader) -> IPAd
 
 
 def _advice_for(key: str, text: str) -> str:
-    """Return what to write for an unreadable address; no link-local one would give a session."""
+    """Return advice for an invalid address field; for a link-local one, to use `interface`."""
     link_local = _LINK_LOCAL.match(text)
     if link_local is None or key == "routerID":
         return explain_address(text)
@@ -248,9 +248,9 @@ def _node_selectors(spec: JsonObject, name: str, reader: Reader) -> tuple[LabelS
         spec.get("nodeSelectors"), path="spec.nodeSelectors", field="nodeSelectors"
     )
     reader.issues += parsed.duplicates
-    for one in parsed.invalid:
+    for invalid in parsed.invalid:
         context = f"failed to convert peer {name} node selector"
-        reader.report(one.issue.path, f"{one.issue.message}\n{context}")
+        reader.report(invalid.issue.path, f"{invalid.issue.message}\n{context}")
     return parsed.selectors
 
 

@@ -21,7 +21,7 @@ _WORDS: Final = {PLACEMENT: ("hash", "spread"), NODES: ("all", "in-subnet")}
 
 
 def read_placement(raw: Json) -> tuple[bool | None, bool | None, list[Issue]]:
-    """Return whether it says `spread` and `in-subnet`, None if unreadable; and the remarks."""
+    """Return whether `spread` and `in-subnet` are set, each None if unreadable, and the issues."""
     annotations = own_annotations(raw)
     remarks = []
     values: dict[str, bool] = {}

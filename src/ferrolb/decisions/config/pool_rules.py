@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPNetwork, Json
 
 MAX_EXCLUDED_PREFIXES: Final = 65_536
-"""As many as the pool itself may have: an odd IPv6 range means up to 254 prefixes."""
+"""Most prefixes in `ferrolb.io/exclude`, as for a pool: one IPv6 range can need 254."""
 
 _CLASS: Final = re.compile(r"([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?", re.ASCII)
 
@@ -46,7 +46,7 @@ _CLASS: Final = re.compile(r"([a-z0-9][a-z0-9.-]*/)?[A-Za-z0-9]([\w.-]*[A-Za-z0-
 @dataclass(frozen=True, slots=True)
 class _Unreadable:
     cause: str
-    """With the remedy."""
+    """Why the annotation cannot be read, and the remedy."""
 
 
 def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules, list[Issue]]:

@@ -1,4 +1,4 @@
-"""Address pools of both kinds: read by themselves, then resolved with the namespaces."""
+"""Parses IPAddressPools and legacy AddressPools, and resolves their namespace selectors."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ class AllocationDraft:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PoolDraft:
-    """One pool object by itself: what it says, before namespaces and other pools matter."""
+    """A parsed pool, before its namespaces are resolved and conflicts are checked."""
 
     name: PoolName
     entries: tuple[AddressEntry, ...] = ()
@@ -65,7 +65,7 @@ class PoolDraft:
     allocation: AllocationDraft | None = None
     legacy: bool = False
     rules: PoolRules = field(default=NO_RULES, compare=False)
-    """Not compared: they play no part in conflicts between pools."""
+    """The rules from the pool's annotations. Not compared, since they cause no conflicts."""
     lines: tuple[int, ...] = field(default=(), compare=False)
     """For each entry its index in `spec.addresses`."""
     bad_lines: tuple[str, ...] = field(default=(), compare=False)
@@ -83,7 +83,7 @@ class PoolDraft:
 
 
 def read_ip_address_pool(raw: Json) -> tuple[PoolDraft, list[Issue]]:
-    """Parse one IPAddressPool; the draft holds what of it is valid."""
+    """Parse one IPAddressPool; return its valid parts and the issues."""
     reader = Reader()
     spec = _spec(raw, reader)
     auto_assign = reader.boolean(spec.get("autoAssign"), "spec.autoAssign", default=True)
@@ -105,7 +105,7 @@ def read_ip_address_pool(raw: Json) -> tuple[PoolDraft, list[Issue]]:
 def read_address_pool(
     raw: Json, communities: Mapping[str, Community]
 ) -> tuple[PoolDraft, list[Issue]]:
-    """Parse one legacy AddressPool; how it is announced is checked and not kept."""
+    """Parse one legacy AddressPool; its protocol and advertisements are only validated."""
     reader = Reader()
     spec = _spec(raw, reader)
     auto_assign = reader.boolean(spec.get("autoAssign"), "spec.autoAssign", default=True)
@@ -126,7 +126,7 @@ def read_address_pool(
 def resolve_pool(
     draft: PoolDraft, matching: Callable[[LabelSelector], frozenset[Namespace]]
 ) -> Pool:
-    """Return the pool; `matching` returns which namespaces a selector matches.
+    """Turn a draft into a pool; `matching` returns the namespaces that a selector matches.
 
     Addresses that are never given are left out here and not before: overlaps and aggregation
     lengths are checked against what was written, as in MetalLB.
@@ -150,7 +150,7 @@ def _resolve_allocation(
     namespaces: frozenset[Namespace] | None = None
     if draft.namespaces or draft.namespace_selectors:
         listed = frozenset(Namespace(name) for name in draft.namespaces)
-        namespaces = listed.union(*(matching(one) for one in draft.namespace_selectors))
+        namespaces = listed.union(*(matching(selector) for selector in draft.namespace_selectors))
     selectors = draft.service_selectors
     if namespaces is None and not selectors:
         selectors = (LabelSelector(),)
@@ -203,7 +203,9 @@ def _entries(
 
 def _bad_lines(spec: JsonObject, good: tuple[int, ...]) -> tuple[str, ...]:
     items, parsed = Reader().items(spec.get("addresses"), ""), set(good)
-    bad = [one for index, one in enumerate(items) if index not in parsed and isinstance(one, str)]
+    bad = [
+        line for index, line in enumerate(items) if index not in parsed and isinstance(line, str)
+    ]
     return tuple(bad[:MAX_ERRORS_PER_OBJECT])
 
 
@@ -237,10 +239,10 @@ def _allocation(raw: Json, name: PoolName, reader: Reader) -> AllocationDraft | 
     )
 
 
-def _report_invalid(what: str, parsed: ParsedSelectors, name: PoolName, reader: Reader) -> None:
-    for one in parsed.invalid:
-        context = f"invalid {what} label selector {one.selector} in ip pool {name}"
-        reader.report(one.issue.path, f"{one.issue.message}\n{context}")
+def _report_invalid(kind: str, parsed: ParsedSelectors, name: PoolName, reader: Reader) -> None:
+    for invalid in parsed.invalid:
+        context = f"invalid {kind} label selector {invalid.selector} in ip pool {name}"
+        reader.report(invalid.issue.path, f"{invalid.issue.message}\n{context}")
 
 
 def _check_protocol(

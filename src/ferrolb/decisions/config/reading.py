@@ -25,7 +25,7 @@ class Reader:
         self.issues.append(Issue(path, message, transient, cause))
 
     def mapping(self, value: Json, path: str) -> JsonObject:
-        """Return an object; of anything else note an issue and return an empty one."""
+        """Return the value if it is an object, else `{}`; a wrong type records an issue."""
         if isinstance(value, dict):
             return value
         if value is not None:
@@ -33,7 +33,7 @@ class Reader:
         return {}
 
     def items(self, value: Json, path: str) -> JsonArray:
-        """Return a list; of anything else note an issue and return an empty one."""
+        """Return the value if it is a list, else `[]`; a wrong type records an issue."""
         if isinstance(value, list):
             return value
         if value is not None:
@@ -41,7 +41,7 @@ class Reader:
         return []
 
     def text(self, value: Json, path: str) -> str:
-        """Return a string; of anything else note an issue and return an empty one."""
+        """Return the value if it is a string, else ""; a wrong type records an issue."""
         if isinstance(value, str):
             return value
         if value is not None:
@@ -49,7 +49,7 @@ class Reader:
         return ""
 
     def boolean(self, value: Json, path: str, *, default: bool) -> bool:
-        """Return a boolean; of anything else note an issue and return `default`."""
+        """Return the value if it is a boolean, else `default`; a wrong type records an issue."""
         if isinstance(value, bool):
             return value
         if value is not None:
@@ -57,7 +57,7 @@ class Reader:
         return default
 
     def integer(self, value: Json, path: str, *, default: int) -> int:
-        """Return a 64-bit integer; of anything else note an issue and return `default`."""
+        """Return the value if it is an int64, else `default`; a wrong type records an issue."""
         if value is None:
             return default
         if isinstance(value, bool) or not isinstance(value, int):
@@ -69,7 +69,7 @@ class Reader:
         return value
 
     def number(self, spec: JsonObject, key: str, bounds: tuple[int, int]) -> int | None:
-        """Return a number of `spec`, None where there is none; of one out of bounds note an issue.
+        """Return an integer of `spec`; None if absent, or out of bounds, which records an issue.
 
         Both bounds are allowed.
         """
@@ -123,7 +123,7 @@ def label_map(raw: Json) -> dict[str, str]:
 
 
 def unreadable_object(namespace: str, name: str) -> JsonObject:
-    """Return what stands for an object that exists and cannot be decoded: nothing in it is valid.
+    """Return an invalid placeholder for an object that exists but cannot be decoded.
 
     Without a spec it would be a valid L2Advertisement of every pool from every node.
     """

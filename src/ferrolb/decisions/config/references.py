@@ -29,7 +29,7 @@ class LabelIndex(Generic[_Name]):
         self._labels = labels
         self._by_key: dict[str, dict[str, list[_Name]]] = {}
         self.used_keys: set[str] = set()
-        """Of the labels on which the answers so far depend."""
+        """The label keys of all selectors that were passed to `select`."""
 
     def select(self, selectors: Sequence[LabelSelector]) -> frozenset[_Name]:
         """Return the objects that match any of the selectors; all of them without selectors."""
@@ -55,9 +55,13 @@ class LabelIndex(Generic[_Name]):
 
     def _candidates(self, selector: LabelSelector) -> Collection[_Name]:
         narrowed = (
-            [name for value in one.values for name in self._by_value(one.key).get(value, ())]
-            for one in selector.requirements
-            if one.operator is Operator.IN
+            [
+                name
+                for value in requirement.values
+                for name in self._by_value(requirement.key).get(value, ())
+            ]
+            for requirement in selector.requirements
+            if requirement.operator is Operator.IN
         )
         return min(narrowed, key=len, default=self.names)
 

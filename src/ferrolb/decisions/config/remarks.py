@@ -31,7 +31,7 @@ _FORMER_KEYS: Final = re.compile(
 )
 
 _DISTINCT_KEYS: Final = re.compile(r"""(?<![\w-])(address-pools|peer-address)["']?\s*:""")
-"""Charts named the ConfigMap after the release. Other programs have `peers` too, but not these."""
+"""Keys that identify MetalLB's old ConfigMap under any name; charts named it after the release."""
 
 
 def is_former_configuration(raw: Json) -> bool:
@@ -44,7 +44,7 @@ def is_former_configuration(raw: Json) -> bool:
 
 
 def config_map_remarks(raw: Json) -> list[Issue]:
-    """Return what is to be remarked on a ConfigMap if MetalLB once read it."""
+    """Return a remark if the ConfigMap holds a configuration for MetalLB before 0.13."""
     if not is_former_configuration(raw):
         return []
     message = (
@@ -55,7 +55,7 @@ def config_map_remarks(raw: Json) -> list[Issue]:
 
 
 def pool_remarks(draft: PoolDraft) -> list[Issue]:
-    """Return what is to be remarked on the addresses of a pool."""
+    """Return remarks on a pool's addresses that are unusable or probably not as intended."""
     found: list[Issue] = []
     gives_any = False
     for line, entry in zip(draft.lines, draft.entries, strict=True):
@@ -75,7 +75,7 @@ def _gives(prefix: IPNetwork, draft: PoolDraft) -> bool:
 
 
 def _meaning(entry: AddressEntry) -> list[str]:
-    """Report addresses that are not those that were written."""
+    """Return a remark if an entry has host bits set or is written as IPv4-mapped IPv6."""
     first = entry.prefixes[0]
     if ":" in entry.text and first.version == 4:
         last = entry.prefixes[-1][-1]
@@ -94,7 +94,7 @@ def _meaning(entry: AddressEntry) -> list[str]:
 def _never_given(entry: AddressEntry, given: AddressEntry) -> list[str]:
     if given is entry:
         return []
-    kinds = ", ".join(f"{one.kind} ({one.prefix})" for one in blocks_in(entry, NEVER_GIVEN))
+    kinds = ", ".join(f"{block.kind} ({block.prefix})" for block in blocks_in(entry, NEVER_GIVEN))
     others = "the other addresses of the line are" if given.prefixes else "the line has no others"
     text = f"{kinds} addresses cannot serve and are never given"
     return [f"{quote(entry.text)}: {text}; {others}"]
@@ -102,7 +102,7 @@ def _never_given(entry: AddressEntry, given: AddressEntry) -> list[str]:
 
 def _hardly_serving(given: AddressEntry) -> list[str]:
     return [
-        f"{quote(given.text)}: {one.kind} addresses ({one.prefix}) are given, but many clients "
-        f"will not reach them: {one.why}"
-        for one in blocks_in(given, HARDLY_SERVING)
+        f"{quote(given.text)}: {block.kind} addresses ({block.prefix}) are given, but many clients "
+        f"will not reach them: {block.why}"
+        for block in blocks_in(given, HARDLY_SERVING)
     ]

@@ -54,12 +54,12 @@ class BgpReach:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Review:
-    """The result of `review_configuration`."""
+    """The cluster-wide errors and remarks about advertisements, BGPPeers and BFDProfiles."""
 
     errors: tuple[ConfigError, ...] = ()
     remarks: tuple[ConfigRemark, ...] = ()
     reach: Mapping[PoolName, tuple[BgpReach, ...]] = field(default_factory=dict)
-    """For each pool that a BGPAdvertisement selects."""
+    """For each pool, whether each of its BGPAdvertisements can reach a router."""
     node_labels: frozenset[str] = field(default=frozenset(), compare=False)
     """The keys of the Nodes' labels on which all this depends."""
 
@@ -95,7 +95,7 @@ class _Reviewer:
         self._pools = LabelIndex(POOL_KIND, self._pool_labels)
         self._pool_names = _names([*objects.pools, *objects.legacy_pools])
         self._peer_names = _names(objects.peers)
-        # of the peers that may be in force
+        # the selected nodes of each peer that may be in force
         self._peer_nodes: dict[str, frozenset[NodeName]] = {}
         self._errors: list[ConfigError] = []
         self._remarks: list[ConfigRemark] = []
@@ -111,11 +111,15 @@ class _Reviewer:
         for raw in _oldest_first(self._profiles or ()):
             self._add(BFD_PROFILE_KIND, raw, errors=read_bfd_profile(raw)[1], remarks=[])
         self._review_peers()
-        every = list(self._review_bgp()) if self._objects.bgp_advertisements else []
+        reaches = list(self._review_bgp()) if self._objects.bgp_advertisements else []
         reach = {
-            name: some
+            name: selecting
             for name, labels in self._pool_labels.items()
-            if (some := tuple(r for r in every if selects_pool(r.advertisement, name, labels)))
+            if (
+                selecting := tuple(
+                    entry for entry in reaches if selects_pool(entry.advertisement, name, labels)
+                )
+            )
         }
         return Review(
             errors=tuple(self._errors),
@@ -131,12 +135,18 @@ class _Reviewer:
             self._remarks += remarks_of(ref, remarks)
         self._remarks += remarks_of(ref, stray_annotations(kind, own_annotations(raw)))
 
-    def _pool_remarks(self, one: AdvertisementDraft | BgpAdvertisement) -> list[Issue]:
-        missing = missing_names(one.pools, self._pool_names, kind=POOL_KIND, path=_POOLS_PATH)
-        return missing + self._pools.unmatched(one.pool_selectors, "ipAddressPoolSelectors")
+    def _pool_remarks(self, advertisement: AdvertisementDraft | BgpAdvertisement) -> list[Issue]:
+        missing = missing_names(
+            advertisement.pools, self._pool_names, kind=POOL_KIND, path=_POOLS_PATH
+        )
+        return missing + self._pools.unmatched(
+            advertisement.pool_selectors, "ipAddressPoolSelectors"
+        )
 
-    def _node_remarks(self, one: AdvertisementDraft | BgpAdvertisement | BgpPeer) -> list[Issue]:
-        return self._nodes.unmatched(one.node_selectors, "nodeSelectors")
+    def _node_remarks(
+        self, resource: AdvertisementDraft | BgpAdvertisement | BgpPeer
+    ) -> list[Issue]:
+        return self._nodes.unmatched(resource.node_selectors, "nodeSelectors")
 
     def _review_peers(self) -> None:
         profiles = self._profiles
@@ -165,36 +175,40 @@ class _Reviewer:
         pools = [(draft, raws[ref.name]) for ref, draft in config.accepted.pools.items()]
         valid: list[tuple[BgpAdvertisement, frozenset[NodeName]]] = []
         for raw in _oldest_first(objects.bgp_advertisements):
-            one, issues = read_bgp_advertisement(raw, config.communities)
-            nodes = self._nodes.select(one.node_selectors)
+            advertisement, issues = read_bgp_advertisement(raw, config.communities)
+            nodes = self._nodes.select(advertisement.node_selectors)
             if not issues:
-                issues = _conflicts(one, [o for o, at in valid if not nodes.isdisjoint(at)], pools)
+                issues = _conflicts(
+                    advertisement, [other for other, at in valid if not nodes.isdisjoint(at)], pools
+                )
             if issues:
                 self._add(BGP_ADVERTISEMENT_KIND, raw, errors=issues, remarks=[])
-                yield _reach_of_invalid(one, raw, issues)
+                yield _reach_of_invalid(advertisement, raw, issues)
                 continue
-            valid.append((one, nodes))
-            reach, remarks = self._reach(one, nodes)
-            remarks += [*self._pool_remarks(one), *read_path_annotations(raw).invalid]
+            valid.append((advertisement, nodes))
+            reach, remarks = self._reach(advertisement, nodes)
+            remarks += [*self._pool_remarks(advertisement), *read_path_annotations(raw).invalid]
             self._add(BGP_ADVERTISEMENT_KIND, raw, errors=[], remarks=remarks)
             yield reach
 
     def _reach(
-        self, one: BgpAdvertisement, nodes: frozenset[NodeName]
+        self, advertisement: BgpAdvertisement, nodes: frozenset[NodeName]
     ) -> tuple[BgpReach, list[Issue]]:
         """Return the reach of a valid advertisement that selects `nodes`, and remarks on it."""
-        if unmatched := self._node_remarks(one):
-            return BgpReach(one, obstacle=unmatched[0].message), unmatched
+        if unmatched := self._node_remarks(advertisement):
+            return BgpReach(advertisement, obstacle=unmatched[0].message), unmatched
         if not self._knows_all_peers:
-            return BgpReach(one, nodes), []
-        missing = missing_names(one.peers, self._peer_names, kind=PEER_KIND, path=_PEERS_PATH)
-        peers = sorted(self._peer_names & (one.peers or self._peer_names))
+            return BgpReach(advertisement, nodes), []
+        missing = missing_names(
+            advertisement.peers, self._peer_names, kind=PEER_KIND, path=_PEERS_PATH
+        )
+        peers = sorted(self._peer_names & (advertisement.peers or self._peer_names))
         usable = [self._peer_nodes[name] for name in peers if name in self._peer_nodes]
         nodes &= frozenset[NodeName]().union(*usable)
         if usable and (nodes or not self._nodes.names):
-            return BgpReach(one, nodes), missing
+            return BgpReach(advertisement, nodes), missing
         if missing and not peers:
-            return BgpReach(one, obstacle=missing[0].message), missing
+            return BgpReach(advertisement, obstacle=missing[0].message), missing
         if not peers:
             text = "there is no BGPPeer in its namespace; create one there for each router"
         elif not usable:
@@ -204,23 +218,31 @@ class _Reviewer:
                 f"none of its nodes is selected by BGPPeer {quote_some(peers)}; "
                 "correct the nodeSelectors of one of them"
             )
-        return BgpReach(one, obstacle=text), [*missing, Issue(_PEERS_PATH, text)]
+        return BgpReach(advertisement, obstacle=text), [*missing, Issue(_PEERS_PATH, text)]
 
 
 def _conflicts(
-    one: BgpAdvertisement, others: list[BgpAdvertisement], pools: list[tuple[PoolDraft, Json]]
+    advertisement: BgpAdvertisement,
+    others: list[BgpAdvertisement],
+    pools: list[tuple[PoolDraft, Json]],
 ) -> list[Issue]:
     """Return conflicts with pools, and with `others`, which are known to share a node with it."""
-    differing = [replace(o, node_selectors=()) for o in others if o.local_pref != one.local_pref]
-    issues = pool_issues(replace(one, node_selectors=()), differing, pools, [{}])
+    differing = [
+        replace(other, node_selectors=())
+        for other in others
+        if other.local_pref != advertisement.local_pref
+    ]
+    issues = pool_issues(replace(advertisement, node_selectors=()), differing, pools, [{}])
     return [replace(issue, transient=True) for issue in issues]
 
 
-def _reach_of_invalid(one: BgpAdvertisement, raw: Json, issues: list[Issue]) -> BgpReach:
+def _reach_of_invalid(advertisement: BgpAdvertisement, raw: Json, issues: list[Issue]) -> BgpReach:
     if _was_never_valid(raw, issues):
-        return BgpReach(one, obstacle=f"it is invalid: {issues[0].text}")
+        return BgpReach(advertisement, obstacle=f"it is invalid: {issues[0].text}")
     # speakers may use an earlier version, which may select anything (C-17)
-    return BgpReach(replace(one, pools=frozenset(), pool_selectors=(), service_selectors=()))
+    return BgpReach(
+        replace(advertisement, pools=frozenset(), pool_selectors=(), service_selectors=())
+    )
 
 
 def _was_never_valid(raw: Json, issues: list[Issue]) -> bool:

@@ -83,12 +83,12 @@ def parse_selectors(raw: Json, *, path: str, field: str) -> ParsedSelectors:
     raws = [_read(item, f"{path}[{index}]") for index, item in enumerate(items)]
     selectors: list[LabelSelector] = []
     invalid = [InvalidSelector(issue, "") for issue in reader.issues]
-    for one in raws:
-        issues = [*one.shape_issues, *_issues_of(one)]
+    for selector in raws:
+        issues = [*selector.shape_issues, *_issues_of(selector)]
         if issues:
-            invalid.extend(InvalidSelector(issue, one.dump(str)) for issue in issues)
+            invalid.extend(InvalidSelector(issue, selector.dump(str)) for issue in issues)
         else:
-            selectors.append(_selector(one))
+            selectors.append(_selector(selector))
     return ParsedSelectors(
         selectors=tuple(selectors),
         duplicates=tuple(_duplicates(raws, path, field)),
@@ -165,8 +165,10 @@ def _value_issues(value: str, path: str) -> list[Issue]:
 def _selector(raw: _RawSelector) -> LabelSelector:
     requirements = [Requirement(key, Operator.IN, (value,)) for key, value in raw.labels]
     requirements += [
-        Requirement(one.key, _OPERATORS[one.operator], tuple(dict.fromkeys(one.values)))
-        for one in raw.expressions
+        Requirement(
+            expression.key, _OPERATORS[expression.operator], tuple(dict.fromkeys(expression.values))
+        )
+        for expression in raw.expressions
     ]
     # one order for what means the same, so that a reordered manifest is no change
     return LabelSelector(tuple(sorted(requirements, key=str)))
@@ -187,13 +189,13 @@ def _duplicate_expressions(raw: _RawSelector) -> list[Issue]:
     issues: list[Issue] = []
     where = f"{raw.path}.matchExpressions"
     repeats = _repeats(raw.expressions)
-    for index, one in enumerate(raw.expressions):
-        twice = (one.values[at] for at in _repeats(one.values))
+    for index, expression in enumerate(raw.expressions):
+        twice = (expression.values[at] for at in _repeats(expression.values))
         for value in dict.fromkeys(twice):
             text = "duplicate definition of match expression value in label selector"
             issues.append(Issue(f"{where}[{index}].values", f"{text} {quote(value)}"))
         if index in repeats:
-            text = f"duplicate definition of match expressions {one.dump(quote)}"
+            text = f"duplicate definition of match expressions {expression.dump(quote)}"
             issues.append(Issue(f"{where}[{repeats[index]}]", text))
     return issues
 

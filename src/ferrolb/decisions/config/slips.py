@@ -26,7 +26,7 @@ _ALIKE: Final = {
     "\u2044": "/",
     "\u2215": "/",
 }
-"""What looks like a character of an address, and which Unicode does not fold into it."""
+"""Lookalikes of an address's punctuation that Unicode normalization does not replace."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,15 +38,15 @@ class Slip:
 
 
 def plain(text: str) -> str:
-    """Return the text as a keyboard would have it: nothing that looks alike, nothing invisible.
+    """Replace lookalike Unicode characters by ASCII, and remove invisible ones.
 
-    Of white space beside white space only the first is left: patterns are slow on long runs of it.
+    Runs of white space are collapsed, because patterns are slow on them.
     """
     return re.sub(r"(\s)\s+", r"\1", "".join(_plain_character(char) for char in text))
 
 
 def odd_characters(text: str) -> str:
-    """Return what the first character is that `plain` replaces, and whether there are others."""
+    """Describe the first lookalike or invisible character in a text; "" if there is none."""
     odd = [char for char in dict.fromkeys(text) if _plain_character(char) != char]
     if not odd:
         return ""
@@ -178,4 +178,4 @@ SLIPS: Final = (
     Slip("a range that ends before it starts", _in_order),
     Slip("no prefix length", _one_address),
 )
-"""In this order, since some can only be seen when those before them are corrected."""
+"""The known typing mistakes. Order matters: some show only once earlier ones are corrected."""

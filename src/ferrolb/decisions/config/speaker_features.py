@@ -1,4 +1,4 @@
-"""Which speakers cannot follow a feature: MetalLB's, and those of older releases."""
+"""Finds the speakers that lack a feature: MetalLB's, and those of older releases."""
 
 from __future__ import annotations
 

@@ -31,15 +31,15 @@ NEVER_GIVEN: Final = (
     SpecialBlock(ip_network("::ffff:0:0/96"), "IPv4-mapped"),
     SpecialBlock(ip_network("ff00::/8"), "multicast"),
 )
-"""RFC 1122 section 3.2.1.3, RFC 4291 section 2.4. Neither MetalLB nor the API server refuses one in
-the status of a Service, which then looks served and is not."""
+"""Blocks whose addresses are never assigned (RFC 1122 section 3.2.1.3, RFC 4291 section 2.4).
+MetalLB and the API server accept them in a status, although no client can reach them."""
 
 HARDLY_SERVING: Final = (
     SpecialBlock(ip_network("169.254.0.0/16"), "link-local", "no router forwards them"),
     SpecialBlock(ip_network("fe80::/10"), "link-local", "no router forwards them"),
     SpecialBlock(ip_network("240.0.0.0/4"), "reserved", "many hosts and routers refuse them"),
 )
-"""Given, since they work for some: clients on the same link, networks of Linux hosts alone."""
+"""Blocks that are assigned with a warning, since only some clients can reach them."""
 
 
 def blocks_in(entry: AddressEntry, blocks: tuple[SpecialBlock, ...]) -> tuple[SpecialBlock, ...]:
@@ -67,12 +67,12 @@ def without_never_given(entry: AddressEntry) -> AddressEntry:
 
 
 def never_given_in(entry: AddressEntry) -> Iterator[tuple[IPNetwork, str]]:
-    """Yield what `without_never_given` leaves out, each with what such addresses are called."""
+    """Yield each unassignable prefix within an entry, with its kind, such as "loopback"."""
     for block in blocks_in(entry, NEVER_GIVEN):
         for prefix in entry.prefixes:
             if prefix.overlaps(block.prefix):
                 # of two prefixes that overlap the longer one is what they have in common
-                yield max(prefix, block.prefix, key=lambda one: one.prefixlen), block.kind
+                yield max(prefix, block.prefix, key=lambda prefix: prefix.prefixlen), block.kind
 
 
 def _without(prefix: IPNetwork, block: IPNetwork) -> list[IPNetwork]:

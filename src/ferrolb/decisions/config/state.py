@@ -1,4 +1,4 @@
-"""What ConfigurationState objects say: conditions, result, summary (values; nothing is written).
+"""Builds and reads the status of a ConfigurationState: conditions, result and summary.
 
 MetalLB's conditions keep MetalLB's words, which tools compare. What we add stands in conditions
 of our own: the list is keyed by their types, so they disturb no other reader.
@@ -106,7 +106,7 @@ def pool_condition(errors: Sequence[ConfigError], *, names_objects: bool = False
 
 
 def speaker_condition(errors: Sequence[ConfigError], *, names_objects: bool = False) -> Condition:
-    """Return what a speaker reports, worded as by `pool_condition`."""
+    """Return a speaker's `configReconcilerValid` condition, with the first error if any."""
     del names_objects
     return _configuration_condition(SPEAKER_CONDITION, errors)
 
@@ -124,13 +124,13 @@ def _configuration_condition(condition_type: str, errors: Sequence[ConfigError])
 
 
 def _place(error: ConfigError) -> int:
-    """Return when MetalLB checks this kind of object; it reports only the first error."""
+    """Return the rank of the error's kind in the order in which MetalLB checks objects."""
     kind = error.object.kind
     return _CHECKED.index(kind) if kind in _CHECKED else len(_CHECKED)
 
 
 def field_condition(errors: Sequence[ConfigError]) -> Condition:
-    """Return our own condition beside it: `<kind> <namespace>/<name> <path>: <message>` a line."""
+    """Return the `fieldsValid` condition, with a line per error: object, field and message."""
     if not errors:
         return Condition(type=FIELD_CONDITION, is_true=True, reason=ConditionReason.RECONCILED)
     lines = [_located(error) for error in errors]
@@ -143,7 +143,7 @@ def field_condition(errors: Sequence[ConfigError]) -> Condition:
 
 
 def remark_condition(remarks: Sequence[ConfigRemark]) -> Condition:
-    """Return our own condition about remarks, worded as that about fields.
+    """Return the `noRemarks` condition, with a line per remark: object, field and message.
 
     It does not make the result Invalid: all of the configuration is in use.
     """
@@ -184,7 +184,7 @@ def listing_condition(condition_type: str, reason: str, lines: Sequence[str]) ->
 
 
 def handler_condition(condition_type: str) -> Condition:
-    """Return what is reported when a valid configuration could not be put to work."""
+    """Return the condition for a valid configuration that could not be applied."""
     return Condition(
         type=condition_type,
         is_true=False,
@@ -194,7 +194,7 @@ def handler_condition(condition_type: str) -> Condition:
 
 
 def unknown_condition(condition_type: str, message: str) -> Condition:
-    """Return what is reported when the configuration could not be read at all."""
+    """Return the condition for a configuration that could not be read at all."""
     return Condition(
         type=condition_type,
         is_true=False,
@@ -204,12 +204,12 @@ def unknown_condition(condition_type: str, message: str) -> Condition:
 
 
 def configuration_status(conditions: Iterable[Condition]) -> ConfigurationStatus:
-    """Return the status that these conditions, one a type, amount to."""
+    """Derive `result` and `errorSummary` from the conditions, which have distinct types."""
     listed = tuple(conditions)
     failed = [
-        one.message
-        for one in listed
-        if not one.is_true and one.reason == ConditionReason.CONFIGURATION_ERROR
+        condition.message
+        for condition in listed
+        if not condition.is_true and condition.reason == ConditionReason.CONFIGURATION_ERROR
     ]
     result = ConfigurationResult.INVALID if failed else ConfigurationResult.VALID
     return ConfigurationStatus(
@@ -247,13 +247,13 @@ def reports_error(state: Json, ref: ObjectRef) -> bool:
     )
 
 
-def _located(one: ConfigError | ConfigRemark) -> str:
-    text = one.text if isinstance(one, ConfigError) else one.message
-    return f"{one.object} {one.path}".rstrip() + f": {text}"
+def _located(finding: ConfigError | ConfigRemark) -> str:
+    text = finding.text if isinstance(finding, ConfigError) else finding.message
+    return f"{finding.object} {finding.path}".rstrip() + f": {text}"
 
 
 def _fitting(first: str, others: list[str]) -> str:
-    """Join lines by newlines; of what does not fit say only how much it is."""
+    """Join as many lines as fit into a condition, then say how many were left out."""
     lines = [first[:MAX_CONDITION_CHARS]]
     # room for the last line that says how many were left out
     room = MAX_CONDITION_CHARS - len(lines[0]) - 40

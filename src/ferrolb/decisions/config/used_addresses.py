@@ -27,15 +27,17 @@ MAX_REPORTED: Final = 256
 
 
 def used_addresses_condition(hosts: Mapping[IPAddress, MacAddress]) -> Condition:
-    """Return the report; `hosts` is in the order of discovery."""
+    """Return the condition that lists addresses of other hosts; `hosts` has the oldest first."""
     newest = islice(reversed(list(hosts)), MAX_REPORTED)
     lines = [f"{ip} is used by the host {hosts[ip].hex(':')}" for ip in newest]
     return listing_condition(_TYPE, "AddressesInUse", lines)
 
 
 def read_used_addresses(state: Json) -> dict[IPAddress, MacAddress]:
-    """Return the report in a ConfigurationState, without lines that cannot be parsed."""
-    message = next((one.message for one in read_conditions(state) if one.type == _TYPE), "")
+    """Return the addresses that a ConfigurationState reports as used, with each host's MAC."""
+    message = next(
+        (condition.message for condition in read_conditions(state) if condition.type == _TYPE), ""
+    )
     hosts: dict[IPAddress, MacAddress] = {}
     for found in map(_LINE.fullmatch, message.splitlines()[:MAX_REPORTED]):
         if found and not isinstance(ip := parse_address(found[1]), BadAddress):

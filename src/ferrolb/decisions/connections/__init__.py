@@ -1,8 +1,8 @@
 """Keeping TCP connections open while addresses move: which node passes which packets to which.
 
-A *carrier* of an address is a node that announces it, or that did and still has connections to
-it. `carried` tracks this for the own node, `offers` puts it into the gossip, and `peers` remembers
-it of the others. `passing` derives the next hops. The kernel's rules are in `platform.net`.
+A *serving node* of an address announces it, or did and still has connections to it. `carried`
+tracks this for the own node, `offers` puts it into the gossip, and `peers` remembers it for the
+others. `passing` derives the next hops. The kernel's rules are in `platform.net`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The addresses that the own node carries: those that it announces, and its former ones."""
+"""Tracks the addresses that this node announces, or announced and still has connections to."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class _Former:
 
 
 class Carried:
-    """An address stays after its withdrawal until it has no connections, or until the limit."""
+    """This node's announced addresses, and withdrawn ones until they drain or time out."""
 
     def __init__(self, *, limit_s: float) -> None:
         self._limit_s = limit_s
@@ -36,44 +36,44 @@ class Carried:
 
     @property
     def addresses(self) -> frozenset[IPAddress]:
-        """All that other nodes should pass on to this one."""
+        """The addresses whose packets other nodes should forward to this one."""
         return self._announced.union(self._former)
 
     @property
     def former(self) -> frozenset[IPAddress]:
-        """Those whose connections must be counted."""
+        """The withdrawn addresses that may still have connections here."""
         return frozenset(self._former)
 
     @property
     def connections(self) -> int:
         """The open connections to former addresses, at the last count."""
-        return sum(one.connections for one in self._former.values())
+        return sum(former.connections for former in self._former.values())
 
     def resume(self, counts: Mapping[IPAddress, int], *, now: float) -> None:
-        """Take the connections that a starting speaker finds. Their time limit begins anew."""
+        """Record the connections that a starting speaker finds; their time limit restarts."""
         self._former |= {ip: _Former(now, count) for ip, count in counts.items() if count}
         self._resumed_at = now
 
     def on_announced(self, addresses: Iterable[IPAddress], *, now: float) -> None:
-        """Take what the node announces now, and apply the time limit."""
+        """Record the addresses announced now, and drop withdrawn ones past the time limit."""
         before, self._announced = self._announced, frozenset(addresses)
         self._former |= {ip: _Former(now) for ip in before - self._announced}
         self._former = {
-            ip: one
-            for ip, one in self._former.items()
-            if ip not in self._announced and now - one.since < self._limit_s
+            ip: former
+            for ip, former in self._former.items()
+            if ip not in self._announced and now - former.since < self._limit_s
         }
         self._is_settled = self._resumed_at is not None and now - self._resumed_at >= LINGER_S
 
     def on_counts(self, counts: Mapping[IPAddress, int], *, began: float) -> None:
-        """Take the connections of former addresses, from a count that began at that time."""
-        for ip, one in list(self._former.items()):
-            one.connections = counts.get(ip, 0)
-            if not one.connections and began - one.since >= LINGER_S:
+        """Record connection counts taken at `began`, and drop the addresses that have drained."""
+        for ip, former in list(self._former.items()):
+            former.connections = counts.get(ip, 0)
+            if not former.connections and began - former.since >= LINGER_S:
                 del self._former[ip]
 
     def condition(self) -> Condition:
-        """Return whether the node can stop without breaking a connection that is being kept."""
+        """Return the `drained` condition: true if stopping the node breaks no kept connection."""
         if self._announced:
             reason, message = "Announcing", "this node announces addresses"
         elif not self._is_settled:

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
 STARTING: Final = "starting"
 
 _FIRST_PORTS: Final = 3
-"""Speakers up to 0.5 read so many, and only from a word that fits into the gossip's 512 bytes."""
+"""Ports in an offer's first word. Speakers up to 0.5 read only these, and only if the word fits
+into the gossip's 512 bytes."""
 
 _SIGN: Final = b">"
 _FURTHER: Final = "<"
@@ -38,15 +39,15 @@ class Port:
 
     mac: MacAddress
     ips: tuple[IPAddress, ...]
-    """At most one of each family."""
+    """The interface's addresses, at most one of each family."""
     index: int = 0
     subnets: frozenset[IPNetwork] = frozenset()
-    """This and the index are known only of the own node."""
+    """The interface's subnets. Like `index`, they are known only for this node."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Offer:
-    """The addresses that a node carries, and where it takes their packets."""
+    """The addresses that a node may have connections to, and its interfaces for their packets."""
 
     buckets: int
     """A bit for each value of an address's last byte. A list would not fit into the mark, and a
@@ -60,7 +61,7 @@ def bucket_of(ip: IPAddress) -> int:
 
 
 def buckets_of(ips: Iterable[IPAddress]) -> int:
-    """Return `Offer.buckets` for these addresses."""
+    """Return the bitmap of these addresses' last bytes, for `Offer.buckets`."""
     return sum(1 << bucket for bucket in set(map(bucket_of, ips)))
 
 
@@ -70,7 +71,7 @@ def own_ports(ports: Iterable[Port], *, main: IPAddress | None) -> tuple[Port, .
     def is_other(port: Port) -> bool:
         return main is None or not any(main in subnet for subnet in port.subnets)
 
-    return tuple(sorted((one for one in ports if one.subnets), key=is_other))
+    return tuple(sorted((port for port in ports if port.subnets), key=is_other))
 
 
 def offer_word(offer: Offer) -> str:
@@ -81,7 +82,7 @@ def offer_word(offer: Offer) -> str:
 
 
 def with_offer(mark: bytes, word: str) -> bytes:
-    """Return the mark with this word, if there is one."""
+    """Append an encoded offer to a speaker's gossip metadata; an empty one adds nothing."""
     return with_words(mark, _SIGN, [word] if word else [])
 
 

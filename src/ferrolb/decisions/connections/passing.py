@@ -1,12 +1,13 @@
 """Where a node sends a packet of a connection that it does not know.
 
-The packet visits the carriers of its address in the order of their names, until one knows it. A
-node that gets it from a client sends it to the first carrier. A node that gets it from a node sends
-it to the next carrier after itself, or resets the connection if there is none. So a packet is never
-copied, and it cannot circle even while the nodes disagree about the carriers.
+The packet visits the serving nodes of its address in the order of their names, until one knows it.
+A node that gets it from a client sends it to the first of them. A node that gets it from a node
+sends it to the next after itself, or resets the connection if there is none. So a packet is never
+copied, and it cannot circle even while the nodes disagree about who serves the address.
 
-It stays on the clients' segment if the carrier is there too: a reverse path filter drops a client's
-packet on any other. That is the subnet of the address, or else the segment where it has arrived.
+It stays on the clients' segment if the serving node is there too: a reverse path filter drops a
+client's packet on any other. That is the subnet of the address, or else the segment where it has
+arrived.
 """
 
 from __future__ import annotations
@@ -36,19 +37,19 @@ class Hop(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Passing:
-    """What one node's rules need to know."""
+    """The next hops to which a node's kernel forwards packets of unknown connections."""
 
     addresses: frozenset[IPAddress] = frozenset()
-    """Packets to other addresses are not touched."""
+    """The destination addresses that the rules apply to."""
     senders: frozenset[MacAddress] = frozenset()
-    """A packet from one of these has been passed on."""
+    """The other nodes' MAC addresses; a packet from one of them was already forwarded."""
     first: Mapping[IPAddress, Hop] = field(default_factory=dict)
-    """For packets from clients. Without a hop, the service proxy gets them."""
+    """The next hop for packets from clients. Without one, the service proxy gets them."""
     onward: Mapping[IPAddress, Hop] = field(default_factory=dict)
-    """For packets from `senders`. Without a hop, the client gets a reset."""
+    """The next hop for packets from other nodes. Without one, the client gets a reset."""
     first_beside: Mapping[int, Mapping[IPAddress, Hop]] = field(default_factory=dict)
     onward_beside: Mapping[int, Mapping[IPAddress, Hop]] = field(default_factory=dict)
-    """By the interface on which a packet has arrived: other hops to the same carriers."""
+    """Alternative hops to the same nodes, by the interface on which a packet has arrived."""
 
 
 def passing_for(
@@ -58,12 +59,12 @@ def passing_for(
     ports: Sequence[Port],
     offers: Mapping[NodeName, Offer],
 ) -> Passing:
-    """Return the passing of `node` for the Services' addresses; `offers` are the other nodes'."""
+    """Return the next hops of `node` for the Services' addresses, from the others' `offers`."""
     own = tuple(ports)
     neighbours = [(name, offers[name], _hops(own, offers[name].ports)) for name in sorted(offers)]
 
     @cache
-    def carriers(version: int, bucket: int) -> tuple[Sequence[Hop], Sequence[Hop]]:
+    def serving_hops(version: int, bucket: int) -> tuple[Sequence[Hop], Sequence[Hop]]:
         found = [
             (name, hops[version])
             for name, offer, hops in neighbours
@@ -72,7 +73,7 @@ def passing_for(
         later = (hops for name, hops in found if name > node)
         return found[0][1] if found else (), next(later, ())
 
-    ways = {ip: carriers(ip.version, bucket_of(ip)) for ip in addresses}
+    ways = {ip: serving_hops(ip.version, bucket_of(ip)) for ip in addresses}
     first, first_beside = _choose({ip: hops for ip, (hops, _) in ways.items() if hops}, own)
     onward, onward_beside = _choose({ip: hops for ip, (_, hops) in ways.items() if hops}, own)
     return Passing(
@@ -126,7 +127,7 @@ def filtered(
 
 @lru_cache(maxsize=1024)
 def _hops(ports: tuple[Port, ...], others: tuple[Port, ...]) -> Mapping[int, Sequence[Hop]]:
-    """Return the ways to a node by IP version. A router would send the packet back to its owner."""
+    """Return the on-link hops to a node by IP version; a router would send the packet back."""
     hops: dict[int, dict[int, Hop]] = {}
     for own in ports:
         for other in others:
@@ -135,4 +136,4 @@ def _hops(ports: tuple[Port, ...], others: tuple[Port, ...]) -> Mapping[int, Seq
                 for ip in other.ips:
                     if ip in near or (ip.version == 6 and ip.is_link_local):
                         hops.setdefault(ip.version, {}).setdefault(own.index, Hop(ip, own.index))
-    return {version: tuple(some.values()) for version, some in hops.items()}
+    return {version: tuple(by_interface.values()) for version, by_interface in hops.items()}

@@ -28,7 +28,7 @@ class _Absence:
 
 
 class Peers:
-    """Follows the members' marks, and the probes of nodes whose speakers are absent."""
+    """Tracks the other nodes' offers to keep connections, also while their speakers are absent."""
 
     def __init__(self, *, limit_s: float) -> None:
         """Nothing is passed to an absent speaker's node for longer than `limit_s`."""
@@ -40,11 +40,11 @@ class Peers:
 
     @property
     def absent(self) -> list[NodeName]:
-        """The nodes to probe."""
+        """The nodes that have an offer but no running speaker; the caller probes them."""
         return list(self._absences)
 
     def on_members(self, marks: Mapping[NodeName, bytes], *, now: float) -> None:
-        """Take the marks of the other speakers that work now."""
+        """Update the offers from the gossip metadata of the other running speakers."""
         current = {name: read_offer(mark) for name, mark in marks.items() if not is_starting(mark)}
         self.lacking = frozenset(name for name, offer in current.items() if offer is None)
         for name, offer in current.items():
@@ -56,7 +56,7 @@ class Peers:
                 self._forget(name)
 
     def on_probe(self, name: NodeName, *, is_answered: bool, now: float) -> None:
-        """Take the result of a probe. A node that returns from the dead has lost its rules."""
+        """Record a probe's result; drop the offer of a node that is silent for `SILENCE_S`."""
         if (absence := self._absences.get(name)) is not None:
             if is_answered:
                 absence.answered_at = now

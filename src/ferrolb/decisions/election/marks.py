@@ -1,4 +1,4 @@
-"""What speakers publish about themselves, so that all elect by the rules that all of them know.
+"""A speaker's *mark*: its gossip metadata, which says which election rules it supports.
 
 MetalLB up to 0.16.1 knows no `preferredNodeSelectors`, and announces a shared address also through
 an advertisement that selects Services. Where one of its speakers elects so and the others do not,
@@ -20,7 +20,7 @@ A later version with further rules counts up, and knows these too. MetalLB's spe
 whatever their version; neither does FerroLB before this mark."""
 
 MARK_WATCHING: Final = b"ferrolb/2"
-"""The same of speakers up to 0.5 that ping each other many times a second."""
+"""The start of the metadata of speakers up to 0.5 that ping each other many times a second."""
 
 DRAINS: Final = b" +drain"
 """Follows the mark of a speaker that passes over nodes with terminating endpoints, and that lists
@@ -44,7 +44,7 @@ _MARK: Final = re.compile(rb"ferrolb/([1-9][0-9]{0,8})(?: [^ ]+)*")
 
 
 def knows_preferences(mark: bytes) -> bool:
-    """Return whether a speaker that says this of itself elects by preferences.
+    """Return whether the speaker with this metadata supports `preferredNodeSelectors`.
 
     The caller remembers no earlier answers: speakers that see the same members then elect
     alike, whenever each of them was started.
@@ -53,7 +53,7 @@ def knows_preferences(mark: bytes) -> bool:
 
 
 def is_watching(mark: bytes) -> bool:
-    """Return whether a speaker that says this of itself watches others."""
+    """Return whether this metadata is that of a speaker up to 0.5 with fast failure detection."""
     found = _MARK.fullmatch(mark)
     return found is not None and int(found[1]) > 1
 
@@ -67,7 +67,7 @@ def without_interfaces(mark: bytes, names: Iterable[str]) -> bytes:
 
 
 def with_lost(mark: bytes, names: Iterable[str]) -> bytes:
-    """As `without_interfaces`, however long the mark becomes."""
+    """Append the unusable interfaces to a speaker's metadata, without limiting its length."""
     return with_words(mark, b"-", names)
 
 
@@ -87,14 +87,16 @@ def working_sessions(mark: bytes) -> frozenset[str]:
 
 
 def knows_draining(mark: bytes) -> bool:
-    """Return whether the mark contains `DRAINS`."""
+    """Return whether the speaker with this metadata avoids nodes with terminating endpoints."""
     return DRAINS + b" " in mark + b" " and knows_preferences(mark)
 
 
 @lru_cache(maxsize=8192)  # more than a speaker knows members
 def protocol_of(mark: bytes) -> int:
     """Return the `PROTOCOL` of the speaker with this mark."""
-    return max((int(n) for n in words(mark, b"#") if n.isdecimal() and len(n) < 10), default=0)
+    return max(
+        (int(word) for word in words(mark, b"#") if word.isdecimal() and len(word) < 10), default=0
+    )
 
 
 def keeps_lifelines(mark: bytes) -> bool:
@@ -115,7 +117,7 @@ def is_shortened(mark: bytes) -> bool:
 
 
 def completed(short: bytes, whole: bytes) -> bytes:
-    """Return a mark from its two copies, of which either may be the newer one.
+    """Merge the gossip's truncated metadata with the full copy; either may be the newer one.
 
     The `+` words tell whether a speaker has started, so they are those of the gossip's copy.
     """
@@ -126,7 +128,7 @@ def completed(short: bytes, whole: bytes) -> bytes:
 
 
 def with_words(mark: bytes, sign: bytes, added: Iterable[str]) -> bytes:
-    """Return the mark with these words, each after the sign."""
+    """Append words to a speaker's metadata, sorted and each prefixed with `sign`."""
     return b" ".join([mark, *(sign + word.encode(errors="replace") for word in sorted(added))])
 
 
@@ -135,4 +137,4 @@ def words(mark: bytes, sign: bytes) -> frozenset[str]:
     found = mark.split(b" " + sign)[1:]
     if not found or not knows_preferences(mark):
         return frozenset()
-    return frozenset(one.partition(b" ")[0].decode(errors="replace") for one in found)
+    return frozenset(word.partition(b" ")[0].decode(errors="replace") for word in found)

@@ -39,12 +39,12 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 _CACHED: Final = 8192
-"""Marks whose reports are kept: more than a speaker knows members."""
+"""Size of the cache of parsed reports; it exceeds the limit on gossip members."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
-    """The words of one speaker."""
+    """What one speaker's gossip metadata says about its node's ability to serve."""
 
     is_starting: bool = False
     has_proxy: bool = False
@@ -75,12 +75,14 @@ def with_report(mark: bytes, report: Report, *, sessions: Iterable[str] = ()) ->
     mark = with_sessions(with_words(mark, b"!", map(failure_text, report.failed)), sessions)
     mark = with_words(mark, b"@", report.segments)
     mark = with_words(mark, b"~", report.without_proxy)
-    return with_words(mark, b"?", (f"{n}:{failure_text(one)}" for n, one in report.remembered))
+    return with_words(
+        mark, b"?", (f"{node}:{failure_text(failure)}" for node, failure in report.remembered)
+    )
 
 
 @lru_cache(maxsize=_CACHED)
 def read_report(mark: bytes) -> Report | None:
-    """Return the report in a mark, without malformed words; None if the speaker knows none."""
+    """Parse a speaker's metadata, skipping malformed words; None if it has no report."""
     flags = words(mark, b"+")
     if "report" not in flags:
         return None
@@ -90,7 +92,9 @@ def read_report(mark: bytes) -> Report | None:
         has_proxy="proxy" in flags,
         failed=tuple(filter(None, map(read_failure, sorted(words(mark, b"!"))))),
         segments=words(mark, b"@"),
-        remembered=frozenset((n, one) for n, _, text in others if (one := read_failure(text))),
+        remembered=frozenset(
+            (node, failure) for node, _, text in others if (failure := read_failure(text))
+        ),
         protocol=protocol_of(mark),
         has_kubelet="kubelet" in flags,
         has_pod_routes="pods" in flags,
@@ -101,11 +105,13 @@ def read_report(mark: bytes) -> Report | None:
 
 def reports_of(marks: Mapping[NodeName, bytes]) -> dict[NodeName, Report]:
     """Return the reports of those members that have one."""
-    return {name: one for name, mark in marks.items() if (one := read_report(mark)) is not None}
+    return {
+        name: report for name, mark in marks.items() if (report := read_report(mark)) is not None
+    }
 
 
 def fitness_of(marks: Mapping[NodeName, bytes]) -> Fitness:
-    """Return the part of the members' reports that all of them elect by.
+    """Return the nodes' health from their metadata, as far as all speakers take it into account.
 
     Earlier releases of FerroLB pass over nodes by rules of their own, so nothing counts beside
     them. MetalLB's speakers pass over none: they do not take a failed node's addresses, but they
@@ -119,11 +125,11 @@ def fitness_of(marks: Mapping[NodeName, bytes]) -> Fitness:
     knows_failback = all(b" +failback" in mark for mark in marks.values()) or all(
         name in reports and reports[name].protocol for name in marks
     )
-    starting = (name for name, one in reports.items() if one.is_starting)
+    starting = (name for name, report in reports.items() if report.is_starting)
     return Fitness.of(
         starting=starting if len(reports) == len(marks) else (),
-        failed={name: one.failed for name, one in reports.items()},
-        segments={name: one.segments for name, one in reports.items()},
+        failed={name: report.failed for name, report in reports.items()},
+        segments={name: report.segments for name, report in reports.items()},
         knows_failback=knows_failback and bool(marks),
         without_placement=older,
     )

@@ -15,10 +15,11 @@ if TYPE_CHECKING:
 
 
 def share_out(orders: Sequence[Sequence[NodeName]], loads: Counter[NodeName]) -> list[NodeName]:
-    """Return a node for each order, and add it to `loads`. All orders have the same nodes.
+    """Pick a node from each address's ranking so that `loads`, which is updated, becomes even.
 
-    The level that the loads will reach is fixed first; each address then takes its first node with
-    room. So a speaker that already knows where some of them went finds the same for the rest.
+    All rankings have the same nodes. The level that the loads will reach is fixed first; each
+    address then takes its first node with room. So a speaker that already knows where some of them
+    went finds the same for the rest.
     """
     if not orders:
         return []
@@ -28,7 +29,7 @@ def share_out(orders: Sequence[Sequence[NodeName]], loads: Counter[NodeName]) ->
     chosen = []
     for order in orders:
         limit = level + 1 if spare else level
-        node = next(one for one in order if loads[one] < limit)
+        node = next(node for node in order if loads[node] < limit)
         spare -= loads[node] == level
         loads[node] += 1
         chosen.append(node)
@@ -43,7 +44,7 @@ def keep_apart(
     able: frozenset[NodeName],
     scores: frozenset[tuple[NodeName, int]],
 ) -> tuple[NodeName, ...]:
-    """Return one of the `able` nodes for each address, without knowing where they are now.
+    """Spread a Service's addresses over the `able` nodes, regardless of their current owners.
 
     Each address has a home among the `listed` nodes, whether those work or not. So one that is at
     home stays there whichever other nodes fail.

@@ -12,16 +12,16 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Allocation:
-    """What one Service holds."""
+    """The addresses that one Service holds, with their pool and the terms for sharing them."""
 
     ips: tuple[IPAddress, ...]
-    """IPv4 first; within a family the oldest first."""
+    """The addresses: IPv4 first, and within a family the oldest first."""
     pool: PoolName | None
-    """None: no pool in force holds them; they are kept while the configuration is half-bad."""
+    """The addresses' pool; None if they are in no valid pool and kept anyway."""
     terms: Terms
     load_balancer_class: str = ""
     is_doubtful: bool = False
-    """The right to them is lost, and they are kept for a while (`hold_in_doubt`)."""
+    """The addresses are no longer legal, and are held provisionally until a delay ends."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -72,7 +72,7 @@ class Allocator:
         return touched
 
     def changes(self) -> tuple[AddressChange, ...]:
-        """Return which addresses others may have that they could not have when last asked."""
+        """Return the addresses that have become available to more Services since the last call."""
         return self._occupancy.take_changes()
 
     def set_pools(self, pools: PoolSet, *, releases: bool = True) -> frozenset[ServiceKey]:
@@ -104,7 +104,7 @@ class Allocator:
     def is_uncovered(self, ips: Sequence[IPAddress]) -> bool:
         """Return whether one of the addresses is in no prefix of any pool in force.
 
-        An address that `avoidBuggyIPs` leaves out is in a prefix: its pool has spoken.
+        An address that `avoidBuggyIPs` leaves out still counts as covered.
         """
         return any(self._table.covering(ip) is None for ip in ips)
 
@@ -119,10 +119,10 @@ class Allocator:
         held: dict[PoolName, dict[ServiceKey, Allocation]] = {
             name: {} for name, state in states.items() if state.pool.rules.written
         }
-        for key, one in self._allocations.items() if held else ():
-            if one.pool in held:
-                held[one.pool][key] = one
-        return tuple(one for name in held for one in breaches_of(states[name], held[name]))
+        for key, allocation in self._allocations.items() if held else ():
+            if allocation.pool in held:
+                held[allocation.pool][key] = allocation
+        return tuple(breach for name in held for breach in breaches_of(states[name], held[name]))
 
     def is_user(self, key: ServiceKey, ip: IPAddress) -> bool:
         """Return whether the Service holds the address."""
@@ -133,7 +133,7 @@ class Allocator:
         return self._occupancy.holders(ip)
 
     def check(self, claim: Claim, ips: Sequence[IPAddress]) -> PoolName | Refused:
-        """Return the pool of which the claim may hold exactly these addresses, changing nothing."""
+        """Return the addresses' pool if the Service may hold them, or else the refusal."""
         state = self._table.pool_of(ips)
         if state is None:
             return not_in_config(ips, self._not_holding(), cause=self._table.why_unusable(ips))
@@ -153,7 +153,7 @@ class Allocator:
         return self.conflict(claim, ips) or state.name
 
     def assign(self, claim: Claim, ips: Sequence[IPAddress]) -> Assigned | Refused:
-        """Give exactly these addresses; what the Service held before is released."""
+        """Assign exactly these addresses, releasing those that the Service held before."""
         pool = self.check(claim, ips)
         if isinstance(pool, Refused):
             return pool
@@ -164,14 +164,14 @@ class Allocator:
         )
 
     def conflict(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
-        """Return what other Services have against the claim holding these addresses."""
+        """Return a refusal if another Service has one of the addresses and cannot share it."""
         refusals = (self._occupancy.conflict(claim, ip) for ip in ips)
         return next((refused for refused in refusals if refused is not None), None)
 
     def foreign_conflict(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
-        """Return what else uses the addresses in a way that forbids assigning them to the claim.
+        """Return a refusal if a use that we did not assign, such as a cluster IP, is in the way.
 
-        Only giving asks for this: what a Service holds already is not taken from it.
+        Only new assignments are checked: a Service does not lose an address for this reason.
         """
         ports = frozenset(claim.terms.ports)
         for ip in ips:
@@ -188,12 +188,12 @@ class Allocator:
         return None
 
     def rule_conflict(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
-        """Return which rule of their pool forbids giving the addresses; only giving asks."""
+        """Return a refusal if a rule of their pool forbids newly assigning the addresses."""
         state = self._table.pool_of(ips)
         return None if state is None else rule_against(state, claim, ips)
 
     def set_freed_at(self, ip: IPAddress, at: float | None) -> None:
-        """Give the address last, and after those freed earlier; None undoes that."""
+        """Record when an address was freed, so that it is reused last; None clears that."""
         self._occupancy.set_freed_at(ip, at)
 
     def foreign(self, key: ServiceKey, ip: IPAddress) -> tuple[ForeignUse, ...]:
@@ -201,14 +201,14 @@ class Allocator:
         return self._occupancy.foreign(key, ip)
 
     def set_foreign(self, owner: Owner, uses: Collection[ForeignUse]) -> frozenset[ServiceKey]:
-        """Replace one owner's uses; return the Services that hold one of these addresses."""
+        """Replace an owner's foreign uses; return the Services that hold an affected address."""
         changed = self._occupancy.set_foreign(owner, uses)
         pools = filter(None, map(self.pool_covering, changed))
         self._touched.update(pool.name for pool in pools if pool.rules.announced_classes)
         return frozenset[ServiceKey]().union(*map(self._occupancy.holders, changed))
 
     def hold_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
-        """Let the Service go on holding addresses that it has lost the right to.
+        """Let the Service provisionally hold addresses that are no longer legal for it.
 
         They count as taken, and no new Service may share them. Those that share them already
         are not bound by this Service.
@@ -227,13 +227,13 @@ class Allocator:
         )
 
     def adopt_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
-        """As `hold_in_doubt`, without what a Service holds that does not mean to share."""
+        """Provisionally hold those addresses that are unused or have the same sharing key."""
         if uncontested := [ip for ip in ips if not self._occupancy.is_contested(claim, ip)]:
             self.hold_in_doubt(claim, uncontested)
 
     def doubtful(self, ips: Sequence[IPAddress]) -> frozenset[ServiceKey]:
-        """Return the Services that hold one of the addresses in doubt."""
-        return frozenset[ServiceKey]().union(*map(self._occupancy.doubtful, ips))
+        """Return the Services that provisionally hold one of the addresses."""
+        return frozenset[ServiceKey]().union(*map(self._occupancy.provisional, ips))
 
     def hold_frozen(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
         """Let the Service hold addresses of no pool in force, unless other Services hold them."""
@@ -246,7 +246,7 @@ class Allocator:
     """Its earlier name."""
 
     def allocate(self, claim: Claim, *, room_for: int = 1) -> Assigned | Refused:
-        """Give an address from any pool that permits automatic assignment.
+        """Assign an address from any pool that permits automatic assignment.
 
         Among the pinned pools, and among the others, those with `room_for` addresses come first.
         """
@@ -268,7 +268,7 @@ class Allocator:
         return Refused(Reason.NO_SUITABLE_POOL, "no available IPs", tuple(verdicts))
 
     def allocate_from_pool(self, claim: Claim, name: PoolName) -> Assigned | Refused:
-        """Give an address from this pool, which need not permit automatic assignment."""
+        """Assign an address from this pool, which need not permit automatic assignment."""
         if (held := self._allocations.get(claim.key)) is not None:
             family = family_of(held.ips)
             if family != claim.family and claim.policy != IPFamilyPolicy.PREFER_DUAL_STACK:
@@ -330,11 +330,11 @@ class Allocator:
 
         Its own pool comes first, and is the only one if the Service has a second address.
         """
-        others = [one for one in self._allocations[claim.key].ips if one != ip]
+        others = [other for other in self._allocations[claim.key].ips if other != ip]
         states = [self._table.covering(ip)]
         if not (keeps_pool or others):
-            every = (*self._table.pinned, *self._table.unpinned)
-            states += [state for state in every if state.pool.auto_assign]
+            all_states = (*self._table.pinned, *self._table.unpinned)
+            states += [state for state in all_states if state.pool.auto_assign]
         held = self._allocations[claim.key]
         self._count(claim.key, held, -1, ips=[ip])  # the new address takes its place in the limit
         found = [
@@ -344,7 +344,7 @@ class Allocator:
         ]
         self._count(claim.key, held, +1, ips=[ip])
         given = (self.assign(claim, (*others, free)) for free in found if free is not None)
-        return next((one for one in given if isinstance(one, Assigned)), None)
+        return next((result for result in given if isinstance(result, Assigned)), None)
 
     def unassign(self, key: ServiceKey) -> None:
         """Release what the Service holds; no-op when that is nothing."""
@@ -353,7 +353,7 @@ class Allocator:
             self._release(key, held)
 
     def set_leaving(self, key: ServiceKey, ips: Sequence[IPAddress]) -> None:
-        """Say which addresses the Service's status still names although it holds them no more.
+        """Record the addresses that the Service has lost but that its status still shows.
 
         No other Service is assigned such an address until the Service has left it, too.
         """
@@ -368,11 +368,11 @@ class Allocator:
             self._leaving[key] = tuple(ips)
 
     def leaving(self, key: ServiceKey) -> tuple[IPAddress, ...]:
-        """Return what `set_leaving` said last."""
+        """Return the addresses that the Service has lost but that its status still shows."""
         return self._leaving.get(key, ())
 
     def leavers(self) -> frozenset[ServiceKey]:
-        """Return the Services that are leaving an address."""
+        """Return the Services whose status still shows an address that they have lost."""
         return frozenset(self._leaving)
 
     def _record(self, claim: Claim, ips: tuple[IPAddress, ...], pool: PoolName | None) -> None:
@@ -390,7 +390,7 @@ class Allocator:
         self._allocations[key] = wanted
         for ip in wanted.ips:
             if wanted.is_doubtful:
-                self._occupancy.add_doubtful(key, ip)
+                self._occupancy.add_provisional(key, ip)
             else:
                 self._occupancy.add_user(key, ip, wanted.terms)
         self._count(key, wanted, +1, ips=wanted.ips)
@@ -419,7 +419,7 @@ class Allocator:
         return held + self._invalid()
 
     def _ruled_out(self, claim: Claim) -> list[PoolVerdict]:
-        """Return the pools that an automatic search leaves aside, by name."""
+        """Return a verdict for each pool that an automatic search skips."""
         verdicts = (why_skipped(state.pool, claim) for state in self._table.states.values())
         return [*filter(None, verdicts), *self._invalid()]
 

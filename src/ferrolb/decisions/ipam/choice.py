@@ -29,7 +29,7 @@ class Choice:
 
 
 def pick(claim: Claim, found: Candidates) -> tuple[IPAddress, ...]:
-    """Return what the claim takes of one pool's candidates, nothing if they do not do."""
+    """Return the candidates that fit the Service's family policy; empty if it cannot be met."""
     has_both = found.ipv4 is not None and found.ipv6 is not None
     match claim.family:
         case Family.IPV4:
@@ -83,7 +83,7 @@ def choose(
 
 
 def why_not(claim: Claim, state: PoolState, found: Candidates) -> PoolVerdict:
-    """Say what a pool lacks for this claim; never with a counter, so that repeats are equal."""
+    """Return why a pool cannot serve the claim; the text has no counts, so events repeat."""
     have = {Family.IPV4: found.ipv4, Family.IPV6: found.ipv6}
     wanted = [claim.family] if claim.family in have else list(have)
     absent = [family for family in wanted if _VERSIONS[family] not in state.spaces]

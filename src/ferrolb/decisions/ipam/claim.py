@@ -41,7 +41,7 @@ class Claim:
     key: ServiceKey
     labels: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
     family: Family = Family.IPV4
-    """Of the Service's cluster IPs."""
+    """The IP family of the Service's cluster IPs."""
     policy: IPFamilyPolicy = IPFamilyPolicy.SINGLE_STACK
     primary: Family = Family.IPV4
     """The family preferred where only one can be had."""
@@ -57,7 +57,7 @@ class Claim:
 
 
 def claim_of(service: Service) -> Claim:
-    """Return what a Service claims."""
+    """Extract the fields of a Service that the allocator needs."""
     local = ",".join(f"{name}={value}" for name, value in service.selector)
     return Claim(
         key=service.key,

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from ferrolb.model import Port
 
 Owner: TypeAlias = ServiceKey | NodeName | IPAddress
-"""Whose object the address stands in; a host has none, and is named by the address."""
+"""The Service or Node that uses an address; an outside host is identified by the address."""
 
 
 class UseKind(StrEnum):
@@ -33,20 +33,21 @@ class UseKind(StrEnum):
 
 
 LAST_RESORT: Final = frozenset({UseKind.NODE, UseKind.SUBNET_ROUTERS, UseKind.HOST})
-"""Given on request, or when nothing else is free: clusters of one node may want just that."""
+"""Uses whose addresses are still assigned on request, or when nothing else is free. A cluster of
+one node may want that."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ForeignUse:
-    """One address in use by something else."""
+    """A use of an address that we did not assign, such as a Node's address or a cluster IP."""
 
     ip: IPAddress
     owner: Owner
     kind: UseKind
     ports: frozenset[Port] = frozenset()
-    """Of an external IP: others may have the address with other ports."""
+    """The ports that an external IP uses; other Services may have the address with other ports."""
     load_balancer_class: str | None = None
-    """Of the Service in whose status it stands; None for the other kinds."""
+    """The class of the Service whose status shows the address; None for other kinds of use."""
     version: int = field(default=0, compare=False)
     """Resource version at which the address was first seen there; 0: unknown."""
 
@@ -56,13 +57,13 @@ class ForeignUse:
         return self.kind in LAST_RESORT
 
     def excludes(self, ports: frozenset[Port]) -> bool:
-        """Return whether a Service with these ports may not have the address, though it asks."""
+        """Return whether this use denies the address even on request, given the Service's ports."""
         if self.kind is UseKind.EXTERNAL_IP:
             return not self.ports.isdisjoint(ports)
         return not self.is_last_resort
 
     def describe(self) -> str:
-        """Say where the address stands, to follow "it is"."""
+        """Describe the use in a phrase that completes "the address is"."""
         match self.kind:
             case UseKind.OTHER_CLASS:
                 return f"in the status of Service {quote(self.owner)} of another loadBalancerClass"

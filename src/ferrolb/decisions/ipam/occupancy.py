@@ -49,62 +49,62 @@ class _Snapshot(NamedTuple):
     users: frozenset[ServiceKey]
     leavers: frozenset[ServiceKey]
     others: frozenset[Owner]
-    """What keeps all others out: Services in doubt, and uses that we only know of."""
+    """Provisional holders and foreign uses, which keep all other Services from the address."""
     deleted: frozenset[ServiceKey] = frozenset()
     """Users that are being deleted: waiting Services get another explanation then."""
 
 
 @dataclass(slots=True)
 class _Holder:
-    """One address that a Service holds, or whose status still names it."""
+    """The state of one address: the Services that hold or are leaving it, and its other uses."""
 
     place: _Place | None
     users: dict[ServiceKey, Terms] = field(default_factory=dict)
-    doubtful: frozenset[ServiceKey] = frozenset()
+    provisional: frozenset[ServiceKey] = frozenset()
     leavers: set[ServiceKey] = field(default_factory=set)
     ports: dict[Port, ServiceKey] = field(default_factory=dict)
     # of the latest user; all users agree on it, except while there is only one
     group: tuple[str, str] = ("", "")
     foreign: tuple[ForeignUse, ...] = ()
     freed_at: float | None = None
-    """Set while the address should not be reused."""
+    """When the address was freed, while its `reuse-after` time is running."""
 
     @property
     def is_held(self) -> bool:
         """Whether a Service of ours holds it."""
-        return bool(self.users or self.doubtful)
+        return bool(self.users or self.provisional)
 
     @property
     def is_last_resort(self) -> bool:
-        """Whether it is free but for uses that count only while something else is free."""
+        """Whether the address may be assigned, but only when no other is free."""
         is_ours = self.is_held or self.leavers
         return not is_ours and all(use.is_last_resort for use in self.foreign)
 
     @property
     def rank(self) -> float:
-        """Among the last resorts, the address that was freed first is given first."""
+        """The sort key among last-resort addresses: the one freed first is assigned first."""
         return inf if self.foreign or self.freed_at is None else self.freed_at
 
     @property
     def is_joinable(self) -> bool:
-        """Whether a Service on the same terms may be put here without having asked for it."""
+        """Whether a Service with matching terms may share this address without requesting it."""
         return (
             bool(self.users)
             and bool(self.group[0])
             and not self.leavers
-            and not self.doubtful
+            and not self.provisional
             and all(use.is_last_resort or use.owner in self.users for use in self.foreign)
         )
 
     @property
     def is_nobodys(self) -> bool:
         return (
-            not (self.users or self.leavers or self.doubtful or self.foreign)
+            not (self.users or self.leavers or self.provisional or self.foreign)
             and self.freed_at is None
         )
 
     def snapshot(self) -> _Snapshot:
-        others: frozenset[Owner] = self.doubtful
+        others: frozenset[Owner] = self.provisional
         if self.foreign:
             others = others.union(use.owner for use in self.foreign if not use.is_last_resort)
         return _Snapshot(
@@ -121,13 +121,12 @@ _NOBODY = _Snapshot(("", ""), frozenset(), frozenset(), frozenset(), frozenset()
 
 
 class Occupancy:
-    """Holders of addresses.
+    """Tracks who uses each address.
 
-    A *user* holds an address on terms that suit all its users. A Service *in doubt* holds it
-    too, for a while, though it has lost the right to it: no new Service may join, and the
-    current users need not suit it. A *leaver* holds it no more, but its status still says so:
-    until that is undone no new Service may have the address. A *foreign use* is not assigned by
-    us, and only known. They are independent: an address may have all of them.
+    A *user* holds an address on terms that suit all its users. A *provisional holder* has lost the
+    right to it but keeps it for a while: no new Service may join, and the users need not suit it. A
+    *leaver* no longer holds it, but its status still shows it, so no new Service may have it. A
+    *foreign use* is one that we did not assign. An address may have all four at once.
     """
 
     def __init__(self, table: PoolTable) -> None:
@@ -138,22 +137,22 @@ class Occupancy:
         self._foreign: dict[Owner, tuple[ForeignUse, ...]] = {}
 
     def is_user(self, key: ServiceKey, ip: IPAddress) -> bool:
-        """Return whether the Service holds the address, in doubt or not."""
+        """Return whether the Service holds the address, even provisionally."""
         holder = self._holders.get(ip)
-        return holder is not None and (key in holder.users or key in holder.doubtful)
+        return holder is not None and (key in holder.users or key in holder.provisional)
 
     def holders(self, ip: IPAddress) -> frozenset[ServiceKey]:
-        """Return the Services that hold the address, in doubt or not."""
+        """Return the Services that hold the address, even provisionally."""
         holder = self._holders.get(ip)
-        return frozenset() if holder is None else holder.doubtful.union(holder.users)
+        return frozenset() if holder is None else holder.provisional.union(holder.users)
 
-    def doubtful(self, ip: IPAddress) -> frozenset[ServiceKey]:
-        """Return the Services that hold the address in doubt."""
+    def provisional(self, ip: IPAddress) -> frozenset[ServiceKey]:
+        """Return the Services that hold the address provisionally."""
         holder = self._holders.get(ip)
-        return frozenset() if holder is None else holder.doubtful
+        return frozenset() if holder is None else holder.provisional
 
     def is_contested(self, claim: Claim, ip: IPAddress) -> bool:
-        """Return whether the address has a holder that does not mean to share with the claim."""
+        """Return whether a Service holds the address without a sharing key equal to the claim's."""
         holder = self._holders.get(ip)
         if holder is None:
             return False
@@ -175,7 +174,7 @@ class Occupancy:
         key, terms = claim.key, claim.terms
         others = holder.users.keys() - {key}
         is_apart = bool(others) and not (terms.sharing and terms.group == holder.group)
-        staying = (holder.leavers | holder.doubtful) - {key}
+        staying = (holder.leavers | holder.provisional) - {key}
         is_closed = bool(staying) and not self.is_user(key, ip)
         if is_apart or is_closed:
             return refuse(
@@ -203,16 +202,16 @@ class Occupancy:
         holder.ports.update(dict.fromkeys(terms.ports, key))
         self._index(ip, holder)
 
-    def add_doubtful(self, key: ServiceKey, ip: IPAddress) -> None:
-        """Let the Service, which does not hold the address, hold it in doubt."""
+    def add_provisional(self, key: ServiceKey, ip: IPAddress) -> None:
+        """Add a Service that does not hold the address as a provisional holder."""
         holder = self._unindex(ip)
-        holder.doubtful |= {key}
+        holder.provisional |= {key}
         self._index(ip, holder)
 
     def remove(self, key: ServiceKey, ip: IPAddress) -> None:
-        """Undo `add_user` or `add_doubtful`."""
+        """Remove the Service from the address's holders, provisional or not."""
         holder = self._unindex(ip)
-        holder.doubtful -= {key}
+        holder.provisional -= {key}
         terms = holder.users.pop(key, None)
         for port in () if terms is None else terms.ports:
             holder.ports.pop(port, None)
@@ -221,13 +220,13 @@ class Occupancy:
         self._index(ip, holder)
 
     def mark_leaving(self, key: ServiceKey, ip: IPAddress) -> None:
-        """Make the Service a leaver of the address."""
+        """Record that the Service has lost the address but its status still shows it."""
         holder = self._unindex(ip)
         holder.leavers.add(key)
         self._index(ip, holder)
 
     def clear_leaving(self, key: ServiceKey, ip: IPAddress) -> None:
-        """Undo `mark_leaving`."""
+        """Record that the Service's status no longer shows the lost address."""
         holder = self._unindex(ip)
         holder.leavers.discard(key)
         self._index(ip, holder)
@@ -239,7 +238,7 @@ class Occupancy:
         self._index(ip, holder)
 
     def set_foreign(self, owner: Owner, uses: Collection[ForeignUse]) -> tuple[IPAddress, ...]:
-        """Replace what the owner uses; return the addresses for which that is news."""
+        """Replace an owner's foreign uses; return the addresses whose uses have changed."""
         before = self._foreign.pop(owner, ())
         # a use that goes on keeps the version at which it was first seen
         kept = tuple(use for use in before if use in uses)
@@ -250,7 +249,7 @@ class Occupancy:
         for use in gone:
             if use.ip in self._holders:
                 holder = self._unindex(use.ip)
-                holder.foreign = tuple(one for one in holder.foreign if one != use)
+                holder.foreign = tuple(other for other in holder.foreign if other != use)
                 self._index(use.ip, holder)
         for use in new:
             self._add_foreign(use)
@@ -264,7 +263,7 @@ class Occupancy:
         self._index(use.ip, holder)
 
     def set_table(self, table: PoolTable) -> None:
-        """Find the place of every address in a new table, whose spaces are empty."""
+        """Switch to a new, empty pool table, and enter every known address into it."""
         self._table = table
         for ip, holder in list(self._holders.items()):
             holder.foreign = ()
@@ -280,7 +279,7 @@ class Occupancy:
                 self._add_foreign(use)
 
     def take_changes(self) -> tuple[AddressChange, ...]:
-        """Return what others may have now and could not have at the last call."""
+        """Return the addresses that have become available to more Services since the last call."""
         changes = []
         for ip, before in self._before.items():
             holder = self._holders.get(ip)
@@ -363,13 +362,13 @@ def _offer(holder: _Holder) -> None:
 
 
 def _cause(claim: Claim, holder: _Holder, others: Collection[ServiceKey]) -> str:
-    """Return the first thing that speaks against the claim, by name of the other Service."""
+    """Explain why the claim cannot share the address, naming the first Service in its way."""
     # a Service that stays is named first: waiting for a deleted one would not help then
-    for other in sorted(others, key=lambda one: (holder.users[one].is_being_deleted, one)):
+    for other in sorted(others, key=lambda other: (holder.users[other].is_being_deleted, other)):
         if cause := why_apart(claim.terms, other, holder.users[other]):
             return being_deleted(other) if holder.users[other].is_being_deleted else cause
-    if doubtful := holder.doubtful - {claim.key}:
-        return f"{min(doubtful)} is about to lose it; this Service is checked again then"
+    if provisional := holder.provisional - {claim.key}:
+        return f"{min(provisional)} is about to lose it; this Service is checked again then"
     return "it is being removed from the status of that Service, and is free after that"
 
 

@@ -67,7 +67,7 @@ class PoolState:
         self.assigned = {4: 0, 6: 0}
         """Distinct addresses in use, by IP version."""
         self.assigned_excluded = {4: 0, 6: 0}
-        """Those of them that are excluded."""
+        """The number of assigned addresses that `ferrolb.io/exclude` lists, by IP version."""
         self.used_elsewhere: dict[IPAddress, ForeignUse] = {}
         """Addresses that would be free but for a use that we did not assign."""
         self.services = 0
@@ -84,7 +84,7 @@ class PoolState:
             for version, prefixes in by_version.items()
             if prefixes
         }
-        """By IP version; a family without prefixes has none."""
+        """The pool's address space for each IP version that it has prefixes of."""
 
     @property
     def name(self) -> PoolName:
@@ -136,7 +136,7 @@ class PoolState:
         )
 
     def find(self, claim: Claim, *, at_last: bool = False) -> Candidates:
-        """Return the `first` address of each family."""
+        """Return the first IPv4 and the first IPv6 address that the claim could be assigned."""
         return Candidates(
             self.first(claim, 4, at_last=at_last), self.first(claim, 6, at_last=at_last)
         )
@@ -164,7 +164,7 @@ class PoolState:
 
     def _positions(self, ips: Iterable[IPAddress], version: int) -> set[int]:
         positions = (self.position_of(ip) for ip in ips if ip.version == version)
-        return {one for one in positions if one is not None}
+        return {position for position in positions if position is not None}
 
     def _held(self, namespace: str, version: int) -> Collection[IPAddress]:
         return self._by_namespace.get((namespace, version), ())
@@ -206,7 +206,8 @@ class PoolTable:
             (state for state in self.states.values() if state.pool.allocation is not None),
             key=_rank,
         )
-        """Positive priorities first, ascending; equal ones by name."""
+        """The pools with `serviceAllocation`: positive priorities first, ascending, then by
+        name."""
         self.unpinned = [state for state in self.states.values() if state.pool.allocation is None]
         self._spans = {
             version: sorted(
@@ -248,7 +249,7 @@ class PoolTable:
                 )
         if len({state.name for _, state in covered}) < 2:
             return ""
-        where = " and ".join(f"{quote(ip)} is in pool {quote(one.name)}" for ip, one in covered)
+        where = " and ".join(f"{quote(ip)} is in pool {quote(state.name)}" for ip, state in covered)
         if len(covered) > 2:
             return f"{where}, but all must come from the same pool; list the ranges in one pool"
         return f"{where}, but both must come from the same pool; list both ranges in one pool"
@@ -267,7 +268,7 @@ def is_compatible(pool: Pool, claim: Claim) -> bool:
 
 
 def why_reserved(pool: Pool, claim: Claim) -> str:
-    """Return why `is_compatible` is false, and the remedy."""
+    """Return why the pool's `serviceAllocation` excludes the Service, and the remedy."""
     pin, namespace = pool.allocation, claim.key.namespace
     if pin is None:
         return ""

@@ -21,7 +21,7 @@ class Refused:
     text: str
     pools: tuple[PoolVerdict, ...] = ()
     cause: str = ""
-    """What MetalLB's sentence leaves out; empty where it says all."""
+    """The details and remedy that MetalLB's text lacks; may be empty."""
 
     @property
     def explanation(self) -> str:
@@ -30,7 +30,7 @@ class Refused:
 
 
 def refuse(reason: Reason, text: str, pool: PoolName | None = None, *, cause: str = "") -> Refused:
-    """Refuse for a reason that lies in one pool, or in none."""
+    """Build a refusal, with a verdict on `pool` if one is given."""
     verdicts = () if pool is None else (PoolVerdict(pool, reason, text, cause),)
     return Refused(reason, text, verdicts, cause)
 

@@ -24,19 +24,19 @@ class Breach:
     pool: PoolName
     rule: PoolRule
     services: tuple[ServiceKey, ...]
-    """Sorted."""
+    """The Services that break the rule, sorted."""
 
     @property
     def text(self) -> str:
-        """A sentence that names the first Services."""
-        what = {
+        """A message that describes the broken rule and names some of the Services."""
+        kept = {
             PoolRule.EXCLUDE: "excluded addresses",
             PoolRule.RETIRED: "addresses of this retired pool",
             PoolRule.CLASSES: "addresses, although their loadBalancerClass is not listed",
             PoolRule.MAX_PER_NAMESPACE: "more addresses than their namespace may have",
         }[self.rule]
         return (
-            f"these Services keep {what}, and may not get them back if they are created again: "
+            f"these Services keep {kept}, and may not get them back if they are created again: "
             f"{quote_some(self.services)}"
         )
 
@@ -71,14 +71,18 @@ def breaches_of(state: PoolState, held: Mapping[ServiceKey, Allocation]) -> Iter
     rules = state.pool.rules
     broken = {
         PoolRule.EXCLUDE: [
-            key for key, one in held.items() if any(map(state.is_excluded, one.ips))
+            key for key, allocation in held.items() if any(map(state.is_excluded, allocation.ips))
         ],
         PoolRule.MAX_PER_NAMESPACE: [
-            key for key, one in held.items() if state.is_over_limit(key.namespace, one.ips)
+            key
+            for key, allocation in held.items()
+            if state.is_over_limit(key.namespace, allocation.ips)
         ],
         PoolRule.RETIRED: list(held) if rules.is_retired else [],
         PoolRule.CLASSES: [
-            key for key, one in held.items() if not rules.admits_class(one.load_balancer_class)
+            key
+            for key, allocation in held.items()
+            if not rules.admits_class(allocation.load_balancer_class)
         ],
     }
     for rule, keys in broken.items():

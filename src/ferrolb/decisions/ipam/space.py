@@ -20,7 +20,7 @@ Avoids: TypeAlias = "Callable[[IPAddress], bool]"
 """Says which addresses a search must skip."""
 
 SATURATED: Final = 2**63 - 1
-"""What a counter shows that would not fit a signed 64-bit number."""
+"""The maximum of a pool's counters: the largest signed 64-bit number."""
 
 _HUGE_HOST_BITS: Final = 62
 """From this many host bits on a prefix counts as SATURATED, as MetalLB counts it."""
@@ -59,7 +59,7 @@ class AddressSpace:
         )
         self._excluded = Runs(self._positions_in(excluded))
         self._taken = Runs(self._excluded.ranges())
-        # rank and position of what is taken and may be given when no other is free, ascending
+        # rank and position of the last-resort addresses, ascending
         self._reserved: list[tuple[float, int]] = []
         # (sharing key, backend key) -> ports in use there -> positions, ascending
         self._shared: dict[tuple[str, str], dict[frozenset[Port], list[int]]] = {}
@@ -78,7 +78,7 @@ class AddressSpace:
         return offset + self._rank(number) - self._rank(first)
 
     def is_excluded(self, position: int) -> bool:
-        """Return whether the position is never given."""
+        """Return whether `ferrolb.io/exclude` lists the address at this position."""
         return position in self._excluded
 
     def find(
@@ -116,11 +116,18 @@ class AddressSpace:
             yield self._address_at(self._excluded.first_gap())
         elif key:
             for group in sorted(group for group in self._shared if group[0] == key):
-                yield self._address_at(min(some[0] for some in self._shared[group].values()))
+                yield self._address_at(
+                    min(positions[0] for positions in self._shared[group].values())
+                )
 
     def find_shared(self, terms: Terms, among: Collection[int]) -> IPAddress | None:
         """Return the first of these positions that is shared on the same terms."""
-        found = (one for positions in self._joinable(terms) for one in positions if one in among)
+        found = (
+            position
+            for positions in self._joinable(terms)
+            for position in positions
+            if position in among
+        )
         best = min(found, default=None)
         return None if best is None else self._address_at(best)
 
@@ -139,22 +146,22 @@ class AddressSpace:
             self._taken.remove(position)
 
     def reserve(self, position: int, rank: float = inf) -> None:
-        """Let a taken position be given when no other is free, the lowest rank first."""
+        """Mark a taken position as a last resort; of those, the lowest rank is assigned first."""
         if position not in self._excluded:
             insort(self._reserved, (rank, position))
 
     def unreserve(self, position: int, rank: float = inf) -> None:
-        """Undo `reserve`."""
+        """Remove a position from the last-resort addresses."""
         if position not in self._excluded:
             del self._reserved[bisect_left(self._reserved, (rank, position))]
 
     def offer(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
-        """Let Services with the same sharing and backend key, and other ports, join there."""
+        """Make a taken position available to Services of the same group with other ports."""
         if position not in self._excluded:
             insort(self._shared.setdefault(group, {}).setdefault(ports, []), position)
 
     def withdraw(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
-        """Undo `offer`."""
+        """Stop offering a position for sharing."""
         if position in self._excluded:
             return
         groups = self._shared[group]
@@ -168,9 +175,9 @@ class AddressSpace:
     def _positions_in(self, prefixes: Iterable[IPNetwork]) -> Iterator[tuple[int, int]]:
         """Yield the ranges of positions that lie in the prefixes."""
         numbers = Runs(
-            (int(one.network_address), int(one.broadcast_address))
-            for one in prefixes
-            if one.version == self._version
+            (int(prefix.network_address), int(prefix.broadcast_address))
+            for prefix in prefixes
+            if prefix.version == self._version
         )
         for low, high in numbers.ranges():
             begin = max(bisect_right(self._spans, low, key=_first) - 1, 0)
@@ -201,7 +208,9 @@ class AddressSpace:
 
     def _count(self, prefixes: Iterable[IPNetwork]) -> int:
         left = self._size - sum(end - start + 1 for start, end in self._excluded.ranges())
-        is_huge = any(one.max_prefixlen - one.prefixlen >= _HUGE_HOST_BITS for one in prefixes)
+        is_huge = any(
+            prefix.max_prefixlen - prefix.prefixlen >= _HUGE_HOST_BITS for prefix in prefixes
+        )
         return SATURATED if is_huge and left >> (_HUGE_HOST_BITS - 1) else min(left, SATURATED)
 
 

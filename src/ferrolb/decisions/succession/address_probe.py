@@ -16,47 +16,47 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
 
 SLOT_S: Final = 0.005
-"""Between two rounds of questions."""
+"""Seconds between two rounds of probes."""
 
 SLOTS: Final = 12
-"""Rounds that must all be silent, 60 ms in all. Each has a question on the wire and a ping: if a
-fifth of all frames is lost both ways, a living owner is missed once in 10 ** 10 times."""
+"""Unanswered rounds, 60 ms in all, before an address counts as free. Each has a probe and a
+ping: with a fifth of all frames lost both ways, a live owner is missed once in 10 ** 10."""
 
 HEARD_SLOTS: Final = 64
-"""The same, 320 ms, for an owner that was heard after the gossip suspected it. The silence that led
-to the suspicion has ended, so these rounds alone must outlast the pauses of a busy machine."""
+"""Unanswered rounds, 320 ms, needed if the owner was heard after the gossip suspected it. These
+rounds alone must then outlast the pauses of a busy machine."""
 
 CRASH_SLOTS: Final = 3
-"""The same, 15 ms, if this node has seen the owner's kernel close its connection. These rounds only
+"""Unanswered rounds, 15 ms, needed if the owner's kernel has closed its connection. They only
 guard against a middlebox that imitates that."""
 
 CRASH_S: Final = 0.25
 """How long a crash shortens the probing: no restarted speaker has an address sooner."""
 
 QUESTIONS: Final = 3
-"""Addresses of one owner asked for in a round, in turn."""
+"""How many of one owner's addresses are probed per round, in rotation."""
 
 RETRY_S: Final = 0.25
-"""Shortest pause after an owner has been heard, half of the longest. Chance says how long it is:
-two speakers that do not know of each other would else take and give back in step."""
+"""Shortest pause in probing after an owner has answered. It is stretched randomly up to twice
+this, so that two partitioned speakers do not take and return an address in step."""
 
 RETRY_MAX_S: Final = 4.0
-"""Each pause is twice as long as the one before, up to this. A gossip that stays torn between many
-nodes would else fill the segment with questions, as each asks for what all others have."""
+"""Upper limit of the pause between probes, which doubles each time. Without this backoff a long
+partition of the gossip would flood the segment."""
 
 FREE_S: Final = 0.5
 """How long an address counts as free after that was found."""
 
 
 class Round(NamedTuple):
-    """What is to be done now."""
+    """The probes and pings to send now, and the addresses that were found free."""
 
     questions: list[IPAddress]
-    """Ask the segment for these."""
+    """The addresses to probe on the segment."""
     pings: list[NodeName]
     """Ping these speakers."""
     free: list[IPAddress]
-    """No host answers for these any more."""
+    """The addresses that no host answers for any more."""
 
 
 @dataclass(slots=True)
@@ -93,7 +93,7 @@ class AddressProbe:
     """Times the probes of one speaker, and counts the unanswered ones."""
 
     def __init__(self, *, chance: Callable[[], float]) -> None:
-        """Ask for nothing yet; `chance` returns a number from 0 to 1."""
+        """Start without probes; `chance` returns a random number from 0 to 1."""
         self._chance = chance
         # no search is without an address, and an address is in one at most
         self._searches: dict[NodeName, _Search] = {}
@@ -110,18 +110,18 @@ class AddressProbe:
 
     @property
     def sought(self) -> frozenset[IPAddress]:
-        """The addresses that are asked for; the same object until they change."""
+        """The addresses being probed; the same object until they change."""
         if self._sought is None:
             self._sought = frozenset(self._owners)
         return self._sought
 
     @property
     def owners(self) -> frozenset[NodeName]:
-        """Their possible owners."""
+        """The presumed owners of the addresses being probed."""
         return frozenset(self._searches)
 
     def seek(self, ip: IPAddress, owner: NodeName, *, now: float) -> None:
-        """Find out whether an address is free that this speaker had."""
+        """Start probing whether `owner` still answers for an address."""
         if self._owners.get(ip) == owner:
             return
         self.abandon(ip)
@@ -138,9 +138,9 @@ class AddressProbe:
         return self._owners.get(ip) or (self._free[ip][0] if ip in self._free else None)
 
     def on_suspected(self, owner: NodeName) -> None:
-        """The gossip has found a trusted speaker silent: the short series of rounds is enough.
+        """Restart an owner's probes with the short series, because the gossip now suspects it.
 
-        It starts now. Earlier rounds saw the same silence as the gossip, and add nothing to it.
+        Earlier rounds do not count: they saw the same silence as the gossip.
         """
         self._heard.discard(owner)
         if owner in self._searches:
@@ -187,7 +187,7 @@ class AddressProbe:
                 del self._searches[owner]
 
     def is_free(self, ip: IPAddress, *, now: float) -> bool:
-        """Return whether no host answered for it a moment ago."""
+        """Return whether probing found the address unanswered within the last `FREE_S`."""
         return ip in self._free and now < self._free[ip][1]
 
     def on_answer(self, ip: IPAddress, *, now: float) -> None:
@@ -209,7 +209,7 @@ class AddressProbe:
             self.on_heard(owner, now=now)
 
     def on_heard(self, owner: NodeName, *, now: float) -> None:
-        """The speaker that had them is alive, or another host has them."""
+        """Pause the probes of an owner's addresses, because it or another host has answered."""
         self._heard.add(owner)
         search = self._searches.get(owner)
         if search is None:
@@ -218,7 +218,7 @@ class AddressProbe:
             self._pause(search, now)
 
     def on_deadline(self, *, now: float) -> Round:
-        """Return what is due; harmless when early."""
+        """Return the probes that are due and the addresses found free; harmless when early."""
         due = Round([], [], [])
         for owner, search in tuple(self._searches.items()):
             if search.next_at <= now:
@@ -247,7 +247,9 @@ class AddressProbe:
         if waiting:
             due.pings.append(owner)
             count = min(QUESTIONS, len(waiting))
-            due.questions.extend(waiting[(search.turn + n) % len(waiting)] for n in range(count))
+            due.questions.extend(
+                waiting[(search.turn + offset) % len(waiting)] for offset in range(count)
+            )
             search.turn += count
             search.rounds += 1
             search.next_at = now + SLOT_S

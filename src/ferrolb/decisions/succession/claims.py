@@ -10,16 +10,16 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 CLAIMED_S: Final = 2.5
-"""So recent a claimant is the successor: it has heard of the change first. It announces an
-address five times in a row, 1.1 s apart."""
+"""Seconds for which a claim marks its sender as the new owner. A new owner announces an address
+five times, 1.1 s apart."""
 
 
 class LateClaims:
-    """When others have claimed which address, as long as it matters. `now` is monotonic seconds."""
+    """Remembers recent claims to this node's addresses. `now` is monotonic seconds."""
 
     def __init__(self) -> None:
         self._claims: dict[IPAddress, float] = {}
-        """The latest is the last."""
+        """The time of the last claim to each address, the oldest first."""
 
     def add(self, ip: IPAddress, *, now: float) -> None:
         """Another host has claimed an address that is announced here."""

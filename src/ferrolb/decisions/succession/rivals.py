@@ -17,12 +17,12 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName, ServiceKey
 
 PATIENCE: Final = 3
-"""Claims after which a speaker that ought to give way is given way to. It knows another order, or
-nothing of this one; claims are at least a second apart."""
+"""Claims after which this node yields to a rival that should have yielded itself. That rival
+evidently ranks the nodes differently. Claims are at least a second apart."""
 
 
 class Rival(NamedTuple):
-    """Another speaker, as far as it is known."""
+    """A speaker outside the gossip that claims an address which this node announces."""
 
     name: NodeName
     gives_way: bool = True
@@ -38,7 +38,7 @@ class _Contest:
 
 
 class Rivals:
-    """Who claims what, and who is given way to; each until it is a member."""
+    """Tracks each Service's rival speaker and who has won, until the rival joins the gossip."""
 
     def __init__(self) -> None:
         self._contests: dict[ServiceKey, _Contest] = {}
@@ -54,7 +54,7 @@ class Rivals:
             contest.is_answered = False
 
     def rival_of(self, key: ServiceKey, members: Collection[NodeName]) -> NodeName | None:
-        """Return who claims a Service's address and is none of these members."""
+        """Return the speaker that claims a Service's address, unless it is among `members`."""
         contest = self._contests.get(key)
         if contest is not None and contest.rival.name in members:
             del self._contests[key]
@@ -67,7 +67,7 @@ class Rivals:
         return contest is not None and contest.is_lost
 
     def must_object(self, key: ServiceKey) -> bool:
-        """Tell once after a claim that the rival has to hear a frame of this node."""
+        """Return True once per claim of a rival: this node must announce the address again."""
         contest = self._contests.get(key)
         if contest is None or contest.is_answered:
             return False
@@ -75,10 +75,7 @@ class Rivals:
         return True
 
     def judge(self, key: ServiceKey, verdict: NodeVerdicts) -> NodeVerdicts:
-        """Return the order that counts, given the one with the rival among the members.
-
-        Whoever does not give way comes first: with it, one speaker answers, and not two.
-        """
+        """Return the ranking, with the rival first if it will not yield; record who has won."""
         contest = self._contests[key]
         name = contest.rival.name
         if contest.is_lost or not contest.rival.gives_way or contest.claims > PATIENCE:
@@ -88,5 +85,5 @@ class Rivals:
         return verdict
 
     def forget(self, key: ServiceKey) -> None:
-        """The Service is not this node's to announce."""
+        """Forget a Service's rival, because this node no longer announces the Service."""
         self._contests.pop(key, None)

@@ -23,26 +23,26 @@ if TYPE_CHECKING:
     from ferrolb.model import Endpoints, InterfaceRule, IPAddress, NodeName, Service, ServiceKey
 
 ARRIVED_S: Final = 5.0
-"""For so long after a speaker has come or come back, what it is elected for is not just left to it.
-Later it is ready, and whoever loses an election withdraws at once."""
+"""Seconds after a speaker joins in which others keep answering for its addresses until it claims
+them. Later, the loser of an election withdraws at once."""
 
-DOUBTED_S: Final = 1.0
-"""For so long after this node stood still, or was suspected, a claim to one of its addresses is
-taken for that of an heir, who is about to give it back."""
+SUSPECTED_S: Final = 1.0
+"""Seconds after this node stalled or was suspected in which a claim to its addresses is
+attributed to a temporary successor, which is about to return them."""
 
 
 class _Taken(NamedTuple):
-    """What is announced in place of a better speaker."""
+    """Addresses that this node announces in place of their elected owner."""
 
     owner: NodeName
     addresses: tuple[IPAddress, ...]
 
 
 class Succession:
-    """Decides as `decide` does, and about the addresses of those who are in doubt."""
+    """Elects like `decide`, but takes a suspect speaker's address only after probing it."""
 
     def __init__(self, node: NodeName, *, chance: Callable[[], float]) -> None:
-        """Start without a doubt about anybody; `chance` returns a number from 0 to 1."""
+        """Start with no suspects; `chance` returns a random number from 0 to 1."""
         self._node = node
         self._suspects: frozenset[NodeName] = frozenset()
         self._gone: frozenset[NodeName] = frozenset()
@@ -53,18 +53,18 @@ class Succession:
         self._without: dict[frozenset[NodeName], View] = {}
         # what is announced here though another speaker is the better one
         self._taken: dict[ServiceKey, _Taken] = {}
-        # what is asked for, both ways; no inner collection is empty
+        # the probed addresses by Service, and the reverse; no inner collection is empty
         self._missing: dict[ServiceKey, tuple[IPAddress, ...]] = {}
         self._seekers: dict[IPAddress, dict[ServiceKey, InterfaceRule]] = {}
         # what `sought` returned last, and the set that it was made from
         self._sought: tuple[frozenset[IPAddress], dict[IPAddress, InterfaceRule]] | None = None
-        self._doubted_at = float("-inf")
+        self._suspected_at = float("-inf")
         self._rivals = Rivals()
         self._claims = LateClaims()
-        # the trusted view with one of them as a member
+        # for each rival, the trusted view with that rival as a member
         self._with: dict[NodeName, View] = {}
         self.inquiry = AddressProbe(chance=chance)
-        """The questions to the segment: its deadlines and answers are the caller's to bring."""
+        """The probes on the segment; the caller passes deadlines and replies to it."""
 
     @property
     def sought(self) -> dict[IPAddress, InterfaceRule]:
@@ -79,8 +79,8 @@ class Succession:
 
     @property
     def doubtful(self) -> frozenset[NodeName]:
-        """Speakers whose addresses are asked for, or were taken."""
-        return self.inquiry.owners | {one.owner for one in self._taken.values()}
+        """The speakers whose addresses this node is probing or has taken over."""
+        return self.inquiry.owners | {takeover.owner for takeover in self._taken.values()}
 
     @property
     def has_taken(self) -> bool:
@@ -88,15 +88,15 @@ class Succession:
         return bool(self._taken)
 
     def seekers_of(self, ip: IPAddress) -> Collection[ServiceKey]:
-        """Return the Services that an address is asked for."""
+        """Return the Services for which an address is being probed."""
         return tuple(self._seekers.get(ip, ()))
 
     def knows(self, *, suspects: frozenset[NodeName], gone: frozenset[NodeName]) -> bool:
-        """Tell whether these are the doubts that it has."""
+        """Return whether exactly these suspect and dead speakers are already recorded."""
         return (suspects, gone) == (self._suspects, self._gone)
 
     def set_doubts(self, *, suspects: frozenset[NodeName], gone: frozenset[NodeName]) -> None:
-        """Take note of who is suspected, and who was taken for dead without having left."""
+        """Record the suspect speakers, and those declared dead without having left."""
         for name in (suspects - self._suspects) | (gone - self._gone):
             self.inquiry.hasten(name)
         for name in (self._suspects | self._gone) - (suspects | gone):
@@ -104,15 +104,17 @@ class Succession:
         self._suspects, self._gone, self._views = suspects, gone, None
 
     def dead_owner_of(self, ip: IPAddress) -> NodeName | None:
-        """Return who had an address that is asked for, or was taken, if that one counts as dead."""
+        """Return the former owner of a probed or taken address, if it counts as dead."""
         owner = self.inquiry.owner_of(ip)
         if owner is None:
-            taken = (one.owner for one in self._taken.values() if ip in one.addresses)
+            taken = (
+                takeover.owner for takeover in self._taken.values() if ip in takeover.addresses
+            )
             owner = next(taken, None)
         return owner if owner in self._gone else None
 
     def on_found(self, ip: IPAddress, *, now: float) -> None:
-        """Somebody has an address that is asked for: if nobody suspects its owner, that settles it.
+        """Record a reply to a probe, and stop probing unless the owner is suspect or dead.
 
         Else a short freeze soon after a false suspicion would move it.
         """
@@ -123,15 +125,17 @@ class Succession:
                 self._settle(key)
 
     def on_claim(self, ip: IPAddress, *, now: float) -> Mapping[ServiceKey, NodeName]:
-        """Somebody else has an address; return what of it was taken from whom, to be withdrawn."""
+        """Record another host's claim; return the taken Services to withdraw, with their owners."""
         self._claims.add(ip, now=now)
-        found = {key: one.owner for key, one in self._taken.items() if ip in one.addresses}
+        found = {
+            key: takeover.owner for key, takeover in self._taken.items() if ip in takeover.addresses
+        }
         for owner in set(found.values()):
             self.inquiry.on_heard(owner, now=now)
         return found
 
     def on_rival(self, keys: Collection[ServiceKey], rival: Rival) -> bool:
-        """Another speaker claims what is announced here; tell whether only its frames are heard.
+        """Record another speaker's claim to these Services; return whether it is no member.
 
         What follows, `decide` says. A speaker that is heard by gossip knows of this one too, and
         will withdraw.
@@ -143,19 +147,19 @@ class Succession:
         return True
 
     def must_object(self, key: ServiceKey) -> bool:
-        """Tell once after a claim of a rival that it has to hear of this node."""
+        """Return True once per claim of a rival: this node must announce the address again."""
         return self._rivals.must_object(key)
 
     def on_doubted(self, *, now: float) -> None:
         """This very node stood still, or was suspected: others may have taken its addresses."""
-        self._doubted_at = now
+        self._suspected_at = now
 
     def taken_from(self, owner: NodeName | None = None) -> dict[NodeName, list[IPAddress]]:
-        """Return what was taken, by owner; of one owner, or of all."""
+        """Return the addresses that this node has taken over, by owner; optionally of one only."""
         found: dict[NodeName, list[IPAddress]] = {}
-        for one in self._taken.values():
-            if owner in {None, one.owner}:
-                found.setdefault(one.owner, []).extend(one.addresses)
+        for takeover in self._taken.values():
+            if owner in {None, takeover.owner}:
+                found.setdefault(takeover.owner, []).extend(takeover.addresses)
         return found
 
     def trusts_any(self, names: Iterable[NodeName]) -> bool:
@@ -164,8 +168,8 @@ class Succession:
         return not (trusted or frozenset()).isdisjoint(names)
 
     def is_doubted(self, *, now: float) -> bool:
-        """Tell whether claims to the addresses of this node are to be expected."""
-        return now - self._doubted_at < DOUBTED_S
+        """Return whether this node has just stalled or been suspected, so claims are expected."""
+        return now - self._suspected_at < SUSPECTED_S
 
     def decide(
         self,
@@ -234,9 +238,9 @@ class Succession:
         held: Collection[IPAddress],
         now: float,
     ) -> Announce | Withhold | None:
-        """Return how to go on until the new owner speaks; None: there is nothing to wait for.
+        """Return the decision while a newly joined owner has yet to claim; otherwise None.
 
-        Who was being asked for, and is a member again, may have restarted: the questions go on.
+        Probing continues for a speaker that has rejoined, because it may have restarted.
         """
         owner = decision.verdict.leader
         if owner is None or service is None or self._views is None:
@@ -245,7 +249,7 @@ class Succession:
         has_arrived = now - self._arrived.get(owner, float("-inf")) < ARRIVED_S
         if not has_arrived and (before is None or before.owner != owner):
             return None
-        arrived = frozenset(one for one, at in self._arrived.items() if now - at < ARRIVED_S)
+        arrived = frozenset(node for node, at in self._arrived.items() if now - at < ARRIVED_S)
         absent = arrived | {owner}
         if absent not in self._without:
             trusted = self._views[1]
@@ -286,7 +290,7 @@ class Succession:
         self._abandon(key, [ip for ip in before if ip not in missing])
 
     def _settle(self, key: ServiceKey) -> None:
-        """Nothing of the Service is to be taken over, or has been."""
+        """Forget a Service's takeover, and stop probing its addresses."""
         self._taken.pop(key, None)
         self._abandon(key, self._missing.pop(key, ()))
 
@@ -311,10 +315,10 @@ class Succession:
             self._without.clear()
             self._with.clear()
             present = trusted.members or frozenset()
-            self._arrived = {one: self._arrived.get(one, now) for one in present}
+            self._arrived = {node: self._arrived.get(node, now) for node in present}
         return self._views[1:]
 
 
 def _missing(decision: Announce, held: Collection[IPAddress]) -> tuple[IPAddress, ...]:
-    """Return what is not held of it; a status may name an address twice."""
+    """Return the decision's addresses that are not held yet, without duplicates."""
     return tuple(dict.fromkeys(ip for ip in decision.addresses if ip not in held))

@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp.twins import Twins
 
 CLAIM_INTERVAL_S: Final = 1.0
-"""Of the claims to one address, one in this time is reported: a faster sender would
-otherwise set the pace of what follows from a report. Bursts repeat after more than that."""
+"""Shortest time between two reported claims to one address, so that a fast sender cannot cause
+unlimited work. The rounds of a burst are further apart."""
 
 RETURN_S: Final = 0.03
 """Wait before an announcement that follows a stall. News of a successor is read meanwhile."""
@@ -49,7 +49,7 @@ _NOT_A_QUESTION: Final = DROPS[DropReason.NOT_A_QUESTION]
 
 
 class Listener(Protocol):
-    """Hears what other hosts send about the addresses of Services, and all answers."""
+    """Receives other hosts' ARP and NDP requests for Services' addresses, and all replies."""
 
     def on_request(
         self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
@@ -80,7 +80,7 @@ class Announcer:
         """
         self._budget = budget
         self.reach: Final = Reach()
-        """It learns here which addresses are asked for through which interface."""
+        """Records which addresses clients request through which interface."""
         self._listener: Listener | None = None
         self._with_client: set[int] = set()  # interfaces whose first request the listener has had
         self._muted: Set[str] = frozenset()
@@ -101,7 +101,7 @@ class Announcer:
         self._claims: dict[IPAddress, tuple[float, str, bool]] = {}
         # addresses that another host may have, and through which interfaces to ask for them
         self._sought: dict[bytes, tuple[IPAddress, InterfaceRule]] = {}
-        # new ones, of which that is to be found out before they are announced
+        # new addresses that are probed for an owner before they are announced
         self._new: dict[bytes, tuple[IPAddress, InterfaceRule]] = {}
         # addresses held that are not answered for until their next announcement, and its time
         self._returning: dict[IPAddress, float] = {}
@@ -118,16 +118,18 @@ class Announcer:
         """Return the solicited-node groups to be in; the same object until they change."""
         if self._groups is None:
             indexes = self._indexes
-            others = ((indexes[n], group) for n, group in self._stand_in_groups if n in indexes)
+            others = (
+                (indexes[name], group) for name, group in self._stand_in_groups if name in indexes
+            )
             self._groups = frozenset((*self._group_users, *others))
         return self._groups
 
     def set_listener(self, listener: Listener) -> None:
-        """Pass other hosts' frames on from now on."""
+        """Set the listener that receives other hosts' requests and replies."""
         self._listener = listener
 
     def mute(self, interfaces: Set[str], *, now: float) -> None:
-        """Neither answer nor announce through exactly these interfaces."""
+        """Replace the set of interfaces through which nothing is answered or announced."""
         self._muted = interfaces
         self._with_client -= {self._indexes.get(name) for name in interfaces}
         self._follow_all(now=now)
@@ -156,23 +158,29 @@ class Announcer:
             self._follow_all(now=now)
 
     def prefer(self, indexes: Set[int], *, now: float) -> None:
-        """Let these interfaces come first among their twins."""
+        """Prefer these interfaces where several are on one segment."""
         if indexes != self._preferred:
             self._preferred = indexes
-            self.set_interfaces({n: r.interface for n, r in self._responders.items()}, now=now)
+            self.set_interfaces(
+                {index: responder.interface for index, responder in self._responders.items()},
+                now=now,
+            )
 
     def seek_twins(self, wake: Callable[[], None]) -> None:
-        """Find twins by greetings too. Call `greetings` after `wake`, and at `twins`' deadline."""
+        """Enable the test broadcasts that detect interfaces on one segment.
+
+        Call `greetings` after `wake`, and at the deadline of `twins`.
+        """
         self._wake_greeter = wake
 
     def allowed_on(self, pair: Twins) -> Iterator[IPAddress]:
-        """Return the held addresses that may be announced through both twins."""
-        first, second = (self._responders.get(one.index) for one in pair)
+        """Return the held addresses that may be announced through both interfaces of a pair."""
+        first, second = (self._responders.get(interface.index) for interface in pair)
         if first is not None and second is not None:
             yield from (ip for ip in first.addresses.values() if self._is_allowed(second, ip))
 
     def greetings(self, *, now: float) -> list[Gratuitous]:
-        """Return those that are due. Only interfaces that could answer for an address greet."""
+        """Return the due test broadcasts, which detect used interfaces on one segment."""
         before, responders = self.twins.groups, self._responders
         greeters = self.twins.greeters(
             {index for index, responder in responders.items() if self._is_used(responder)},
@@ -223,13 +231,13 @@ class Announcer:
         return self._holdings.holders(ip)
 
     def insist(self, ip: IPAddress, *, now: float) -> None:
-        """Announce an address once more: a speaker that claims it too has to hear of this one."""
+        """Start a new burst of announcements for an address, so that another claimant hears it."""
         for index, responder in self._responders.items():
             if ip.packed in responder.addresses:
                 self._schedule.start((index, ip.packed), now=now)
 
     def expect_successor(self, ip: IPAddress, *, now: float) -> None:
-        """Another node is about to announce an address.
+        """Postpone an address's repeated announcements, as another node is about to take it.
 
         A repeated announcement that crossed its first one would pull the clients back, and break
         their connections a second time.
@@ -244,7 +252,7 @@ class Announcer:
                 self._schedule.start((index, packed), now=now)
 
     def on_frame(self, index: int, frame: bytes, *, now: float, is_stale: bool = False) -> Outcome:
-        """Say what is to be done about a frame that came in; any bytes will do."""
+        """Handle a received frame, even a malformed one: return a reply, claim or drop reason."""
         responder = self._responders.get(index)
         if responder is None:
             return DROPS[DropReason.UNKNOWN_INTERFACE]
@@ -265,10 +273,10 @@ class Announcer:
         return outcome
 
     def on_stale_frame(self, index: int, frame: bytes, *, now: float) -> Outcome:
-        """As `on_frame`, for a frame that waited while this program stood still.
+        """Handle a frame that was queued while this process was stalled.
 
-        A question gets no reply, as a later frame may show that a successor has the address. If
-        none does, one announcement answers all questions.
+        A request gets no reply, as a later frame may show that a successor has the address. If none
+        does, one announcement answers all requests.
         """
         outcome = self.on_frame(index, frame, now=now, is_stale=True)
         if isinstance(outcome, Reply):
@@ -284,7 +292,7 @@ class Announcer:
             self.insist(ip, now=now + RETURN_S)
 
     def frames_to_send(self, *, now: float) -> list[Gratuitous]:
-        """Return what is to be sent now, in order; the rest comes at `next_deadline`."""
+        """Return the gratuitous frames that are due; more follow at `next_deadline`."""
         for packed in self._schedule.refreshes(now=now):
             for index, responder in self._responders.items():
                 if packed in responder.addresses:
@@ -299,7 +307,7 @@ class Announcer:
         return frames
 
     def next_deadline(self) -> float | None:
-        """Return when `frames_to_send` has something to say; it may have passed."""
+        """Return when the next gratuitous frame is due; that time may have passed."""
         return self._schedule.next_deadline()
 
     def probes_through(
@@ -337,7 +345,7 @@ class Announcer:
         return [responder.question(ip) for responder in self._speaking(ip, rule)]
 
     def probes_unicast(self, ip: IPAddress, mac: MacAddress) -> list[Gratuitous]:
-        """Return frames that a living owner answers itself, and no switch for a dead one."""
+        """Return probes for an address to one MAC; a switch cannot answer these for a dead host."""
         _, rule = self._sought.get(ip.packed, (ip, None))
         return [
             responder.unicast_probe(ip, mac)
@@ -349,15 +357,15 @@ class Announcer:
     questions, searches, challenges = probes_held, probes_unheld, probes_unicast
 
     def await_owner(self, ip: IPAddress, rule: InterfaceRule) -> None:
-        """Report frames of others that have a new address as well, until `forget_owner`."""
+        """Report other hosts that have this not yet announced address, until `forget_owner`."""
         self._new[ip.packed] = (ip, rule)
 
     def forget_owner(self, ip: IPAddress) -> None:
-        """Report them no more."""
+        """Stop reporting other hosts that have an address passed to `await_owner`."""
         self._new.pop(ip.packed, None)
 
     def probes(self, ip: IPAddress) -> list[Gratuitous]:
-        """Return frames that probe for an address of `await_owner`, as hosts probe for theirs."""
+        """Return ARP probes or duplicate address detection for an address of `await_owner`."""
         _, rule = self._new.get(ip.packed, (ip, None))
         return [responder.probe(ip) for responder in self._speaking(ip, rule)]
 
@@ -391,7 +399,7 @@ class Announcer:
         return self._budget.take(responder.interface.name, frames=frames, is_probe=False, now=now)
 
     def _may_be_silenced(self, responder: InterfaceResponder, ip: IPAddress, now: float) -> bool:
-        """Return whether greetings may be about to show a better twin, which has its requests."""
+        """Return whether a pending check may find a better interface on the same segment."""
         return any(
             self.twins.is_open(responder.interface.index, index, now=now)
             and self._rank(other, ip) > self._rank(responder, ip)
@@ -556,12 +564,14 @@ class Announcer:
         return self._is_allowed(responder, ip) and not any(self._better_twins(responder, ip))
 
     def _is_used(self, responder: InterfaceResponder) -> bool:
-        """Return whether an interface answers, or is silent only because of greetings."""
+        """Return whether an interface answers, or would but for a detected twin on its segment."""
         stack, group = (
             responder.interface.stack,
             self.twins.groups.get(responder.interface.index, ()),
         )
-        if responder.addresses or all(self._responders[n].interface.stack == stack for n in group):
+        if responder.addresses or all(
+            self._responders[index].interface.stack == stack for index in group
+        ):
             return bool(responder.addresses)
         return any(
             all(twin.interface.stack != stack for twin in self._better_twins(responder, ip))
@@ -579,14 +589,17 @@ class Announcer:
                 yield twin
 
     def _rank(self, responder: InterfaceResponder, ip: IPAddress) -> tuple[bool, bool, int]:
-        """`records.answering_ports` tells other nodes the same order."""
+        """Return an interface's priority for an address among those on one segment; higher wins.
+
+        `records.answering_ports` tells other nodes the same order.
+        """
         interface = responder.interface
         is_inside = any(ip in subnet for subnet in interface.subnets)
         place = self.twins.places[interface.index]
         return self._holdings.is_named(ip, interface.name), is_inside, -place
 
     def _forget_overheard(self, responder: InterfaceResponder) -> None:
-        """An interface has not served the requests that a better one has received too."""
+        """Forget the requests on an interface that a better interface has received too."""
         for other in self._responders.values():
             if other is not responder and not is_virtual_router(other.interface.mac):
                 for ip in map(ip_address, responder.requested & other.requested):
@@ -626,7 +639,7 @@ class Announcer:
 
 
 def _is_same(old: InterfaceResponder, new: InterfaceResponder, ip: IPAddress) -> bool:
-    """Return whether the frames that announce the address are what they were."""
+    """Return whether two responders would announce the address with identical frames."""
     if old.interface.mac != new.interface.mac:
         return False
     return ip.version == 4 or old.interface.link_local == new.interface.link_local

@@ -1,4 +1,4 @@
-"""ARP for IPv4 over Ethernet (RFC 826): whole frames, both ways.
+"""Encodes and decodes Ethernet frames with ARP for IPv4 (RFC 826).
 
 The addresses are those of the wire, packed: no frame is worth an `ipaddress` object before it is
 known to be about an address of ours.
@@ -84,7 +84,7 @@ def gratuitous_arp(mac: MacAddress, ip: bytes) -> tuple[bytes, bytes]:
 
 
 class ArpAnswers:
-    """The replies of one interface, made from a part that is always the same."""
+    """Builds one interface's ARP replies from a precomputed header."""
 
     __slots__ = ("_fixed",)
 
@@ -93,6 +93,6 @@ class ArpAnswers:
         self._fixed = mac + _HEAD + ARP_REPLY.to_bytes(2, "big") + mac
 
     def to(self, asker: bytes, asker_ip: bytes, target_ip: bytes) -> bytes:
-        """Return the frame that `encode_arp` would make of the reply to the requester."""
-        # one join: this is done for each question
+        """Return the ARP reply that tells the requester that `target_ip` is at this interface."""
+        # a single join, because this runs for each request
         return b"".join((asker, self._fixed, target_ip, asker, asker_ip, _PADDING))

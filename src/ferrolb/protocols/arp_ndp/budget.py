@@ -14,21 +14,22 @@ FEW: Final = 3
 twelve for the answer to another speaker's probe, which cannot wait."""
 
 FRAMES_PER_ADDRESS: Final = 6
-"""With more addresses: three probes and an announcement for each, and a little to spare."""
+"""ARP frames per second and address, above `FEW` addresses: three probes, an announcement, and a
+little to spare."""
 
 WINDOW_S: Final = 1.05
-"""A little more than a second: frames do not take equally long to the switch."""
+"""The window of the rate limit: a little over a second, since frames' delays vary."""
 
 KEPT_FOR_PROBES: Final = 3
 """Announcements leave room for the probes of a takeover. Probes use about half of the budget."""
 
 
 class ArpBudget:
-    """Counts the frames of each interface. `now` is monotonic seconds."""
+    """Limits the rate of ARP frames on each interface. `now` is monotonic seconds."""
 
     def __init__(self) -> None:
         self.addresses = 0
-        """The IPv4 addresses that this node announces, or is about to."""
+        """The number of IPv4 addresses that this node announces, or is about to."""
         # by interface, and by whether they were probes, when the latest frames left
         self._sent: dict[str, dict[bool, deque[float]]] = {}
 
@@ -58,7 +59,7 @@ class ArpBudget:
 
     def _recent(self, interface: str, now: float) -> dict[bool, deque[float]]:
         if interface not in self._sent:
-            self._sent = {name: one for name, one in self._sent.items() if _is_recent(one, now)}
+            self._sent = {name: sent for name, sent in self._sent.items() if _is_recent(sent, now)}
             self._sent[interface] = {True: deque(), False: deque()}
         for times in self._sent[interface].values():
             while times and times[0] + WINDOW_S <= now:

@@ -1,9 +1,9 @@
-"""Which claims to our addresses last: another host has one, and does not just hand it over.
+"""Detects lasting address conflicts, as opposed to the brief claims during a handover.
 
-A host that takes an address over, or has just lost it, claims it for some seconds too. So a
-claim counts once the same host has repeated it after `CONFIRM_S`; that it answers when asked is
-a repetition. A host that had the address all along says so only when asked, which is done once
-for each address that is new here.
+A host that takes an address over, or has just lost it, claims it for some seconds too. So a claim
+counts once the same host has repeated it after `CONFIRM_S`, also in reply to a probe. A host that
+had the address all along says so only when probed, which is done once for each address that is new
+here.
 """
 
 from __future__ import annotations
@@ -18,21 +18,21 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress
 
 CONFIRM_S: Final = ROUND_INTERVAL_S * ROUNDS
-"""Seconds after its first claim from which on a host must still claim an address: by then the burst
-of a host that has just taken it over, or had it before, is through."""
+"""Seconds for which a host must keep claiming an address to count as a conflict. The
+announcements of a handover have ended by then."""
 
 ANSWER_S: Final = 2.0
 """Seconds that a host gets to answer; hosts need milliseconds."""
 
 ASK_S: Final = 30.0
-"""Seconds between two questions to a host that is known to have one of our addresses."""
+"""Seconds between two probes of a host that is known to have one of our addresses."""
 
 GONE_S: Final = 3 * ASK_S + ANSWER_S
-"""Seconds without a claim after which it is over: three questions were not answered."""
+"""Seconds without a claim after which a conflict has ended: three probes went unanswered."""
 
 MAX_CLAIMANTS: Final = 256
-"""Addresses with a claimant that are followed at a time. One host that claims thousands is found by
-these as well; each further one would cost a question in `ASK_S` and an event."""
+"""Most addresses whose conflicts are tracked at once. Each costs a probe every `ASK_S` and an
+event; a host that claims thousands is still noticed."""
 
 
 @dataclass(slots=True)
@@ -54,7 +54,7 @@ class ConflictBegun:
 
 @dataclass(frozen=True, slots=True)
 class ConflictEnded:
-    """It does not claim the address any more."""
+    """The other host no longer claims our address."""
 
     ip: IPAddress
 
@@ -68,17 +68,17 @@ class ConflictWatch:
         self._due: DueQueue[IPAddress] = DueQueue()
 
     def hold(self, ip: IPAddress, *, now: float) -> None:
-        """The address is announced from here on; its former owner has `CONFIRM_S` to go."""
+        """Start watching a newly announced address; it is probed after `CONFIRM_S`."""
         if ip not in self._claimants:
             self._due.set(ip, now + CONFIRM_S)
 
     def release(self, ip: IPAddress) -> None:
-        """The address is not announced here any more, or the claimant is none that matters."""
+        """Stop watching an address, and forget its claimant."""
         self._claimants.pop(ip, None)
         self._due.discard(ip)
 
     def on_claim(self, ip: IPAddress, mac: MacAddress, *, now: float) -> ConflictBegun | None:
-        """Another host has claimed the address; of several the first is followed."""
+        """Record a host's claim; return a conflict once it has lasted for `CONFIRM_S`."""
         claimant = self._claimants.get(ip)
         if claimant is None:
             if len(self._claimants) < MAX_CLAIMANTS:
@@ -122,7 +122,9 @@ class ConflictWatch:
 
     def confirmed(self) -> dict[IPAddress, MacAddress]:
         """Return the other host of each current conflict."""
-        return {ip: one.mac for ip, one in self._claimants.items() if one.is_confirmed}
+        return {
+            ip: claimant.mac for ip, claimant in self._claimants.items() if claimant.is_confirmed
+        }
 
     def next_deadline(self) -> float | None:
         """Return when `on_deadline` has something to do."""

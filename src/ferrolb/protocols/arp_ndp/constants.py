@@ -24,18 +24,18 @@ NO_ADDRESS: Final = bytes(4)
 
 NEXT_HEADER_ICMPV6: Final = 58
 HOP_LIMIT: Final = 255
-"""RFC 4861 section 7.1: nothing that has crossed a router can have it."""
+"""The hop limit of NDP messages; it proves that they crossed no router (RFC 4861 section 7.1)."""
 
 NEIGHBOR_SOLICITATION: Final = 135
 NEIGHBOR_ADVERTISEMENT: Final = 136
-"""RFC 4861 sections 4.3 and 4.4."""
+"""The ICMPv6 type of a Neighbor Advertisement (RFC 4861 section 4.4)."""
 
 FLAG_SOLICITED: Final = 0x40
 FLAG_OVERRIDE: Final = 0x20
 
 OPTION_SOURCE_LINK_LAYER: Final = 1
 OPTION_TARGET_LINK_LAYER: Final = 2
-"""RFC 4861 section 4.6.1."""
+"""The type of the Target Link-Layer Address option (RFC 4861 section 4.6.1)."""
 
 UNSPECIFIED: Final = bytes(16)
 ALL_NODES: Final = bytes.fromhex("ff020000000000000000000000000001")
@@ -43,9 +43,9 @@ ALL_NODES_MAC: Final = MacAddress(bytes.fromhex("333300000001"))
 SOLICITED_NODE_PREFIX: Final = bytes.fromhex("ff0200000000000000000001ff")
 """ff02::1:ff00:0/104 (RFC 4291 section 2.7.1); the last 24 bits are those of the address."""
 SOLICITED_NODE_MAC_PREFIX: Final = bytes.fromhex("3333ff")
-"""Followed by the same 24 bits (RFC 2464 section 7)."""
+"""Start of a solicited-node group's MAC; the address's last 24 bits follow (RFC 2464 section 7)."""
 
 
 def is_unicast(mac: bytes) -> bool:
-    """Return whether a host can have it as its own."""
+    """Return whether a MAC address is neither multicast nor all zeros."""
     return not mac[0] & 1 and mac != NO_MAC

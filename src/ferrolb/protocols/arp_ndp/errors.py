@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 class FrameError(WireError):
-    """Drop the frame, and count `reason`; never answer it."""
+    """A received frame is invalid. Drop it unanswered, and count `reason`."""
 
     def __init__(self, reason: DropReason) -> None:
         """Keep the reason, which is the whole message."""

@@ -1,4 +1,4 @@
-"""When an address is announced without being asked: bursts, the slow refresh, the pace of both."""
+"""Schedules gratuitous announcements: bursts, periodic refreshes, and their rate limit."""
 
 from __future__ import annotations
 
@@ -20,12 +20,11 @@ ROUNDS_PER_TICK: Final = 64
 packet socket (208 KiB, below 1 KiB each), and hold the loop up for about a millisecond."""
 
 TICK_S: Final = 0.01
-"""With the number above: 700 addresses have their first frame out within 0.11 s."""
+"""Seconds per batch of `ROUNDS_PER_TICK` rounds: 700 addresses are announced within 0.11 s."""
 
 _GOLDEN: Final = 0.6180339887498949
-"""Multiples of it, modulo 1, are spread evenly however many of them there are. So no address moves
-the refresh of another, as one common beat would, and a few are spread as well as many, which hashes
-would not do."""
+"""The golden ratio's fraction, which staggers the refreshes. Its multiples modulo 1 are spread
+evenly for any count, and a new address does not move the others' times."""
 
 Target: TypeAlias = tuple[int, bytes]
 """Interface index and packed address."""
@@ -85,23 +84,23 @@ class GratuitousSchedule:
             self._later.set(target, now + ROUND_INTERVAL_S)
 
     def stop(self, target: Target) -> None:
-        """Send nothing more, until started again."""
+        """Cancel the announcements of an address through one interface."""
         self._first.discard(target)
         self._later.discard(target)
         self._rounds_left.pop(target, None)
 
     def start_refreshing(self, ip: bytes, *, now: float) -> None:
-        """Refresh the address from now on, each at a moment of its own."""
+        """Announce the address periodically from now on, staggered against the others."""
         if self._refresh_s > 0:
             self._phase = (self._phase + _GOLDEN) % 1.0
             self._refreshes.set(ip, now + self._refresh_s * self._phase)
 
     def stop_refreshing(self, ip: bytes) -> None:
-        """Refresh it no more."""
+        """Stop announcing the address periodically."""
         self._refreshes.discard(ip)
 
     def refreshes(self, *, now: float) -> list[bytes]:
-        """Return the addresses whose refresh has come; a long stop is made up for once only."""
+        """Return the addresses whose refresh is due; missed refreshes count as one."""
         found: list[bytes] = []
         while (popped := self._refreshes.pop(now)) is not None:
             ip, due = popped
@@ -111,7 +110,7 @@ class GratuitousSchedule:
         return found
 
     def rounds(self, *, now: float) -> list[Target]:
-        """Return what is to be sent now: as much of what is due as the pace allows."""
+        """Return the targets to announce now, as many as the rate limit allows."""
         is_new_tick = now >= self._tick_end
         if is_new_tick:
             self._room = ROUNDS_PER_TICK
@@ -124,7 +123,7 @@ class GratuitousSchedule:
         return found
 
     def next_deadline(self) -> float | None:
-        """Return when there is something to do that the pace allows; None: there is nothing."""
+        """Return when the next round or refresh may be sent; None if none is scheduled."""
         next_round = earliest(self._first.next_due(), self._later.next_due())
         if next_round is not None and not self._room:
             next_round = max(next_round, self._tick_end)

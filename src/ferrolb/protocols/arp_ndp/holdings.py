@@ -18,7 +18,7 @@ class Holdings:
         self._by_key: dict[ServiceKey, dict[IPAddress, InterfaceRule]] = {}
         # the same pairs, the other way round; no inner dictionary is empty
         self._by_ip: dict[IPAddress, dict[ServiceKey, InterfaceRule]] = {}
-        # the sizes of those
+        # the number of Services for each address
         self._counts: dict[IPAddress, int] = {}
 
     @property

@@ -19,7 +19,7 @@ class Interface:
     name: str
     mac: MacAddress
     link_local: IPv6Address | None
-    """A usable one, neither tentative nor failed; None: no Neighbor Discovery here."""
+    """A link-local address that is neither tentative nor failed; None disables NDP here."""
     has_arp: bool
     """ARP is wanted here."""
     has_ndp: bool
@@ -28,10 +28,10 @@ class Interface:
     ipv4: IPv4Address | None = None
     """One of the node's own addresses here."""
     base: tuple[int | None, int] | None = None
-    """The link whose segment it shares by construction, as a macvlan does: the id of that link's
-    network namespace, None for this one, and its index."""
+    """The parent link, as of a macvlan, whose segment this interface shares: the id of its
+    network namespace (None for this one) and its index."""
 
     @property
     def stack(self) -> tuple[int | None, int]:
-        """A value that a link has in common with all whose `base` it is."""
+        """An identifier that a link shares with all interfaces stacked on it, such as macvlans."""
         return self.base or (None, self.index)

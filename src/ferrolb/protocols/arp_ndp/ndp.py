@@ -1,4 +1,4 @@
-"""Neighbor Solicitations and Advertisements (RFC 4861): whole Ethernet frames, both ways.
+"""Encodes and decodes Neighbor Solicitations and Advertisements (RFC 4861) in Ethernet frames.
 
 The addresses are those of the wire, packed, as in `arp`.
 """
@@ -155,7 +155,7 @@ def solicited_node_group(ip: bytes) -> bytes:
 
 
 class NdAnswers:
-    """The advertisements of one interface, made from parts that are always the same.
+    """Builds one interface's Neighbor Advertisements from precomputed parts.
 
     To encode each as a whole would add 2 µs to an answer.
     """
@@ -179,11 +179,11 @@ class NdAnswers:
         )
         self._head = frame[_SOURCE_MAC_START:_DESTINATION_START]
         self._option = frame[_TARGET_END:]
-        # of all that is always the same: what is complementary to its checksum
+        # the sum of the constant fields: the complement of the template's checksum
         self._sum = -int.from_bytes(frame[_CHECKSUM_OFFSET : _CHECKSUM_OFFSET + 2], "big")
 
     def to(self, solicitation: NdMessage) -> bytes:
-        """Return the advertisement that answers (RFC 4861 section 7.2.4)."""
+        """Return the Neighbor Advertisement for a solicitation (RFC 4861 section 7.2.4)."""
         if solicitation.source == UNSPECIFIED:
             # the probing host has no address yet: all hosts must hear it, unless only this node
             # was asked. Switches may withhold from some ports what is for all hosts
@@ -204,7 +204,7 @@ class NdAnswers:
     def _advertise(
         self, destination_mac: bytes, destination: bytes, flags: int, target: bytes
     ) -> bytes:
-        """Return the frame that `encode_nd` would make."""
+        """Build a Neighbor Advertisement from the precomputed parts."""
         words = int.from_bytes(destination + target, "big") + (flags << 8) + self._sum
         return b"".join(
             (
@@ -230,7 +230,7 @@ def _check(frame: bytes, end: int, code: int, target: bytes) -> None:
 
 
 def _sum(frame: bytes | bytearray, end: int) -> int:
-    """Return what, modulo 65535, is the sum of the pseudo-header and the message in 16-bit words.
+    """Return a number that, modulo 65535, is the ICMPv6 checksum's sum of 16-bit words.
 
     As 65536 is 1 modulo 65535, the whole of it can be read as one number; the two addresses lie
     in front of the message, where the pseudo-header has them (RFC 8200 section 8.1).
@@ -243,7 +243,7 @@ def _sum(frame: bytes | bytearray, end: int) -> int:
 
 
 def _link_layer_option(frame: bytes, end: int, wanted: int) -> bytes | None:
-    """Return the first such option, having walked over all of them."""
+    """Validate all options, and return the MAC address in the first of the `wanted` type."""
     if end == _ONE_OPTION_END and frame[_TARGET_END] == wanted and frame[_TARGET_END + 1] == 1:
         found: bytes | None = frame[_TARGET_END + 2 : end]  # what hosts send
     else:
@@ -272,7 +272,7 @@ def _walk(frame: bytes, end: int, wanted: int) -> bytes | None:
 def _check_probe(
     source: bytes, destination: bytes, target: bytes, link_layer: bytes | None
 ) -> None:
-    """Check what a solicitation must be that comes from no address (RFC 4861 section 7.1.1)."""
+    """Reject an invalid solicitation from the unspecified address (RFC 4861 section 7.1.1)."""
     if source == UNSPECIFIED and (
         link_layer is not None or destination != solicited_node_group(target)
     ):

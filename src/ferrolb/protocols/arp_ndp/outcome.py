@@ -1,4 +1,4 @@
-"""What comes of a frame, and what is to be sent without being asked."""
+"""The results of handling a received frame, and the type of an unsolicited frame."""
 
 from __future__ import annotations
 
@@ -27,19 +27,19 @@ class DropReason(StrEnum):
     IPV6_HEADER = "ipv6Header"
     """Not IPv6 with ICMPv6 as its direct payload, or from or to an impossible address."""
     HOP_LIMIT = "hopLimit"
-    """Below 255: it has come through a router."""
+    """The hop limit is below 255, so the packet has crossed a router."""
     MESSAGE_TYPE = "messageType"
     """ICMPv6, but no Neighbor Solicitation or Advertisement."""
     ICMP_CODE = "icmpCode"
-    """Not 0."""
+    """The ICMPv6 code is not 0."""
     CHECKSUM = "checksum"
-    """Wrong."""
+    """The ICMPv6 checksum is wrong."""
     TARGET = "target"
-    """A multicast address, which has no owner."""
+    """The target is a multicast address."""
     OPTION = "option"
     """An option of length 0, a truncated option, or a link-layer address that is invalid."""
     SENDER_MAC = "senderMac"
-    """The sender's link-layer address is a group's, or zero."""
+    """The sender's link-layer address is multicast or zero."""
     DUPLICATE_ADDRESS_PROBE = "duplicateAddressProbe"
     """A solicitation from `::` with a source address option, or not to the target's group."""
     SOLICITED_FLAG = "solicitedFlag"
@@ -64,21 +64,21 @@ class DropReason(StrEnum):
 
 
 class Reply(NamedTuple):
-    """Send the frame through the interface that the question came from.
+    """A frame to send through the interface on which the request arrived.
 
-    A tuple: one is made for each question, and a frozen dataclass takes twice as long.
+    It is a tuple because one is made for each request, and a frozen dataclass takes twice as long.
     """
 
     ip: IPAddress
     """The address that was asked for."""
     frame: bytes
     is_probe: bool = False
-    """The question only sought the owner, as those of speakers do; no client wants to connect."""
+    """The request was a probe for the address's owner, not a client's address resolution."""
 
 
 @dataclass(frozen=True, slots=True)
 class Drop:
-    """Do nothing, but count."""
+    """The frame gets no reply; the caller only counts the reason."""
 
     reason: DropReason
 
@@ -95,20 +95,20 @@ class Claimed:
     ip: IPAddress
     mac: MacAddress
     reply: Reply | None = None
-    """The frame was a question as well."""
+    """The reply to send, if the claiming frame was also a request."""
     is_answer: bool = False
-    """The frame only answers a question. A switch does so for others, and for the dead too (ARP
-    suppression, RFC 9161); it does not announce anything for them, nor object to a claim."""
+    """The frame is only a reply to a request. A switch may send one even for a dead host (ARP
+    suppression, RFC 9161), but it neither announces nor defends that host's address."""
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """Another host has an address that is asked for before it is announced here."""
+    """Another host has an address that this node is probing before it announces it."""
 
     ip: IPAddress
     mac: MacAddress
     is_answer: bool = False
-    """As for `Claimed`."""
+    """The frame is only a reply, which a switch may have sent on the host's behalf."""
 
 
 Outcome: TypeAlias = Reply | Drop | Claimed | Found
@@ -119,7 +119,7 @@ Group: TypeAlias = tuple[int, IPv6Address]
 
 @dataclass(frozen=True, slots=True)
 class Gratuitous:
-    """Send the frame through the interface of that index."""
+    """An unsolicited frame about an address, and the index of the interface to send it on."""
 
     index: int
     ip: IPAddress

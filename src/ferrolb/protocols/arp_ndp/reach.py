@@ -49,7 +49,10 @@ class Reach:
 
     def watch(self, key: ServiceKey, addresses: Iterable[IPAddress]) -> None:
         """Record requests for these addresses of a Service, whichever node announces them."""
-        before, now = self._by_service.pop(key, frozenset()), frozenset(a.packed for a in addresses)
+        before, now = (
+            self._by_service.pop(key, frozenset()),
+            frozenset(ip.packed for ip in addresses),
+        )
         if now:
             self._by_service[key] = now
         for packed in now - before:
@@ -72,7 +75,7 @@ class Reach:
         down: Mapping[str, frozenset[IPNetwork]],
         existing: Collection[str],
     ) -> None:
-        """Take the node's interfaces.
+        """Update the node's interfaces, and record which have failed or recovered.
 
         Args:
             working: those that can send frames.
@@ -83,9 +86,9 @@ class Reach:
         before = self._working
         self._working = {card.name: card for card in working if not is_virtual_router(card.mac)}
         self._down = down.keys()
-        for name, one in before.items():
+        for name, interface in before.items():
             if name in down or name not in existing:
-                self._fail(name, one.subnets)
+                self._fail(name, interface.subnets)
                 self._beside[name] = before.keys()
         for name, subnets in down.items():
             if name not in self._failed:
@@ -98,7 +101,7 @@ class Reach:
             del self._requested[name]
 
     def inherit(self, failed: FailedInterface) -> None:
-        """Take what an earlier speaker of this node reported, if that interface is still down."""
+        """Adopt a failure from before this speaker's restart, if the interface is still down."""
         if failed.name in self._down:
             self._inherited[failed.name] = failed.networks
             self._failed[failed.name] = failed
@@ -112,9 +115,9 @@ class Reach:
         """
         found = (
             segment
-            for one in self._working.values()
-            for segment in segments_of(one)
-            if one.subnets or self._requested.get(one.name) or segment in wanted
+            for interface in self._working.values()
+            for segment in segments_of(interface)
+            if interface.subnets or self._requested.get(interface.name) or segment in wanted
         )
         return frozenset(found)
 
@@ -124,12 +127,14 @@ class Reach:
         One does not matter while another interface works in its subnet, or has replaced it.
         """
         found = []
-        attached = {s for one in self._working.values() for s in segments_of(one)}
-        for name, one in sorted(self._failed.items()):
+        attached = {
+            segment for interface in self._working.values() for segment in segments_of(interface)
+        }
+        for name, failure in sorted(self._failed.items()):
             subnets = sorted(filter(is_pooled, self._subnets[name]), key=str)
-            networks = tuple(dict.fromkeys((*subnets, *one.networks)))
-            if networks and one.segments.isdisjoint(attached) and not self._is_replaced(name):
-                found.append(replace(one, networks=networks))
+            networks = tuple(dict.fromkeys((*subnets, *failure.networks)))
+            if networks and failure.segments.isdisjoint(attached) and not self._is_replaced(name):
+                found.append(replace(failure, networks=networks))
         return tuple(found)
 
     def _is_replaced(self, name: str) -> bool:
@@ -165,7 +170,7 @@ def segments_of(interface: Interface) -> list[str]:
 
 
 def _segments(name: str, subnets: Collection[IPNetwork]) -> list[str]:
-    """Return short names that are equal on two nodes with the same subnet.
+    """Return a checksum of each subnet, which identifies its segment on every node.
 
     An interface without a subnet is known by its own name.
     """
@@ -183,5 +188,5 @@ def _cover(addresses: Collection[IPAddress]) -> Iterator[IPNetwork]:
         numbers = {int(ip) for ip in addresses if ip.max_prefixlen == length}
         host_bits = 0
         while len(numbers) > MAX_NETWORKS:
-            numbers, host_bits = {one >> 1 for one in numbers}, host_bits + 1
-        yield from (kind((one << host_bits, length - host_bits)) for one in sorted(numbers))
+            numbers, host_bits = {number >> 1 for number in numbers}, host_bits + 1
+        yield from (kind((number << host_bits, length - host_bits)) for number in sorted(numbers))

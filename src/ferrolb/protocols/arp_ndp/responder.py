@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp.interface import Interface
 
 DROPS: Final = {reason: Drop(reason) for reason in DropReason}
-"""One value for each reason: frames that are dropped come in floods."""
+"""A shared `Drop` for each reason, so that a flood of frames allocates nothing."""
 
 
 DUMMY: Final = IPv4Address("192.0.0.8")
@@ -60,7 +60,7 @@ count as a client's. An ARP probe needs no such mark: it has no sender address."
 
 
 class Owned(NamedTuple):
-    """What a frame says of its sender, as it is on the wire."""
+    """The packed IP and MAC address that a frame's sender claims to have."""
 
     ip: bytes
     mac: bytes
@@ -68,7 +68,7 @@ class Owned(NamedTuple):
 
 
 class InterfaceResponder:
-    """An interface with the addresses that are answered through it, keyed as on the wire."""
+    """Answers ARP and NDP on one interface, for a set of addresses keyed by their bytes."""
 
     __slots__ = ("_arp", "_nd", "_watched", "addresses", "interface", "requested")
 
@@ -88,11 +88,11 @@ class InterfaceResponder:
         )
 
     def speaks_protocol_of(self, ip: IPAddress) -> bool:
-        """Return whether the protocol of the address is spoken here."""
+        """Return whether this interface does ARP (for IPv4) or NDP (for IPv6) for the address."""
         return (self._nd if isinstance(ip, IPv6Address) else self._arp) is not None
 
     def gratuitous(self, packed: bytes) -> tuple[Gratuitous, ...]:
-        """Return the frames of one round for an address that is answered here."""
+        """Return the gratuitous ARP frames or the unsolicited advertisement for an address."""
         ip, index, mac = self.addresses[packed], self.interface.index, self.interface.mac
         if self._nd is not None and isinstance(ip, IPv6Address):
             return (Gratuitous(index, ip, self._nd.unsolicited(packed)),)
@@ -161,7 +161,7 @@ class InterfaceResponder:
         return Gratuitous(self.interface.index, ip, frame)
 
     def unicast_probe(self, ip: IPAddress, mac: MacAddress) -> Gratuitous:
-        """Return the frame that only a living owner with that MAC address objects to.
+        """Return a unicast probe that only a live owner with that MAC address answers.
 
         It goes to that host alone: switches answer what they would have to flood, and never let it
         through to where they answer for. For IPv4 it is a claim: its answer bears the address
@@ -176,7 +176,7 @@ class InterfaceResponder:
     def judge(
         self, frame: bytes, held: dict[bytes, IPAddress], own_macs: frozenset[bytes]
     ) -> Outcome:
-        """Say what a frame comes to; `held` are all addresses of this node, admitted or not.
+        """Return the reply, claim or drop reason for a frame; `held` are the node's addresses.
 
         It is read completely first, so that what is dropped is counted by its true reason.
         """
@@ -271,7 +271,7 @@ class InterfaceResponder:
         is_probe: bool,
     ) -> Reply | Drop:
         destination = message.destination_mac
-        # the lowest bit of the first byte is that of groups
+        # the lowest bit of the first byte marks a multicast address
         if not destination[0] & 1 and destination != self.interface.mac:
             return DROPS[DropReason.ETHERNET_DESTINATION]
         if ip is None:
@@ -298,7 +298,7 @@ def greeter_of(frame: bytes) -> int:
 
 
 def _is_arp_answer(packet: ArpPacket) -> bool:
-    """Return whether it answers a question that was none of the owner's."""
+    """Return whether a packet is an ordinary ARP reply, as opposed to a gratuitous one."""
     return packet.operation != ARP_REQUEST and packet.target_ip != packet.sender_ip
 
 

@@ -2,8 +2,9 @@
 
 The kernel names those that are stacked, such as a card and its macvlan. For the rest, subnets do
 not show it: equal ones can be separate segments, and a spare port has none. They are twins if each
-has received the other's greeting. A *check* is a few rounds of greetings. It is made when two
-interfaces are first used together, and when frames suggest that the switch was rewired.
+has received the other's *greeting*, a test broadcast. A *check* is a few rounds of greetings. It is
+made when two interfaces are first used together, and when frames suggest that the switch was
+rewired.
 """
 
 from __future__ import annotations
@@ -21,19 +22,19 @@ if TYPE_CHECKING:
 
 ROUNDS: Final = 3
 ROUND_S: Final = 1.0
-"""Twins that have not heard each other in so many rounds of this length both answer again."""
+"""Seconds between test broadcasts. Twins that miss `ROUNDS` of them both answer again."""
 
 ECHO_S: Final = 0.05
 """Time for a broadcast to reach all cards on a segment."""
 
-DOUBT_S: Final = 5.0
-"""Between two checks that frames cause: any host can send frames."""
+RECHECK_S: Final = 5.0
+"""Shortest time between two checks that received frames trigger; any host can send frames."""
 
 MAX_COMPARED: Final = 32
-"""Interfaces that are greeted; the pairs grow with the square."""
+"""Most interfaces that are checked for a shared segment; the pairs grow quadratically."""
 
 _REQUEST_BYTES: Final = 42
-"""So much of a request names its sender and is no padding."""
+"""Leading bytes that are compared to recognize one request on two interfaces."""
 
 
 class Twins(NamedTuple):
@@ -54,27 +55,32 @@ class TwinWatch:
 
     def __init__(self) -> None:
         self.places: dict[int, int] = {}
-        """The place of each interface in the order of preference, and in that order."""
+        """Each interface's rank by its index, the most preferred first."""
         self.groups: dict[int, frozenset[int]] = {}
-        """For each interface with twins, all on its segment."""
+        """For each interface that shares its segment, the indexes of all interfaces on it."""
         self._interfaces: dict[int, Interface] = {}
         self._joined: set[_Pair] = set()
         self._judged_at: dict[_Pair, float] = {}  # when the first greetings have had their time
         self._heard: set[tuple[int, int]] = set()  # in this check: sender and receiver
         self._rounds_left: dict[int, int] = {}
         self._due: dict[int, float] = {}  # has the same keys
-        self._doubted_at = -inf
-        self._is_doubted = False
+        self._check_requested_at = -inf
+        self._is_check_requested = False
         self._asked_at: dict[int, float] = {}
         self._last_request = (0, b"")
 
     @property
     def pairs(self) -> dict[Twins, bool]:
         """The compared pairs that share a subnet, and whether they share a segment."""
-        every = (
-            Twins(*map(self._interfaces.__getitem__, self._sorted(p))) for p in self._judged_at
+        compared = (
+            Twins(*map(self._interfaces.__getitem__, self._sorted(pair)))
+            for pair in self._judged_at
         )
-        return {p: self._are_twins(p.first.index, p.second.index) for p in every if p.share_subnet}
+        return {
+            pair: self._are_twins(pair.first.index, pair.second.index)
+            for pair in compared
+            if pair.share_subnet
+        }
 
     def set_interfaces(self, interfaces: Iterable[Interface], preferred: Container[int]) -> None:
         """Rank the `preferred` ones first, then those with an address: `rp_filter` may need it."""
@@ -96,12 +102,12 @@ class TwinWatch:
         self._regroup()
 
     def is_open(self, first: int, second: int, *, now: float) -> bool:
-        """Return whether the first greetings of two used interfaces are still to be heard."""
+        """Return whether the first check if two interfaces share a segment is still pending."""
         judged_at = self._judged_at.get(frozenset((first, second)), inf)
         return now < judged_at and self._are_compared(first, second)
 
     def on_greeting(self, sender: int, receiver: int) -> bool:
-        """A greeting has arrived; return whether `groups` has changed."""
+        """Record a test broadcast between two interfaces; return whether `groups` has changed."""
         if sender not in self._due or not self._are_compared(sender, receiver):
             return False
         self._heard.add((sender, receiver))
@@ -113,7 +119,9 @@ class TwinWatch:
     def on_own_frame(self, mac: bytes, receiver: int, *, now: float) -> bool:
         """Another frame of this node has come back; return whether a check is due."""
         twins = self.groups.get(receiver, (receiver,))
-        return all(self._interfaces[index].mac != mac for index in twins) and self._doubt(now)
+        return all(self._interfaces[index].mac != mac for index in twins) and self._request_check(
+            now
+        )
 
     def on_request(self, index: int, frame: bytes, *, is_answered: bool, now: float) -> bool:
         """A broadcast has asked for an address of this node; return whether a check is due.
@@ -124,22 +132,22 @@ class TwinWatch:
         if is_answered:
             (other, last), self._last_request = self._last_request, (index, frame[:_REQUEST_BYTES])
             is_copy = other != index and now - self._asked_at.get(other, -inf) < ECHO_S
-            return is_copy and last == frame[:_REQUEST_BYTES] and self._doubt(now)
+            return is_copy and last == frame[:_REQUEST_BYTES] and self._request_check(now)
         twins = (twin for pair in self._joined if index in pair for twin in pair)
         is_alone = any(self._asked_at.get(twin, -inf) < before - ROUND_S for twin in twins)
-        return before < inf and is_alone and self._doubt(now)
+        return before < inf and is_alone and self._request_check(now)
 
     def greeters(
         self, used: Set[int], *, delay: Callable[[int], float | None], now: float
     ) -> list[int]:
-        """Return through which of the `used` interfaces to greet now; `groups` may change.
+        """Return the `used` interfaces that send a test broadcast now; `groups` may change.
 
         `delay` is asked before each greeting, and returns a later time for it or None.
         """
         pairs = set(self._pairs_of(used))
         new = pairs - self._judged_at.keys()
-        if new or self._is_doubted:
-            self._is_doubted = False
+        if new or self._is_check_requested:
+            self._is_check_requested = False
             self._judged_at |= dict.fromkeys(new, now + ECHO_S)
             self._heard.clear()
             self._rounds_left = {index: ROUNDS for pair in pairs for index in pair}
@@ -159,7 +167,7 @@ class TwinWatch:
         return greeters
 
     def next_deadline(self) -> float:
-        """Return when `greeters` has something to do, unless an event comes first."""
+        """Return when the next test broadcast or the end of a check is due; infinite for never."""
         return min(self._due.values(), default=inf)
 
     def _end_check(self) -> None:
@@ -169,15 +177,15 @@ class TwinWatch:
         self._due, self._rounds_left = {}, {}
         self._regroup()
 
-    def _doubt(self, now: float) -> bool:
-        if self._due or now < self._doubted_at + DOUBT_S:
+    def _request_check(self, now: float) -> bool:
+        if self._due or now < self._check_requested_at + RECHECK_S:
             return False
-        self._is_doubted, self._doubted_at = True, now
+        self._is_check_requested, self._check_requested_at = True, now
         return True
 
     def _pairs_of(self, indexes: Iterable[int]) -> Iterator[_Pair]:
-        every = combinations(islice(self._sorted(indexes), MAX_COMPARED), 2)
-        return (frozenset(pair) for pair in every if self._are_compared(*pair))
+        pairs = combinations(islice(self._sorted(indexes), MAX_COMPARED), 2)
+        return (frozenset(pair) for pair in pairs if self._are_compared(*pair))
 
     def _sorted(self, indexes: Iterable[int]) -> list[int]:
         return sorted(indexes, key=self.places.__getitem__)
@@ -186,7 +194,7 @@ class TwinWatch:
         return second in self.groups.get(first, ())
 
     def _are_compared(self, *indexes: int) -> bool:
-        """Return whether only greetings can tell, and clients could tell the answers apart."""
+        """Return whether two interfaces need a check: both do ARP, are unstacked, differ in MAC."""
         if any(self.places.get(index, inf) >= MAX_COMPARED for index in indexes):
             return False
         first, second = (self._interfaces[index] for index in indexes)

@@ -26,19 +26,19 @@ if TYPE_CHECKING:
     from ferrolb.protocols.bgp.prefixes import Prefix
 
 GRACEFUL_SHUTDOWN: Final = Community(0xFFFF0000)
-"""Asks routers to prefer any other way, as this one will go (RFC 8326)."""
+"""The community that asks routers to prefer other paths before a withdrawal (RFC 8326)."""
 
 DEFAULT_LOCAL_PREF: Final = 100
-"""Where none is configured. Inside an AS each route must have one (RFC 4271 section 5.1.5)."""
+"""LOCAL_PREF if none is configured; every iBGP route needs one (RFC 4271 section 5.1.5)."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outbound:
-    """How routes are written for one session."""
+    """The parameters for encoding UPDATEs on one session."""
 
     terms: SessionTerms
     asn: int
-    """Ours, as the peer sees it."""
+    """Our AS number, as the peer sees it."""
     next_hops: Mapping[AddressFamily, IPAddress]
     """Own address for each family; routes of a family without one are withdrawn."""
     max_bytes: int = MESSAGE_MAX_BYTES
@@ -77,16 +77,16 @@ class AdjRibOut:
         self._family = family
         self._wanted: dict[Prefix, PathAttributes] = {}
         self._sent: dict[Prefix, PathAttributes | None] = {}
-        """What the peer has, or will have once all taken UPDATEs are sent; None: say it again."""
+        """The routes advertised to the peer, including queued UPDATEs; None marks one to resend."""
         self._changed: dict[Prefix, None] = {}
-        """Prefixes for which the two may differ, in the order in which they changed."""
+        """Prefixes whose wanted and advertised routes may differ, in the order of their changes."""
 
     def __len__(self) -> int:
         return len(self._wanted)
 
     @property
     def told(self) -> int:
-        """How many routes the peer has."""
+        """The number of routes advertised to the peer."""
         return len(self._sent)
 
     @property
@@ -95,7 +95,7 @@ class AdjRibOut:
         return not self._changed
 
     def announce(self, prefix: Prefix, attributes: PathAttributes) -> None:
-        """Have the peer know a route, or know it with other attributes.
+        """Add a route to advertise, or change its attributes.
 
         Routes with the same attributes should share one object: that saves memory and time.
         """
@@ -103,12 +103,12 @@ class AdjRibOut:
         self._changed[prefix] = None
 
     def withdraw(self, prefix: Prefix) -> None:
-        """Have the peer forget a route."""
+        """Queue a route's withdrawal, if it exists."""
         if self._wanted.pop(prefix, None) is not None:
             self._changed[prefix] = None
 
     def forget_told(self) -> None:
-        """Start over with a peer that knows nothing."""
+        """Mark all routes as not yet advertised, for a new session."""
         self._sent = {}
         self._changed = dict.fromkeys(self._wanted)
 
@@ -178,7 +178,7 @@ def end_of_rib(family: AddressFamily) -> bytes:
 
 
 _OVERHEAD: Final = HEADER_BYTES + 4 + 4
-"""Bytes beside attributes and prefixes: the two lengths, and the begin of an MP attribute."""
+"""Bytes of an UPDATE for its header, two length fields, and an MP attribute's header."""
 
 
 def _update(kind: AttributeType | None, head: bytes, prefixes: bytes, rest: bytes) -> bytes:

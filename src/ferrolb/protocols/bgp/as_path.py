@@ -17,14 +17,14 @@ _PUBLIC: Final = (SegmentType.AS_SET, SegmentType.AS_SEQUENCE)
 
 @dataclass(frozen=True, slots=True)
 class Segment:
-    """A part of a path."""
+    """One segment of an AS_PATH: a set or a sequence of AS numbers."""
 
     kind: SegmentType
     asns: tuple[int, ...]
 
     @property
     def hops(self) -> int:
-        """How long it makes a path (RFC 4271 section 9.1.2.2)."""
+        """The segment's contribution to the AS_PATH length (RFC 4271 section 9.1.2.2)."""
         return 1 if self.kind is SegmentType.AS_SET else len(self.asns)
 
 
@@ -63,7 +63,7 @@ def decode_as_path(value: bytes, *, size: int) -> tuple[Segment, ...]:
 
 
 def needs_as4_path(path: Iterable[Segment]) -> bool:
-    """Return whether a path loses something where AS numbers have 2 octets."""
+    """Return whether the path has an AS number that does not fit into 2 octets."""
     return any(asn > _MAX_16 for segment in path for asn in segment.asns)
 
 
@@ -72,7 +72,7 @@ def merge_as4_path(path: tuple[Segment, ...], real: tuple[Segment, ...]) -> tupl
 
     What older routers have put before them since is kept from AS_PATH.
     """
-    surplus = sum(s.hops for s in path) - sum(s.hops for s in real)
+    surplus = sum(segment.hops for segment in path) - sum(segment.hops for segment in real)
     if surplus < 0:
         return path
     leading = []

@@ -1,4 +1,4 @@
-"""Reading path attributes: what is wrong with one, and what that costs (RFC 7606)."""
+"""Decodes path attributes, and classifies their errors as RFC 7606 prescribes."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ _T = AttributeType
 
 
 class Handling(IntEnum):
-    """What a flaw costs, the strongest last; what costs the session is raised as `BgpError`."""
+    """RFC 7606's handling of a bad attribute, the mildest first; a reset raises `BgpError`."""
 
     DISCARD = 1
-    """The attribute counts as absent."""
+    """Attribute discard: the attribute counts as absent."""
     WITHDRAW = 2
-    """The routes count as withdrawn."""
+    """Treat-as-withdraw: the UPDATE's routes count as withdrawn."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,19 +46,19 @@ class Flaw:
 
     handling: Handling
     error: BgpError
-    """What RFC 4271 would have answered. Sent where there is no route to be withdrawn."""
+    """The error by RFC 4271. It resets the session if the UPDATE has no route to withdraw."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Rule:
     flags: int
     lengths: tuple[int, ...] = ()
-    """Allowed ones; empty: what the value says."""
+    """The attribute's allowed lengths; empty if it has no fixed length."""
     multiple: int = 0
-    """Or any multiple of this but 0."""
+    """If set, the attribute's length must be a positive multiple of this."""
     flawed: Handling = Handling.WITHDRAW
     is_internal: bool = False
-    """From another AS it is dropped unread."""
+    """The attribute is for iBGP only, and is discarded if an external peer sends it."""
 
 
 _WELL_KNOWN: Final = TRANSITIVE
@@ -211,7 +211,7 @@ class AttributeReader:
             self._note(UpdateError.MALFORMED_AS_PATH, str(error), rule.flawed)
 
     def _is_aggregator(self, value: bytes) -> bool:
-        """Return whether an AS number that is not 0 (RFC 7607) and an address are all there is."""
+        """Return whether a value is a valid AGGREGATOR: a nonzero AS (RFC 7607) and an address."""
         size = 4 if self.terms.has_four_octet_as else 2
         return len(value) == size + 4 and any(value[:size])
 

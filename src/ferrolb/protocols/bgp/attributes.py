@@ -63,12 +63,16 @@ def encode_attributes(attributes: PathAttributes, terms: SessionTerms) -> bytes:
         value = attributes.local_pref.to_bytes(4, "big")
         found.append(encode_attribute(AttributeType.LOCAL_PREF, TRANSITIVE, value))
     communities = sorted(attributes.communities)
-    if value := b"".join(c.first.to_bytes(4, "big") for c in communities if not c.is_large):
+    if value := b"".join(
+        community.first.to_bytes(4, "big") for community in communities if not community.is_large
+    ):
         found.append(encode_attribute(AttributeType.COMMUNITIES, OPTIONAL | TRANSITIVE, value))
     if not terms.has_four_octet_as and needs_as4_path(path):
         value = encode_as_path(path, size=4)
         found.append(encode_attribute(AttributeType.AS4_PATH, OPTIONAL | TRANSITIVE, value))
-    if value := b"".join(_encode_large(c) for c in communities if c.is_large):
+    if value := b"".join(
+        _encode_large(community) for community in communities if community.is_large
+    ):
         kind = AttributeType.LARGE_COMMUNITIES
         found.append(encode_attribute(kind, OPTIONAL | TRANSITIVE, value))
     return b"".join(found)

@@ -1,4 +1,4 @@
-"""What each side of a session can do (RFC 5492)."""
+"""Encodes and decodes the capabilities in an OPEN (RFC 5492)."""
 
 from __future__ import annotations
 
@@ -42,10 +42,10 @@ class GracefulRestart:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Capabilities:
-    """What one side announces; what is not known here is left out."""
+    """The capabilities in one side's OPEN, without unsupported ones."""
 
     families: frozenset[AddressFamily] = frozenset()
-    """Those that are known here."""
+    """The supported address families among the Multiprotocol capabilities."""
     has_other_families: bool = False
     four_octet_as: int | None = None
     has_route_refresh: bool = False
@@ -62,8 +62,8 @@ class Capabilities:
 
 
 def encode_capabilities(capabilities: Capabilities, writer: Writer) -> None:
-    """Write them one after the other, as one optional parameter holds them."""
-    for family in sorted(capabilities.families, key=lambda one: one.afi):
+    """Write the capabilities as the value of one optional parameter of an OPEN."""
+    for family in sorted(capabilities.families, key=lambda family: family.afi):
         value = family.afi.to_bytes(2, "big") + bytes((0, family.safi))
         _put(writer, CapabilityCode.MULTIPROTOCOL, value)
     if capabilities.has_route_refresh:
@@ -80,7 +80,7 @@ def encode_capabilities(capabilities: Capabilities, writer: Writer) -> None:
 
 
 def decode_capabilities(values: list[tuple[int, bytes]]) -> Capabilities:
-    """Join what `read_capabilities` has found in all optional parameters.
+    """Decode the capabilities from the codes and values of all optional parameters.
 
     Raises:
         BgpError: a known capability has the wrong length.
@@ -90,12 +90,12 @@ def decode_capabilities(values: list[tuple[int, bytes]]) -> Capabilities:
         if _LENGTHS.get(code, len(value)) != len(value):
             raise malformed(f"capability {code} of {len(value)} bytes")
         found.setdefault(code, []).append(value)
-    families = [(int.from_bytes(v[:2], "big"), v[3]) for v in found.get(1, ())]
+    families = [(int.from_bytes(value[:2], "big"), value[3]) for value in found.get(1, ())]
     four_octet_as = found.get(CapabilityCode.FOUR_OCTET_AS)
     next_hops = b"".join(found.get(CapabilityCode.EXTENDED_NEXT_HOP, ()))
     return Capabilities(
-        families=frozenset(_FAMILIES[f] for f in families if f in _FAMILIES),
-        has_other_families=any(f not in _FAMILIES for f in families),
+        families=frozenset(_FAMILIES[family] for family in families if family in _FAMILIES),
+        has_other_families=any(family not in _FAMILIES for family in families),
         four_octet_as=int.from_bytes(four_octet_as[0], "big") if four_octet_as else None,
         has_route_refresh=CapabilityCode.ROUTE_REFRESH in found,
         has_extended_message=CapabilityCode.EXTENDED_MESSAGE in found,
@@ -130,7 +130,7 @@ def _encode_restart(restart: GracefulRestart) -> bytes:
 
 
 def _decode_restart(value: bytes) -> GracefulRestart | None:
-    """Return None for a wrong length: the session works without this capability."""
+    """Decode the Graceful Restart capability; None if its length is wrong."""
     if len(value) % 4 != 2:
         return None
     head = int.from_bytes(value[:2], "big")
@@ -143,7 +143,7 @@ def _decode_restart(value: bytes) -> GracefulRestart | None:
         time_s=head & _RESTART_TIME,
         has_restarted=bool(head & _RESTARTED),
         has_notification=bool(head & _NOTIFICATION),
-        forwarding=frozenset(_FAMILIES[one] for one in forwarding if one in _FAMILIES),
+        forwarding=frozenset(_FAMILIES[family] for family in forwarding if family in _FAMILIES),
     )
 
 

@@ -53,17 +53,17 @@ if TYPE_CHECKING:
 
 
 class Connection:
-    """Used again for the next attempt after an end."""
+    """The state machine of one TCP connection to a peer; it is reused for each attempt."""
 
     id: ConnectionId | None
-    """None: there is no connection, nor is one being tried."""
+    """Identifies the current connection or attempt; None if there is neither."""
     session: Session | None
-    """Since the peer's OPEN."""
+    """The negotiated parameters; None until the peer's OPEN has arrived."""
     _framer: Framer
     _control: bytearray
     """OPEN, KEEPALIVE and NOTIFICATION that wait to be written."""
     _updates: Iterator[bytes]
-    """The rest of the UPDATEs that have been begun."""
+    """The unsent UPDATEs of the current batch."""
     _hold_at: float | None
     _keepalive_at: float | None
     _blocked_since: float | None
@@ -74,12 +74,12 @@ class Connection:
         self._next_hops: Mapping[AddressFamily, IPAddress] = {}
         self._settings = context.settings
         self._first_hops: Mapping[AddressFamily, IPAddress] = {}
-        """With `_settings`, what our OPEN was made from."""
+        """The next hops at the time when our OPEN was sent."""
         self._context = context
         self._is_dialed = is_dialed
         self._retry_at: float | None = None
         self._answer_by: float | None = None
-        """When the peer's silence is reported; over several attempts."""
+        """When to report that the peer does not answer; retries do not reset it."""
         self._is_plain = False
         """Our OPEN had no capabilities."""
         self._up_since = 0.0
@@ -95,7 +95,7 @@ class Connection:
         return connection_id
 
     def connected(self, next_hops: Mapping[AddressFamily, IPAddress], *, now: float) -> None:
-        """TCP stands."""
+        """Handle the established TCP connection by sending our OPEN."""
         self._settings = self._context.settings
         self._first_hops = self._next_hops = next_hops
         self.step(Input.TCP_UP, now=now)
@@ -144,7 +144,7 @@ class Connection:
             self.step(Input.ERROR, now=now, sent=answer_to(error), detail=str(error))
 
     def write(self, *, now: float) -> bytes:
-        """Return the next bytes; empty: there are none."""
+        """Return the next bytes to send to the peer; empty if there are none."""
         pieces = [bytes(self._control)]
         size = len(self._control)
         self._control.clear()
@@ -202,9 +202,9 @@ class Connection:
         received: Notification | None = None,
         detail: str = "",
     ) -> None:
-        """Go to the next state, with a NOTIFICATION that is sent or was received if it ends there.
+        """Apply an event to the state machine; every transition goes through here.
 
-        Everything that happens to a connection comes by here.
+        `sent` or `received` is the NOTIFICATION if the event ends the session.
         """
         found = TRANSITIONS.get((self.state, event))
         if found is None:
@@ -259,7 +259,7 @@ class Connection:
         self.step(event, now=now, received=received)
 
     def _read_open(self, message: OpenMessage, rival: Connection, *, now: float) -> None:
-        """Agree with the peer, and on which of two connections stays (RFC 4271 section 6.8)."""
+        """Negotiate the session, and resolve a connection collision (RFC 4271 section 6.8)."""
         settings, self._peer_asn = self._settings, message.asn
         if self._is_plain:  # what is used, both sides must have announced (RFC 5492 section 3)
             message = replace(message, capabilities=Capabilities())
@@ -269,7 +269,8 @@ class Connection:
         self._framer.max_bytes = self.session.max_bytes
         if rival.state < State.OPEN_CONFIRM:
             return
-        # that of the higher identifier's owner; of equal ones, the higher AS (RFC 6286 section 2.3)
+        # the connection opened by the higher identifier stays, then by the higher AS (RFC 6286
+        # section 2.3)
         ours = own_identifier(settings, self._first_hops)
         is_ours = (ours, settings.asn) > (message.router_id, message.asn)
         if rival.state is State.ESTABLISHED or is_ours is not self._is_dialed:
@@ -326,7 +327,7 @@ class Connection:
             self._context.is_plain = is_useful and not self._is_plain
 
     def _set_timers(self, event: Input, now: float) -> None:
-        """Set what the state waits for (RFC 4271 section 8.2.2)."""
+        """Set the timers that the current state needs (RFC 4271 section 8.2.2)."""
         if self.state in (State.IDLE, State.ACTIVE, State.ESTABLISHED):
             self._answer_by = None
         elif self._answer_by is None or event is not Input.RETRY_EXPIRED:
@@ -360,14 +361,14 @@ class Connection:
 
     @property
     def _send_hold_at(self) -> float | None:
-        """When a peer is given up that takes nothing (RFC 9687 section 3)."""
+        """When the SendHoldTimer expires for a peer that does not read (RFC 9687 section 3)."""
         if self._blocked_since is None:
             return None
         hold_time_s = 0 if self.session is None else self.session.hold_time_s
         return self._blocked_since + max(SEND_HOLD_MIN_S, 2 * hold_time_s)
 
     def _reset(self, connection_id: ConnectionId | None) -> None:
-        """Forget everything but the state."""
+        """Clear session, buffers and session timers for a new connection; `state` stays."""
         self.id = connection_id
         self.session = None
         self._framer = Framer()

@@ -1,4 +1,4 @@
-"""Numbers of BGP, and every limit on what a peer can make grow."""
+"""BGP's protocol constants, timers and size limits."""
 
 from __future__ import annotations
 
@@ -10,20 +10,20 @@ MARKER: Final = b"\xff" * 16
 HEADER_BYTES: Final = 19
 
 MESSAGE_MAX_BYTES: Final = 4096
-"""Whole messages, header included (RFC 4271 section 4.1)."""
+"""Longest message, header included (RFC 4271 section 4.1)."""
 
 EXTENDED_MAX_BYTES: Final = 65535
-"""Where both sides have said so; never of OPEN and KEEPALIVE (RFC 8654 section 4)."""
+"""Longest message with Extended Message, except OPEN and KEEPALIVE (RFC 8654 section 4)."""
 
 AS_TRANS: Final = 23456
-"""Stands where an AS number of 4 octets does not fit (RFC 6793 section 9)."""
+"""The placeholder for a 4-octet AS number in a 2-octet field (RFC 6793 section 9)."""
 
 HOLD_TIME_MIN_S: Final = 3
 """Shortest hold time but 0, which means none (RFC 4271 section 4.2)."""
 
 OPEN_HOLD_S: Final = 30.0
-"""For the peer's OPEN, and for its KEEPALIVE after that. RFC 4271 section 8 suggests four minutes;
-routers need less than a second, and a stuck one would be tried again that much later."""
+"""Seconds to wait for the peer's OPEN, and for its first KEEPALIVE. RFC 4271 section 8 suggests
+four minutes, which would delay the retry; routers need less than a second."""
 
 ANSWER_S: Final = 5.0
 """A peer that is silent for so long before there is a session is reported; attempts go on. Routers
@@ -33,26 +33,25 @@ SEND_HOLD_MIN_S: Final = 480.0
 """A peer that reads nothing for so long, or for twice the hold time, is dropped (RFC 9687)."""
 
 KEEPALIVE_MIN_S: Final = 1.0
-"""KEEPALIVEs are never more frequent (RFC 4271 section 4.4)."""
+"""Shortest interval between KEEPALIVEs (RFC 4271 section 4.4)."""
 
 RETRY_FIRST_S: Final = 0.5
-"""Before the first attempt after a session has ended; each further failure doubles it, up to the
-connect time."""
+"""Delay before the first reconnection; each failure doubles it, up to the connect time."""
 
 STABLE_S: Final = 30.0
-"""A session that lasted so long was none of the failures that make attempts rarer."""
+"""A session that lasts this many seconds resets the reconnection backoff."""
 
 RESTART_TIME_S: Final = 120
 """How long a router keeps the routes of a restarting speaker. It is the default of FRR and BIRD,
 and includes pulling an image."""
 
 WRITE_BYTES: Final = 65536
-"""Handed to a connection at a time. What does not fit waits as routes, not as bytes: so a peer that
-never reads costs this, and the latest state of each route."""
+"""Bytes handed to a connection at a time. The rest waits as routes, so a peer that never reads
+costs only this buffer and the latest state of each route."""
 
 
 class MessageType(IntEnum):
-    """RFC 4271 section 4.1, RFC 2918."""
+    """The type codes of BGP messages (RFC 4271 section 4.1, RFC 2918)."""
 
     OPEN = 1
     UPDATE = 2
@@ -79,7 +78,7 @@ class AddressFamily(Enum):
 
     @property
     def version(self) -> int:
-        """4 or 6."""
+        """The IP version: 4 or 6."""
         return 4 if self is AddressFamily.IPV4 else 6
 
     @property
@@ -89,7 +88,7 @@ class AddressFamily(Enum):
 
 
 class CapabilityCode(IntEnum):
-    """RFC 5492; a code that is missing here is ignored."""
+    """The supported capability codes (RFC 5492); others are ignored."""
 
     MULTIPROTOCOL = 1
     ROUTE_REFRESH = 2
@@ -146,7 +145,7 @@ class SegmentType(IntEnum):
 
 
 class ErrorCode(IntEnum):
-    """First number of a NOTIFICATION."""
+    """The Error Code of a NOTIFICATION."""
 
     HEADER = 1
     OPEN = 2

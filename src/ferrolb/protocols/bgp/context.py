@@ -34,12 +34,12 @@ class Context:
     last_id: int = 0
 
     def next_id(self) -> ConnectionId:
-        """Return a name that no connection has had."""
+        """Return a new, unique connection id."""
         self.last_id += 1
         return ConnectionId(self.last_id)
 
     def retry_after_s(self) -> float:
-        """Return how long to wait after one more failure."""
+        """Count a failure, and return the backoff before the next attempt."""
         doubled = RETRY_FIRST_S * (1 << min(self.failures, 16))
         self.failures += 1
         return min(doubled, self.settings.connect_time_s) * self.jitter()

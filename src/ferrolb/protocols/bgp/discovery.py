@@ -40,9 +40,9 @@ def is_router_advertisement(message: bytes, source: IPv6Address, *, hop_limit: i
 
 def other_end(addresses: Iterable[IPv4Interface | IPv6Interface]) -> IPv4Address | None:
     """Return the other host of the first IPv4 subnet that has only two: a /30 or /31."""
-    for one in addresses:
-        if one.version == 4 and one.network.prefixlen in (30, 31):
-            others = set(one.network.hosts()) - {one.ip}
+    for address in addresses:
+        if address.version == 4 and address.network.prefixlen in (30, 31):
+            others = set(address.network.hosts()) - {address.ip}
             if len(others) == 1:
                 return IPv4Address(others.pop())
     return None

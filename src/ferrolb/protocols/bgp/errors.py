@@ -6,7 +6,7 @@ from ferrolb.protocols.codec import WireError
 
 
 class BgpError(WireError):
-    """Answer with a NOTIFICATION of these numbers, and close the connection."""
+    """A protocol error: send a NOTIFICATION with its code and subcode, and close the connection."""
 
     def __init__(self, code: int, subcode: int, detail: str, *, data: bytes = b"") -> None:
         super().__init__(detail)

@@ -39,7 +39,7 @@ class Framer:
     def __init__(self) -> None:
         self._buffer = bytearray()
         self.max_bytes = MESSAGE_MAX_BYTES
-        """Length that a message may have; more once both sides have agreed on it."""
+        """The maximum message length; it rises once Extended Message is negotiated."""
 
     def feed(self, data: bytes) -> Iterator[tuple[MessageType, bytes]]:
         """Yield type and body of each message that is complete now.

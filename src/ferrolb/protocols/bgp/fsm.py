@@ -7,45 +7,45 @@ from typing import Final
 
 
 class State(IntEnum):
-    """RFC 4271 section 8.2.2; the values are those of the BGP4 MIB (RFC 4273)."""
+    """The session states of RFC 4271 section 8.2.2, numbered as in the BGP4 MIB (RFC 4273)."""
 
     IDLE = 1
     CONNECT = 2
-    """TCP is being tried."""
+    """A TCP connection is being opened."""
     ACTIVE = 3
-    """TCP was tried, and will be again; the peer may connect meanwhile."""
+    """The TCP connection has failed and will be retried; the peer may connect meanwhile."""
     OPEN_SENT = 4
     OPEN_CONFIRM = 5
     ESTABLISHED = 6
 
 
 class Input(Enum):
-    """What happens to a connection; the numbers are those of the RFC's events."""
+    """The events of the state machine, with their numbers in RFC 4271 section 8.1."""
 
     START = auto()
-    """1, 3, 13: by order, or once enough time has passed after an end."""
+    """A manual start, or an automatic one after the backoff (events 1, 3, 13)."""
     STOP = auto()
-    """2, 8, 23: by order, or because another connection to the peer stays."""
+    """A manual or automatic stop, or a lost connection collision (events 2, 8, 23)."""
     RETRY_EXPIRED = auto()
-    """9."""
+    """The ConnectRetryTimer has expired (event 9)."""
     HOLD_EXPIRED = auto()
-    """10."""
+    """The HoldTimer has expired (event 10)."""
     TCP_UP = auto()
-    """16, 17."""
+    """The TCP connection is established (events 16, 17)."""
     TCP_DOWN = auto()
-    """18; also of a connection that never stood."""
+    """The TCP connection has ended, or could not be opened (event 18)."""
     OPEN = auto()
-    """19."""
+    """A valid OPEN has arrived (event 19)."""
     ERROR = auto()
-    """21, 22, 28: a message that cannot be used."""
+    """An invalid header, OPEN or UPDATE has arrived (events 21, 22, 28)."""
     NOTIFICATION = auto()
-    """24, 25."""
+    """A NOTIFICATION has arrived (events 24, 25)."""
     KEEPALIVE = auto()
-    """26."""
+    """A KEEPALIVE has arrived (event 26)."""
     UPDATE = auto()
-    """27."""
+    """A valid UPDATE has arrived (event 27)."""
     ROUTE_REFRESH = auto()
-    """RFC 2918."""
+    """A ROUTE-REFRESH has arrived (RFC 2918)."""
 
 
 class Action(Enum):
@@ -55,7 +55,7 @@ class Action(Enum):
     SEND_OPEN = auto()
     SEND_KEEPALIVE = auto()
     NOTIFY = auto()
-    """Say by a NOTIFICATION why this is the end."""
+    """Send a NOTIFICATION with the reason for closing."""
     DROP = auto()
     """Close TCP."""
 
@@ -85,5 +85,5 @@ TRANSITIONS: Final[dict[tuple[State, Input], tuple[State, tuple[Action, ...]]]] 
     for state in (_S.OPEN_SENT, _S.OPEN_CONFIRM, _S.ESTABLISHED)
     for event in (_I.STOP, _I.HOLD_EXPIRED, _I.ERROR, _I.NOTIFICATION)
 }
-"""Next state and actions. Of what is not listed, a message is an error of its own (RFC 6608), which
-the connection hands in as `ERROR`; anything else comes too late to matter, and is ignored."""
+"""The next state and the actions for each state and event. An unlisted message is an FSM error
+(RFC 6608), which the connection passes in as `ERROR`; other unlisted events are ignored."""

@@ -1,4 +1,4 @@
-"""What is set for a peer, and what comes of it once its OPEN is there."""
+"""A peer's settings, and the negotiation of a session from the two OPEN messages."""
 
 from __future__ import annotations
 
@@ -36,21 +36,21 @@ class PeerSettings:
     """How this node talks to one router."""
 
     asn: int
-    """Ours, as this peer sees it."""
+    """Our AS number, as this peer sees it."""
     peer_asn: int | DynamicAsn
     real_asn: int | None = None
-    """Ours, where `asn` stands in for it. `DynamicAsn.INTERNAL` accepts a peer in either AS,
-    because FRR's releases disagree on which one is meant."""
+    """Our real AS number, if `asn` is a `localASN`. `DynamicAsn.INTERNAL` accepts a peer in
+    either AS, because FRR's releases disagree on which one is meant."""
     router_id: IPv4Address | None = None
-    """None: the own IPv4 address of the connection."""
+    """Our BGP Identifier; None for the connection's local IPv4 address."""
     node_id: IPv4Address = _NODE_ID
-    """Where there is none: anything that no other node has."""
+    """The BGP Identifier if there is neither `router_id` nor an IPv4 address; unique per node."""
     families: frozenset[AddressFamily]
-    """All are offered, also one that has no next hop yet: an OPEN cannot be amended."""
+    """The address families to offer, even without a next hop yet: an OPEN cannot be amended."""
     hold_time_s: int = 90
-    """0: a router that has died is never noticed."""
+    """The proposed hold time; with 0, a dead router is never noticed."""
     keepalive_time_s: float | None = None
-    """None: a third of the hold time that both sides agree on."""
+    """The interval between KEEPALIVEs; None for a third of the negotiated hold time."""
     connect_time_s: float = 10.0
     """Most seconds between two attempts, and for each of them. Shorter finds a router sooner that
     has come back; longer saves a packet."""
@@ -62,22 +62,22 @@ class PeerSettings:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Session:
-    """What both sides have agreed on."""
+    """The negotiated parameters of a BGP session."""
 
     peer: OpenMessage
     terms: SessionTerms
     families: frozenset[AddressFamily] = frozenset()
-    """Those that both sides have offered; by default those of `next_hops`."""
+    """The address families that both sides have offered; by default those of `next_hops`."""
     next_hops: Mapping[AddressFamily, IPAddress]
-    """Own address for each of them that has one. Routes of the others are withheld."""
+    """Our next hop for each family. Routes of a family without one are withheld."""
     hold_time_s: int
     keepalive_time_s: float
-    """0: none is sent."""
+    """The interval between KEEPALIVEs; 0 if none are sent."""
     max_bytes: int
     is_graceful_restart: bool = False
     """The peer keeps the routes when the connection is lost (RFC 4724)."""
     is_graceful_notification: bool = False
-    """It also keeps them after a NOTIFICATION, except a hard reset (RFC 8538)."""
+    """The peer keeps the routes even after a NOTIFICATION, except a Hard Reset (RFC 8538)."""
     has_extended_next_hop: bool = False
     """IPv4 routes may have an IPv6 next hop (RFC 8950)."""
 
@@ -180,7 +180,7 @@ def _offers_extended_next_hop(
 
 
 def _keepalive_time(settings: PeerSettings, hold_time_s: int) -> float:
-    """Return the interval (RFC 4271 section 4.4)."""
+    """Return the interval between KEEPALIVEs for this hold time (RFC 4271 section 4.4)."""
     if not hold_time_s:
         return 0.0
     third = hold_time_s / 3
@@ -198,7 +198,7 @@ def _is_expected(settings: PeerSettings, asn: int) -> bool:
 
 
 def _is_extended(family: AddressFamily, next_hop: IPAddress) -> bool:
-    """Return whether the two are of different kinds, which both sides must know (RFC 8950)."""
+    """Return whether the next hop has another IP version than the routes (RFC 8950)."""
     return family.version != next_hop.version
 
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.bgp.errors import BgpError
 
 COMMUNICATION_MAX_BYTES: Final = 255
-"""Of text in UTF-8 (RFC 9003 section 2)."""
+"""Longest Shutdown Communication, in bytes of UTF-8 (RFC 9003 section 2)."""
 
 TEXTS: Final = {
     (1, 0): "Message header error (unspecific)",
@@ -59,12 +59,12 @@ TEXTS: Final = {
     (7, 1): "Invalid ROUTE-REFRESH Message Length",
     (8, 0): "Send Hold Timer Expired",
 }
-"""IANA's names, worded as MetalLB logs them where it does."""
+"""IANA's name for each error code and subcode, in MetalLB's wording where it has one."""
 
 
 @dataclass(frozen=True, slots=True)
 class Notification:
-    """The last message of a session."""
+    """A NOTIFICATION message, which ends a session and gives the reason."""
 
     code: int
     subcode: int = 0
@@ -79,7 +79,7 @@ class Notification:
         return f"{name} ({self.code}/{self.subcode})" + (f": {said}" if said else "")
 
     def is_about(self, code: int, subcode: int) -> bool:
-        """Return whether it has these numbers, whatever its data."""
+        """Return whether the NOTIFICATION has this error code and subcode."""
         return (self.code, self.subcode) == (code, subcode)
 
     @property
@@ -98,11 +98,11 @@ class Notification:
             decoded = None
         if decoded is None:
             return self.data[: COMMUNICATION_MAX_BYTES + 1].hex()
-        return "".join(c if c.isprintable() else " " for c in decoded)
+        return "".join(char if char.isprintable() else " " for char in decoded)
 
 
 def shutdown(text: str, subcode: Cease = Cease.ADMINISTRATIVE_SHUTDOWN) -> Notification:
-    """Return what ends a session on purpose; a text that is too long is cut."""
+    """Return a Cease NOTIFICATION, with a Shutdown Communication if the subcode allows one."""
     if subcode not in (Cease.ADMINISTRATIVE_SHUTDOWN, Cease.ADMINISTRATIVE_RESET):
         return Notification(ErrorCode.CEASE, subcode)
     said = text.encode()[:COMMUNICATION_MAX_BYTES].decode(errors="ignore").encode()
@@ -115,7 +115,7 @@ def hard_reset(reason: Notification) -> Notification:
 
 
 def answer_to(error: BgpError) -> Notification:
-    """Return the answer to an invalid message."""
+    """Return the NOTIFICATION that reports a protocol error."""
     return Notification(error.code, error.subcode, error.data)
 
 

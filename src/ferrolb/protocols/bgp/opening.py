@@ -22,7 +22,7 @@ _CAPABILITIES: Final = 2
 
 _EXTENDED: Final = 255
 _EXTENDED_TYPE: Final = b"\xff"
-"""Instead of the parameters' length, and of the first one's type (RFC 9072 section 2)."""
+"""The parameter type that marks extended optional parameters (RFC 9072 section 2)."""
 
 _MAX_16: Final = 2**16 - 1
 
@@ -32,7 +32,7 @@ class OpenMessage:
     """One OPEN."""
 
     asn: int
-    """The real one, of 4 octets where the peer has such."""
+    """The sender's AS number, from the 4-octet AS capability if there is one."""
     hold_time_s: int
     router_id: IPv4Address
     capabilities: Capabilities

@@ -37,11 +37,15 @@ def rank_addresses(
         of_node: the addresses in the Node's status.
     """
 
-    def rank(one: IPv4Interface | IPv6Interface) -> tuple[bool, bool, bool]:
-        return one.ip not in of_node, one.network.num_addresses == 1, one.ip != local
+    def rank(address: IPv4Interface | IPv6Interface) -> tuple[bool, bool, bool]:
+        return address.ip not in of_node, address.network.num_addresses == 1, address.ip != local
 
-    usable = (one for one in preferred if one.version != local.version or local in one.network)
-    return [*(one.ip for one in sorted(usable, key=rank)), local]
+    usable = (
+        address
+        for address in preferred
+        if address.version != local.version or local in address.network
+    )
+    return [*(address.ip for address in sorted(usable, key=rank)), local]
 
 
 def next_hops(local: IPAddress, beside: Iterable[IPAddress]) -> Mapping[AddressFamily, IPAddress]:
@@ -55,9 +59,9 @@ def next_hops(local: IPAddress, beside: Iterable[IPAddress]) -> Mapping[AddressF
         local: own address of the connection.
         beside: the possible next hops on its interface, the best first.
     """
-    usable = [one for one in beside if not (one.is_link_local or one.is_loopback)]
-    four = next((one for one in usable if one.version == 4), None)
-    six = next((one for one in usable if one.version == 6), None)
+    usable = [ip for ip in beside if not (ip.is_link_local or ip.is_loopback)]
+    four = next((ip for ip in usable if ip.version == 4), None)
+    six = next((ip for ip in usable if ip.version == 6), None)
     if local.version == 4:
         return {AddressFamily.IPV4: local, **({AddressFamily.IPV6: six} if six else {})}
     return {AddressFamily.IPV6: six or local, AddressFamily.IPV4: four or six or local}
@@ -73,7 +77,7 @@ def unnumbered_next_hops(
     """
     if local.version == 6:
         return dict.fromkeys(AddressFamily, local)
-    six = sorted((one for one in beside if one.version == 6), key=lambda one: one.is_link_local)
+    six = sorted((ip for ip in beside if ip.version == 6), key=lambda ip: ip.is_link_local)
     return {AddressFamily.IPV4: local, **({AddressFamily.IPV6: six[0]} if six else {})}
 
 
@@ -83,8 +87,8 @@ def node_identifier(node: NodeName, addresses: Iterable[IPAddress]) -> IPv4Addre
     It is the first IPv4 host address among `addresses`, or else MetalLB's hash of the node's name,
     changed where that is no host address.
     """
-    for one in addresses:
-        if isinstance(one, IPv4Address) and one.packed[0] in _UNICAST_OCTETS:
-            return one
+    for ip in addresses:
+        if isinstance(ip, IPv4Address) and ip.packed[0] in _UNICAST_OCTETS:
+            return ip
     first, *rest = zlib.crc32(node.encode()).to_bytes(4, "little")
     return IPv4Address(bytes((first if first in _UNICAST_OCTETS else 1 + first % 126, *rest)))

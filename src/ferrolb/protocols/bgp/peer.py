@@ -42,7 +42,7 @@ class Peer:
 
     @property
     def routes(self) -> Routes:
-        """What the peer is to know; may be changed at any time."""
+        """The routes to advertise to the peer; they may be changed at any time."""
         return self._context.routes
 
     @property
@@ -52,19 +52,21 @@ class Peer:
 
     @property
     def state(self) -> State:
-        """Of the connection that has come furthest."""
+        """The state of the more advanced of the outgoing and the incoming connection."""
         return max(self._dialed.state, self._accepted.state)
 
     @property
     def lacks_restart(self) -> bool:
         """Whether graceful restart is configured, and the established session does not have it."""
         return self._context.settings.is_graceful_restart and any(
-            one.state is State.ESTABLISHED and one.session and not one.session.is_graceful_restart
-            for one in (self._dialed, self._accepted)
+            connection.state is State.ESTABLISHED
+            and connection.session
+            and not connection.session.is_graceful_restart
+            for connection in (self._dialed, self._accepted)
         )
 
     def start(self, *, now: float) -> list[Event]:
-        """Have a session from now on."""
+        """Connect to the peer, and keep reconnecting until `stop`."""
         self._context.is_started = True
         self._dialed.step(Input.START, now=now)
         return self._take_events()
@@ -95,7 +97,7 @@ class Peer:
     def on_connected(
         self, connection: ConnectionId, next_hops: Mapping[AddressFamily, IPAddress], *, now: float
     ) -> list[Event]:
-        """Take the connection that was to be dialled, with the own address for each family."""
+        """Handle an established outgoing connection; `next_hops` are our addresses on it."""
         if (found := self._find(connection)) is not None:
             found.connected(next_hops, now=now)
         return self._take_events()
@@ -103,7 +105,7 @@ class Peer:
     def on_accepted(
         self, next_hops: Mapping[AddressFamily, IPAddress], *, now: float
     ) -> ConnectionId | None:
-        """Take a connection that the peer has opened; None: close it."""
+        """Accept an incoming connection and return its id; None if the caller must close it."""
         is_wanted = self._context.is_started and self._dialed.state is not State.ESTABLISHED
         if not is_wanted or self._accepted.id is not None:
             return None
@@ -128,7 +130,7 @@ class Peer:
         return self._take_events()
 
     def on_bytes(self, connection: ConnectionId, data: bytes, *, now: float) -> list[Event]:
-        """Act on each message that is complete."""
+        """Process received bytes, and return the events of the messages that they complete."""
         if (found := self._find(connection)) is not None:
             found.read(data, self._rival(found), now=now)
         return self._take_events()
@@ -139,7 +141,7 @@ class Peer:
             found.block(is_blocked=is_blocked, now=now)
 
     def on_deadline(self, *, now: float) -> list[Event]:
-        """Do what is due; harmless when early."""
+        """Handle the expired timers; harmless when early."""
         for connection in (self._dialed, self._accepted):
             connection.expire(self._rival(connection), now=now)
         return self._take_events()

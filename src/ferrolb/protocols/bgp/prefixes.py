@@ -17,7 +17,7 @@ Prefix = NewType("Prefix", bytes)
 
 
 class PrefixError(Exception):
-    """A field of prefixes cannot be read to its end; its reader knows what that means."""
+    """A list of prefixes is malformed; the caller turns this into the right `BgpError`."""
 
 
 def encode_prefix(network: IPNetwork) -> Prefix:

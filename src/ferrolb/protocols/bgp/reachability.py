@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 FAMILIES: Final = {family.value: family for family in AddressFamily}
 
 _NEXT_HOP_BYTES: Final = {AddressFamily.IPV4: (4, 16, 32), AddressFamily.IPV6: (16, 32)}
-"""32: a global and a link-local address (RFC 2545 section 3). 16 and 32 for IPv4: RFC 8950."""
+"""Valid next hop lengths by family. 32 is a global and a link-local address (RFC 2545 section
+3); IPv4 routes may have IPv6 next hops (RFC 8950)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +44,7 @@ def reach_header(family: AddressFamily, next_hop: IPAddress) -> bytes:
 
 
 def long_attribute(kind: AttributeType, value: bytes) -> bytes:
-    """Write one of the two attributes, always with a length of two octets.
+    """Encode an MP_REACH_NLRI or MP_UNREACH_NLRI, always with the Extended Length flag.
 
     So its overhead does not depend on how many prefixes there are.
     """

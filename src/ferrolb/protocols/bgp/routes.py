@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from ferrolb.protocols.bgp.negotiation import Session
 
 COMMUNITIES_MAX: Final = 255
-"""Of one route. More would leave no room for prefixes in a message of 4096 bytes; MetalLB's
-configuration allows 63."""
+"""Most communities on one route. More would leave no room for prefixes in a message of 4096
+bytes; MetalLB's configuration allows 63."""
 
 
 class Routes:
-    """What the peer should know. It is the same before, during and after a session."""
+    """The routes to advertise to one peer; they outlive its sessions."""
 
     def __init__(self) -> None:
         self._families = {family: AdjRibOut(family) for family in AddressFamily}
@@ -34,7 +34,7 @@ class Routes:
 
     @property
     def told(self) -> int:
-        """How many routes the peer has."""
+        """The number of routes advertised to the peer."""
         return sum(routes.told for routes in self._families.values())
 
     def announce(self, network: IPNetwork, attributes: PathAttributes) -> None:
@@ -54,7 +54,7 @@ class Routes:
         self._families[_family(network)].withdraw(encode_prefix(network))
 
     def set_draining(self, *, is_draining: bool) -> None:
-        """Ask the peer to prefer other ways, or no longer, without withdrawing anything."""
+        """Resend all routes with, or without, the community GRACEFUL_SHUTDOWN."""
         if is_draining is not self._is_draining:
             self._is_draining = is_draining
             for family in AddressFamily:
@@ -71,12 +71,12 @@ class Routes:
         self._unfinished = sorted(session.families, key=lambda family: family.afi)
 
     def end(self) -> None:
-        """Take note that the peer has forgotten everything."""
+        """Mark all routes as not advertised, because the session has ended."""
         for routes in self._families.values():
             routes.forget_told()
 
     def take_updates(self, session: Session, asn: int) -> Iterator[bytes] | None:
-        """Return messages that bring the peer up to date; None: it is."""
+        """Return the next batch of UPDATEs; None if the peer is up to date."""
         outbound = Outbound(
             terms=session.terms,
             asn=asn,

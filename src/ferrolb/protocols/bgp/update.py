@@ -18,12 +18,12 @@ _IPV4: Final = AddressFamily.IPV4
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Update:
-    """One UPDATE, with flaws already taken into account."""
+    """A decoded UPDATE, after RFC 7606's error handling."""
 
     announced: dict[AddressFamily, list[Prefix]] = field(default_factory=dict)
     withdrawn: dict[AddressFamily, list[Prefix]] = field(default_factory=dict)
     attributes: PathAttributes | None = None
-    """Of the announced routes; None: there are none."""
+    """The path attributes of the announced routes; None if there are no such routes."""
     end_of_rib: AddressFamily | None = None
     """The family of which the peer has now sent all its routes (RFC 4724 section 2)."""
     flaws: tuple[Flaw, ...] = ()

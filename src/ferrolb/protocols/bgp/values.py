@@ -23,13 +23,13 @@ class Dial:
 
 @dataclass(frozen=True, slots=True)
 class Drop:
-    """Write this, then close; report nothing more about the connection."""
+    """Tells the caller to write `last` and close the connection, without reporting back."""
 
     connection: ConnectionId
     last: bytes = b""
     peer_closes_first: bool = False
-    """FRR acts on a FIN before messages that it has queued. With graceful restart it would miss
-    the NOTIFICATION and keep the routes."""
+    """Wait for the peer to close. FRR acts on a FIN before queued messages, so with graceful
+    restart it would miss the NOTIFICATION and keep the routes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,12 +51,12 @@ class Unanswered:
     """The peer has been silent for another `ANSWER_S`; attempts go on."""
 
     is_connected: bool
-    """It has taken the connection, and then said nothing."""
+    """The peer accepted the TCP connection before it went silent."""
 
 
 @dataclass(frozen=True, slots=True)
 class SessionEnded:
-    """A connection that stood is no more; without a NOTIFICATION it broke, or was just closed."""
+    """A connection to the peer has ended, with the NOTIFICATION if there was one."""
 
     was_established: bool
     sent: Notification | None = None
@@ -72,15 +72,15 @@ Event: TypeAlias = Dial | Drop | SessionUp | NextHopsChanged | SessionEnded | Un
 
 @dataclass(slots=True)
 class Counters:
-    """Since the machine was made."""
+    """One peer's counts of messages and routes, over all its sessions."""
 
     sent: Counter[MessageType] = field(default_factory=Counter)
     received: Counter[MessageType] = field(default_factory=Counter)
     unanswered: int = 0
     """How often the peer was silent for `ANSWER_S`, before there was a session."""
     routes_received: int = 0
-    """Announced to us, and dropped: this speaker uses no route."""
+    """The number of routes that the peer has announced; this speaker discards them."""
     updates_flawed: int = 0
-    """With attributes that could not be read, which did not end the session (RFC 7606)."""
+    """The number of UPDATEs with bad attributes that did not reset the session (RFC 7606)."""
     ends_of_rib: set[AddressFamily] = field(default_factory=set)
     """Families of which the peer has sent all its routes in this session."""

@@ -15,7 +15,7 @@ class TruncatedError(WireError):
 
 
 class TrailingBytesError(WireError):
-    """Input goes on where it must end."""
+    """The input has extra bytes after its expected end."""
 
 
 class NoRoomError(Exception):

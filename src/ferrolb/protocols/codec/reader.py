@@ -1,4 +1,4 @@
-"""Reading bytes that a stranger wrote."""
+"""Bounds-checked reading of untrusted bytes."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from ferrolb.protocols.codec.errors import TrailingBytesError, TruncatedError
 
 
 class Reader:
-    """A position in a piece of bytes that never leaves it; integers are big-endian.
+    """A bounds-checked cursor over bytes; integers are big-endian.
 
     A read that fails raises and leaves the position where it was.
     """

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 _SMALLEST_BYTES: Final = 32
-"""No broadcast is shorter; with less room than that nothing is looked for."""
+"""The minimum size of a broadcast; with less room left, the search for more stops."""
 
 
 def transmit_limit(mult: int, member_count: int) -> int:
@@ -18,7 +18,7 @@ def transmit_limit(mult: int, member_count: int) -> int:
 
 
 class Broadcasts:
-    """The queue. It never holds more messages than there are members' names."""
+    """The queue of messages to gossip, with at most one about each member."""
 
     def __init__(self) -> None:
         # _tiers[n] has the messages sent n times, oldest first; a name is in one tier at most.

@@ -1,4 +1,4 @@
-"""Numbers of memberlist's protocol, and every limit on what strangers can make grow."""
+"""The constants of memberlist's protocol, and the limits on untrusted input."""
 
 from __future__ import annotations
 
@@ -71,43 +71,43 @@ class DropReason(StrEnum):
 PROTOCOL_VERSION_MIN: Final = 1
 PROTOCOL_VERSION_MAX: Final = 5
 PROTOCOL_VERSION: Final = 2
-"""What a MetalLB speaker says of itself, so that either accepts the other."""
+"""The protocol version that this member speaks; the same as MetalLB's speakers."""
 
 VERSION_TCP_PING: Final = 3
 VERSION_NACK: Final = 4
 VERSION_CRC: Final = 5
-"""Highest version a member must understand to be sent a TCP ping, asked for nacks, sent a CRC."""
+"""The protocol version from which a member understands checksums."""
 
 INCARNATION_MAX: Final = 2**32 - 1
 SEQUENCE_MODULUS: Final = 2**32
 
 DATAGRAM_MAX_BYTES: Final = 65_535
-"""What UDP carries at most; members accept all of it, though they send `udp_buffer_size`."""
+"""Largest datagram accepted; members themselves send at most `udp_buffer_size`."""
 
 INFLATED_DATAGRAM_MAX_BYTES: Final = 65_536
-"""What all compressed parts of one datagram may grow to together. A member packs a datagram before
-compressing it, so the honest maximum is what fits a datagram; LZW can reach 1:700."""
+"""Limit on the decompressed size of one datagram. Members fill a datagram before they compress
+it, so they stay below this; LZW can reach 1:700."""
 
 INFLATED_STREAM_MAX_BYTES: Final = 2_097_152
-"""What the content of one connection may grow to: `MEMBERS_MAX` entries with the longest names
+"""Limit on the decompressed size of a TCP message. `MEMBERS_MAX` entries with the longest names
 take 1.9 MB without metadata, which MetalLB's speakers do not have."""
 
 PLAIN_STREAM_MAX_BYTES: Final = 2_097_152
-"""What a connection may send where there is no key: as above, when it is not compressed."""
+"""Limit on the size of an unencrypted TCP message."""
 
 FRAME_MAX_BYTES: Final = 20_971_520
 """The longest encrypted frame on a connection, memberlist's own limit."""
 
 STREAM_BUFFERS_MAX_BYTES: Final = 33_554_432
-"""What all connections together may have sent without a complete message: one frame of the longest
-kind and plenty of ordinary ones. Beyond it the longest is cut, which is never an ordinary one."""
+"""Limit on the incomplete messages of all connections together: one maximal frame and many
+ordinary ones. Beyond it, the connection with the largest buffer is closed."""
 
 INCOMING_STREAMS_MAX: Final = 128
 """Connections served at a time, as memberlist; each lives for `tcp_timeout_s` at most."""
 
 JOIN_CONCURRENCY: Final = 32
-"""Peers asked at a time. A dead one holds its place for `tcp_timeout_s`; 32 of them together are
-less likely than a cluster that is down."""
+"""Peers joined in parallel. A dead one blocks its slot for `tcp_timeout_s`, but 32 dead ones are
+unlikely in a working cluster."""
 
 NESTING_MAX: Final = 4
 """Layers around a message in a datagram. Members make three: checksum, compression, compound."""
@@ -128,10 +128,10 @@ MAP_ITEMS_MAX: Final = 32
 """Fields of one message: the largest has eight; the rest is room for later versions."""
 
 VALUE_DEPTH_MAX: Final = 4
-"""Depth of a value in a field that is not known, and is skipped."""
+"""Deepest nesting of a msgpack value in an unknown field, which is skipped."""
 
 USER_MESSAGE_MAX_BYTES: Final = 65_536
-"""One user message on a connection; in a datagram it has to fit that."""
+"""Longest user message over TCP."""
 
 RELAYS_MAX: Final = 256
 """Indirect pings under way for others. With all members asking three helpers for one dead peer a

@@ -1,4 +1,4 @@
-"""What the parts of one machine have in common."""
+"""The state that the components of one `Membership` share."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class Context:
         self.health_score = max(0, min(top, self.health_score + delta))
 
     def tell(self, event: Event) -> None:
-        """Return an event from the call that is under way."""
+        """Queue an event for the current `Membership` call to return."""
         self._events.append(event)
 
     def take_events(self) -> list[Event]:

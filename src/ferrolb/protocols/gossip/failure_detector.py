@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.urgent_broadcasts import UrgentBroadcasts
 
 PING_S: Final = 0.05
-"""Between two pings to one member."""
+"""Seconds between two pings to one member."""
 
 MISSES: Final = 5
 """Unanswered pings in a row before a suspicion. A stall of this process counts as one at most."""
@@ -31,7 +31,7 @@ BEAT: Final = Timer(TimerKind.WATCH)
 
 
 class FailureDetector:
-    """The members that this one watches."""
+    """Pings a few members many times a second, and suspects those that stop answering."""
 
     def __init__(
         self,

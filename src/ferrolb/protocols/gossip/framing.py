@@ -25,19 +25,19 @@ if TYPE_CHECKING:
 
 COMPOUND_HEAD_BYTES: Final = 2
 COMPOUND_PART_BYTES: Final = 2
-"""What a compound adds: type and count; a length for each part."""
+"""Bytes that a compound message adds for each part: its length."""
 
 COMPOUND_PARTS_MAX: Final = 255
 
 FRAME_HEAD_BYTES: Final = 5
-"""Of an encrypted connection: type and length, which are authenticated too."""
+"""Size of an encrypted TCP frame's header: type and length, which are authenticated too."""
 
 _CRC_BYTES: Final = 4
 _LZW: Final = 0
 
 
 def reason_of(error: WireError) -> DropReason:
-    """Return what a failure to read is counted as."""
+    """Return the drop reason under which a decoding error is counted."""
     return error.reason if isinstance(error, MalformedError) else DropReason.MALFORMED
 
 
@@ -60,7 +60,7 @@ def compressed(content: bytes) -> bytes:
 
 
 def decompressed(reader: Reader, limit: int) -> bytes:
-    """Read what follows the type byte of a compressed content.
+    """Decompress a message; the reader is positioned after its type byte.
 
     Raises:
         WireError: it is none, or grows beyond the limit.
@@ -69,7 +69,7 @@ def decompressed(reader: Reader, limit: int) -> bytes:
 
 
 def decompressing(reader: Reader, limit: int) -> Parts[bytes]:
-    """Read it in parts; otherwise as `decompressed`."""
+    """Decompress a message like `decompressed`, yielding between steps."""
     fields = read_map(reader)
     if fields.get(b"Algo", _LZW) != _LZW:
         raise MalformedError(DropReason.MALFORMED, "unknown compression")
@@ -80,7 +80,7 @@ def decompressing(reader: Reader, limit: int) -> Parts[bytes]:
 
 
 def frame(content: bytes, *, compress: bool, keyring: Keyring | None) -> bytes:
-    """Return the bytes of a connection that carry one message."""
+    """Wrap a message for TCP, with optional compression and encryption."""
     if compress:
         content = compressed(content)
     if keyring is None:
@@ -91,7 +91,7 @@ def frame(content: bytes, *, compress: bool, keyring: Keyring | None) -> bytes:
 
 
 class OpenedDatagram:
-    """The messages of a datagram, decrypted before, and what could not be read of it."""
+    """Unpacks a decrypted datagram into its messages, and drop reasons for the unreadable parts."""
 
     def __init__(self, content: bytes) -> None:
         self.messages: list[Message] = []

@@ -44,7 +44,7 @@ class Proof(NamedTuple):
 
 
 def encode_hello(hello: Hello) -> bytes:
-    """Return the content of the user message."""
+    """Encode a lifeline's hello as the payload of a user message."""
     return _TAG + hello.challenge + hello.sender.encode()
 
 
@@ -70,7 +70,7 @@ def encode_proof(proof: Proof, keyring: Keyring | None, *, sender: str, receiver
 def decode_proof(
     data: bytes, keyring: Keyring | None, *, sender: str, receiver: str
 ) -> Proof | None:
-    """Return the proof; None unless `data` is exactly one."""
+    """Decrypt and decode a lifeline's proof; None if it is invalid."""
     try:
         plain = data if keyring is None else keyring.open(data, _direction(sender, receiver))
     except MalformedError:

@@ -60,7 +60,7 @@ def derive_key(secret: bytes, size: int = KEY_BYTES) -> bytes:
 
 
 class Keyring:
-    """The keys of a cluster: the first seals, all of them open."""
+    """The gossip's encryption keys: the first encrypts, and all are tried for decrypting."""
 
     def __init__(
         self,

@@ -51,7 +51,7 @@ list, so changes are collected. At rest there is none."""
 
 RETRY_S: Final = 0.25
 RETRY_MAX_S: Final = 30.0
-"""The time between two connections to the same incarnation doubles from the first to the second."""
+"""Upper limit of the reconnection delay, which starts at `RETRY_S` and doubles."""
 
 LIFELINES_MAX: Final = 64
 """No lifeline is accepted beyond this number. A member needs four."""
@@ -61,7 +61,7 @@ SAME_FAILURE_S: Final = 0.1
 
 _REVIEW: Final = Timer(TimerKind.LIFELINE)
 _RETRY: Final = Timer(TimerKind.LIFELINE, -1)
-"""The other timers of this kind end a handshake; their subject is the stream."""
+"""The timer for reconnecting. Lifeline timers with a stream as subject end a handshake."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -70,10 +70,10 @@ class _Line:
     is_outgoing: bool
     challenge: bytes
     incarnation: int
-    """The peer's: as known here at first, then as in its proof."""
+    """The peer's incarnation: from the member list at first, then from its proof."""
     received: bytes = b""
     peer: Proof | None = None
-    """Set when the handshake is complete."""
+    """The peer's proof; None until the handshake is complete."""
 
     @property
     def is_outdated(self) -> bool:
@@ -250,7 +250,9 @@ class Lifelines:
             if line.is_outgoing and line.node not in wanted:
                 self._close(stream, now)
         self._attempts = {node: last for node, last in self._attempts.items() if node in wanted}
-        self._crashes = {node: c for node, c in self._crashes.items() if find(node.name) is node}
+        self._crashes = {
+            node: crash for node, crash in self._crashes.items() if find(node.name) is node
+        }
         connected = {line.node for line in self._lines.values()}
         retries = [
             self._connect(node, now)

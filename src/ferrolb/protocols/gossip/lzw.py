@@ -16,7 +16,7 @@ _CODE_MAX: Final = (1 << _WIDTH_MAX) - 1
 _LITERALS: Final = [bytes([value]) for value in range(_CLEAR)] + [b"", b""]
 _FLUSH_BITS: Final = 32
 _PART_BYTES: Final = 4_096
-"""What is decompressed in one part: some 5 ms."""
+"""Input bytes decompressed before yielding, which takes about 5 ms."""
 
 
 class _BitWriter:
@@ -93,7 +93,10 @@ def inflate(data: bytes, limit: int) -> bytes:
 
 
 def inflating(data: bytes, limit: int) -> Parts[bytes]:
-    """Decompress in parts; otherwise as `inflate`."""
+    """Decompress LZW data to at most `limit` bytes, yielding between steps.
+
+    Raises `MalformedError` if it exceeds the limit, has an undefined code, or lacks the end code.
+    """
     out: list[bytes] = []
     room = limit
     table = _LITERALS.copy()

@@ -60,7 +60,7 @@ _PUSH_PULL: Final = Timer(TimerKind.PUSH_PULL)
 _LEAVE: Final = Timer(TimerKind.LEAVE)
 
 _PUSH_PULL_SCALE_FROM: Final = 32
-"""Members from which on exchanges of all state become rarer (memberlist's threshold)."""
+"""Cluster size above which the push/pull interval grows (memberlist's threshold)."""
 
 
 def push_pull_interval_s(interval_s: float, member_count: int) -> float:
@@ -170,17 +170,17 @@ class Membership:
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """Alive and suspect ones, itself included, by name."""
+        """The alive and suspect members, including this one, sorted by name."""
         return self._roster.members
 
     @property
     def drops(self) -> Mapping[DropReason, int]:
-        """How often something that came in had no effect; reasons not seen yet are absent."""
+        """The number of dropped inputs by reason; reasons not seen yet are absent."""
         return MappingProxyType(self._context.drops)
 
     @property
     def health_score(self) -> int:
-        """0: well; higher: the own probes fail so often that the fault may be here."""
+        """Memberlist's awareness score: 0 is healthy; it rises when this member's probes fail."""
         return self._context.health_score
 
     def silent_since(self, name: NodeName) -> float | None:
@@ -260,7 +260,7 @@ class Membership:
         return True
 
     def on_datagram(self, data: bytes, source: SocketAddress, *, now: float) -> list[Event]:
-        """Take a datagram in, whatever it holds."""
+        """Process a received datagram, even a malformed one, and return the events."""
         content = self._decrypted(data)
         if content is not None:
             opened = OpenedDatagram(content)
@@ -271,7 +271,7 @@ class Membership:
         return self._finish_call(now=now)
 
     def on_deadline(self, *, now: float) -> list[Event]:
-        """Do what is due; harmless when early."""
+        """Handle the expired timers; harmless when early."""
         while (popped := self._context.timers.pop(now)) is not None:
             timer, due = popped
             self._on_timer(timer, now=now, due=due)
@@ -298,14 +298,14 @@ class Membership:
         return self._streams.on_accepted(source, now=now)
 
     def on_stream_opened(self, stream: StreamId, *, now: float) -> list[Event]:
-        """Take note that a connection of `streams_to_open` stands."""
+        """Handle an outgoing connection that has been established."""
         if self._lifelines is not None:
             self._lifelines.on_opened(stream)
         self._streams.on_opened(stream, now=now)
         return self._finish_call(now=now)
 
     def on_stream_bytes(self, stream: StreamId, data: bytes, *, now: float) -> list[Event]:
-        """Take what a connection has received, in any slices; ignored after its closing write."""
+        """Process bytes from a connection, in chunks of any size; ignored once it is closed."""
         if self._lifelines is not None:
             self._lifelines.on_bytes(stream, data, now=now)
         self._streams.on_bytes(stream, data, now=now)
@@ -374,7 +374,7 @@ class Membership:
             send(self._context, self._roster, to, ack)
             if sender is not None:
                 sender.told_at = now
-        else:  # it watches this member: it would use all news up, and the others hear none
+        else:  # a frequent pinger would use up the retransmissions that others need
             self._context.outbox.send_bare(to, [ack])
         if sender is not None and sender.state is MemberState.DEAD and sender.address == to:
             # It was cut off or stood still, and knows nothing of its death: now it can deny it.
@@ -458,7 +458,7 @@ class Membership:
             context.set_timer(_GOSSIP, next_in_phase(self._gossip_phase, interval, now))
 
     def _finish_call(self, *, now: float) -> list[Event]:
-        """Return the events of a call, after what every call has to look at."""
+        """Update timers, suspects and lifelines after an input, and return the queued events."""
         self._arm_gossip(now=now)
         context = self._context
         if _LEAVE in context.timers and not (

@@ -37,12 +37,12 @@ if TYPE_CHECKING:
     from ferrolb.protocols.codec import Reader
 
 _IPS_CACHED: Final = 1024
-"""Addresses kept parsed. Members are few and write often; strangers' replace one another."""
+"""Size of the cache of parsed IP addresses. Members are few and send often."""
 
 _U16_MAX: Final = 0xFFFF
 _U32_MAX: Final = 0xFFFF_FFFF
 _TEXT_MAX_BYTES: Final = 1024
-"""Of another member's error: it is never shown, and only its presence counts."""
+"""Longest error text accepted from another member; it is never shown."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,7 +77,7 @@ class Ack:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Nack:
-    """A helper's word that it has tried, and heard nothing in time."""
+    """The reply to an indirect ping whose target did not answer in time."""
 
     sequence: int
 
@@ -102,7 +102,7 @@ class Dead:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Alive:
-    """`node` is there; port 0 is the usual one."""
+    """Says that `node` is alive at `address`; port 0 means the receiver's own port."""
 
     incarnation: int
     node: NodeName
@@ -114,7 +114,7 @@ class Alive:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Entry:
-    """One member in a push/pull; `state` as on the wire, whatever it is."""
+    """One member in a push/pull; `state` is the unvalidated number from the wire."""
 
     name: NodeName
     address: SocketAddress
@@ -126,7 +126,7 @@ class Entry:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PushPull:
-    """All that a member knows."""
+    """A member's complete member list, exchanged over TCP."""
 
     is_join: bool
     entries: tuple[Entry, ...]
@@ -148,10 +148,10 @@ class User:
 
 
 Message: TypeAlias = Ping | IndirectPing | Ack | Nack | Suspect | Dead | Alive | User
-"""What a datagram can bring."""
+"""The messages that can arrive by UDP."""
 
 StreamMessage: TypeAlias = Ping | Ack | PushPull | RemoteError | User
-"""What a connection can bring."""
+"""The messages that can arrive by TCP."""
 
 _Fields: TypeAlias = Mapping[bytes, Scalar]
 
@@ -261,7 +261,7 @@ def _encode_alive(alive: Alive) -> bytes:
 
 
 def encoding(state: PushPull) -> Parts[bytes]:
-    """Encode all that a member knows, in parts."""
+    """Encode a push/pull message, yielding between batches of members."""
     head = pack_map(
         _JOIN + (TRUE if state.is_join else FALSE),
         _NODES + pack_signed(len(state.entries)),
@@ -312,7 +312,10 @@ def decode_stream_message(reader: Reader) -> StreamMessage:
 
 
 def decoding(reader: Reader) -> Parts[StreamMessage]:
-    """Read it in parts; otherwise as `decode_stream_message`."""
+    """Decode a TCP message, yielding between batches of members.
+
+    Raises `WireError` if it is malformed.
+    """
     kind = reader.u8()
     fields = read_map(reader)
     match kind:
@@ -377,7 +380,7 @@ def _node(fields: _Fields, name: bytes) -> NodeName:
 
 @lru_cache(maxsize=_IPS_CACHED)
 def _ip(packed: bytes) -> IPAddress:
-    """Return the address; of an IPv4 one in 16 bytes the IPv4 one."""
+    """Parse a packed host address; an IPv4-mapped one becomes IPv4."""
     if len(packed) == 4:
         address: IPAddress = IPv4Address(packed)
     elif len(packed) == 16:

@@ -1,4 +1,4 @@
-"""Datagrams on their way out: gossip on board, layers around, encryption outermost."""
+"""Builds outgoing datagrams: piggybacks gossip, then compresses and encrypts."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.settings import GossipSettings
 
 _NO_AAD: Final = b""
-"""Datagrams have no label, which is what would be authenticated beside them."""
+"""The additional authenticated data of a datagram: empty, because labels are not used."""
 
 
 class Outbox:
-    """Datagrams made and not yet taken."""
+    """Builds outgoing datagrams, and queues them until `drain`."""
 
     def __init__(
         self, settings: GossipSettings, keyring: Keyring | None, broadcasts: Broadcasts

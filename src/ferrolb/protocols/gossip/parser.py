@@ -1,4 +1,4 @@
-"""Reading a connection: any slices in, one message out."""
+"""Parses one message from a TCP connection's bytes, which arrive in chunks of any size."""
 
 from __future__ import annotations
 
@@ -22,18 +22,18 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.keyring import Keyring
 
 _MAP_MAX_BYTES: Final = 4_096
-"""The longest map of fields, an entry with name and metadata being the longest honest one (900
-bytes). While one is incomplete it is read again with each slice: the limit bounds that work."""
+"""Longest msgpack map; a legitimate one has up to 900 bytes. An incomplete map is parsed again
+with each chunk, so this bounds that work."""
 
 _COMPRESS_HEAD_BYTES: Final = 32
-"""Where the length of what is compressed stands: within a map of two short fields."""
+"""Leading bytes of a compressed message within which its payload's length must appear."""
 
 
 class StreamParser:
-    """What one connection has received, until it is a message."""
+    """Buffers one connection's bytes, and parses them into a message."""
 
     def __init__(self, keyring: Keyring | None, *, accepts_plain: bool) -> None:
-        """Begin with nothing; `accepts_plain`: also what is not encrypted."""
+        """Start with an empty buffer; `accepts_plain` allows unencrypted messages."""
         self._keyring = keyring
         self._accepts_plain = accepts_plain or keyring is None
         self._buffer = bytearray()
@@ -46,11 +46,11 @@ class StreamParser:
         # once everything is there
         self._reading: Parts[StreamMessage] | None = None
         self.is_busy = False
-        """Whether it has more to do before it needs more bytes: `feed` it with nothing."""
+        """Whether parsing has paused; call `feed` with empty bytes to continue it."""
 
     @property
     def buffered_bytes(self) -> int:
-        """What waits for the rest of the message."""
+        """The number of bytes received and buffered so far."""
         return len(self._buffer)
 
     def feed(self, data: bytes) -> StreamMessage | None:
@@ -77,7 +77,7 @@ class StreamParser:
         return None
 
     def _whole(self) -> Parts[StreamMessage] | None:
-        """Return what reads the message, once all of it is there."""
+        """Return a generator that decodes the message; None while bytes are missing."""
         kind = self._buffer[0]
         if kind == MessageType.ENCRYPT:
             return self._sealed()

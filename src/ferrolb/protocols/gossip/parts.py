@@ -15,11 +15,11 @@ Parts: TypeAlias = Generator[None, None, T]
 """Work that yields after each part, and returns its result at the end."""
 
 ENTRIES_A_PART: Final = 100
-"""Members read, written or entered in one part: some 5 ms with all that follows from it."""
+"""Members decoded, encoded or merged before yielding, which takes about 5 ms."""
 
 
 def finish(parts: Parts[T]) -> T:
-    """Do work in one go."""
+    """Run a generator to its end, and return its result."""
     try:
         while True:
             next(parts)

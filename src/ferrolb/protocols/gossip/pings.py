@@ -47,7 +47,7 @@ class Pings:
         return node
 
     def _accuse(self, node: Node) -> None:
-        """Send a member what is said of it, so that it can deny it."""
+        """Tell a member that it counts as suspect or dead, so that it can refute that."""
         make = Dead if node.state.is_gone else Suspect
         accusation = make(incarnation=node.incarnation, node=node.name, sender=self._context.name)
         self._context.outbox.send_uncompressed(node.address, encode_message(accusation))

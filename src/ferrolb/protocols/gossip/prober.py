@@ -35,7 +35,7 @@ class _Probe:
 
 
 class Prober:
-    """The probes of one member, one at a time."""
+    """Runs memberlist's periodic probes, of one other member at a time."""
 
     def __init__(self, context: Context, roster: Roster, streams: Streams) -> None:
         self._context = context
@@ -48,7 +48,7 @@ class Prober:
         self._is_overdue = False
 
     def start(self, *, now: float) -> None:
-        """Begin within an interval: members that start together do not probe together."""
+        """Schedule the first probe at a random time, so that members do not probe in step."""
         interval = self._context.settings.probe_interval_s
         if interval > 0:
             self._phase = now + self._context.random.random() * interval
@@ -96,7 +96,7 @@ class Prober:
             )
 
     def on_ack(self, sequence: int, *, now: float) -> bool:
-        """End the probe well; return False if no probe awaits the ack."""
+        """End the probe as successful; return False if no probe awaits the ack."""
         if self._probe is None or self._probe.sequence != sequence:
             return False
         self._end_well(self._probe, now=now)
@@ -119,7 +119,7 @@ class Prober:
             self._end_well(probe, now=now)
             return
         if now - due > self._context.settings.probe_timeout_s:
-            # This program stalled: the answer may wait in a socket. Its own health is in doubt.
+            # This process stalled and the ack may wait in a socket: blame our own health.
             self._end(1, now=now)
             return
         suspect = Suspect(incarnation=probe.incarnation, node=probe.name, sender=self._context.name)
@@ -186,7 +186,7 @@ class Prober:
         return found[0] if found else None
 
     def _next_proven(self, *, now: float) -> Node | None:
-        """Return the next one in the order, which is rebuilt at its end.
+        """Return the next member in the probe order that has answered before.
 
         memberlist probes no member where the order ends; with two members that doubles the time
         until a crash is noticed.

@@ -72,7 +72,7 @@ class Relays:
         return True
 
     def on_timeout(self, sequence: int) -> None:
-        """Say that there was no ack, if that is wanted."""
+        """End an unanswered indirect ping, with a nack if the requester wants one."""
         relay = self._relays.pop(sequence)
         if relay.wants_nack:
             nack = encode_message(Nack(sequence=relay.sequence))
@@ -80,7 +80,7 @@ class Relays:
 
 
 def send(context: Context, roster: Roster, to: SocketAddress, message: bytes) -> None:
-    """Send a message, with gossip on board if the address is a member's.
+    """Send a message, with piggybacked gossip if the address is a member's.
 
     A stranger gets no more than the message: else a forged ping of 20 bytes would be answered with
     1,400. It does get that: a speaker that has just been added pings before it is known here.

@@ -16,13 +16,13 @@ REACH: Final = 2
 """Neighbours on either side: adjacent members may fail together."""
 
 NEIGHBOURS_MAX: Final = 16
-"""While most members are suspected or take no part, the farther ones are left to the probes."""
+"""Most neighbours of one member; it matters while many are suspect or do not take part."""
 
 
 def neighbours(
     me: Node, ring: Sequence[Node], *, takes_part: Callable[[bytes], bool]
 ) -> list[Node]:
-    """Return the members on both sides, as far as `REACH` that are alive and take part.
+    """Return the ring neighbours, up to `REACH` live participants in each direction.
 
     `ring` has the members by their place; `takes_part` decides by their metadata.
     """

@@ -41,7 +41,7 @@ class Node:
     """What is known of one member."""
 
     number: int
-    """Never used again: names its suspicion timer."""
+    """A unique number that identifies the member's suspicion timer."""
     name: NodeName
     address: SocketAddress
     incarnation: int
@@ -52,9 +52,9 @@ class Node:
     suspected_at: float = 0.0
     suspicion: Suspicion | None = None
     place: bytes
-    """Its place on the ring; arbitrary."""
+    """The member's position on the ring: the hash of its name."""
     has_answered: bool = False
-    """Whether a probe has ever found it there: any sender can claim anything of any member."""
+    """Whether it has ever answered a ping at this address; gossip alone can be forged."""
     told_at: float = float("-inf")
     """When one of its pings was last answered with gossip on board."""
     _member: Member | None = None
@@ -65,7 +65,7 @@ class Node:
         return protocol_versions(self.versions).highest
 
     def member(self) -> Member:
-        """Return it as a value, the same one until something changes."""
+        """Return an immutable snapshot of this member, cached until it changes."""
         now = self.state, self.incarnation, self.meta, self.address
         last = self._member
         if last is None or now != (last.state, last.incarnation, last.meta, last.address):
@@ -97,7 +97,7 @@ class Roster:
 
     @property
     def members(self) -> tuple[Member, ...]:
-        """Alive and suspect ones by name."""
+        """The alive and suspect members, sorted by name."""
         if self._members is None:
             nodes = sorted(self._nodes.values(), key=lambda node: node.name)
             self._members = tuple(node.member() for node in nodes if not node.state.is_gone)
@@ -110,12 +110,12 @@ class Roster:
 
     @property
     def incarnation(self) -> int:
-        """This member's own."""
+        """This member's incarnation number."""
         return self._nodes[self._context.name].incarnation
 
     @property
     def denial(self) -> bytes:
-        """The message that this member lives, whatever has been said of it."""
+        """This member's encoded alive message, which refutes a suspicion."""
         return encode_message(_alive(self._nodes[self._context.name]))
 
     @property
@@ -125,7 +125,7 @@ class Roster:
 
     @property
     def ring(self) -> Sequence[Node]:
-        """The nodes by their place."""
+        """The nodes, sorted by their position on the ring."""
         return self._ring
 
     @property
@@ -138,7 +138,7 @@ class Roster:
         return address in self._addresses
 
     def has_live(self, address: SocketAddress) -> bool:
-        """Return whether a member has the address."""
+        """Return whether an alive or suspect member has the address."""
         return self.knows_address(address) and any(
             node.address == address and not node.state.is_gone for node in self._order
         )
@@ -163,7 +163,7 @@ class Roster:
         return chosen + random.sample(rest, min(count - len(chosen), len(rest)))
 
     def entries(self) -> tuple[Entry, ...]:
-        """Return all that is known, for another member."""
+        """Return the member list as the entries of a push/pull."""
         return tuple(
             Entry(
                 name=node.name,
@@ -177,7 +177,7 @@ class Roster:
         )
 
     def add_self(self, *, now: float) -> None:
-        """Make this member the first one, and gossip it."""
+        """Add this member to the list, and gossip that it is alive."""
         context = self._context
         alive = Alive(
             incarnation=1,
@@ -321,10 +321,10 @@ class Roster:
                 self._drop(DropReason.MALFORMED)
 
     def are_compatible(self, entries: Sequence[Entry]) -> bool:
-        """Return whether those known here and there could all talk to each other."""
+        """Return whether our members and these entries have compatible protocol versions."""
         everybody: tuple[Node | Entry, ...] = (*self._order, *entries)
-        alive = {one.versions for one in everybody if one.state == MemberState.ALIVE}
-        if are_compatible({one.versions for one in everybody}, alive):
+        alive = {node.versions for node in everybody if node.state == MemberState.ALIVE}
+        if are_compatible({node.versions for node in everybody}, alive):
             return True
         self._drop(DropReason.BAD_VERSION)
         return False
@@ -345,7 +345,7 @@ class Roster:
         self._refute(node, alive.incarnation)
 
     def _refute(self, node: Node, accused_incarnation: int) -> None:
-        """Outbid what is said of this member."""
+        """Gossip that this member is alive, with a higher incarnation than the accusation's."""
         above = max(node.incarnation, accused_incarnation) + 1
         node.incarnation = min(above, INCARNATION_MAX)
         self._note_change()
@@ -390,7 +390,7 @@ class Roster:
         return None
 
     def _add(self, alive: Alive, *, now: float) -> Node:
-        """Add a node, dead so far, at any place of the order: so that it is soon probed."""
+        """Add a node, initially as dead, at a random position in the probe order."""
         self._numbers += 1
         node = Node(
             number=self._numbers,
@@ -407,7 +407,7 @@ class Roster:
         self._addresses[node.address] += 1
         place = self._context.random.randrange(len(self._order) + 1)
         self._order.insert(place, node)
-        insort(self._ring, node, key=lambda one: one.place)
+        insort(self._ring, node, key=lambda other: other.place)
         self._note_change()
         return node
 

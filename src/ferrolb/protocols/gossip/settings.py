@@ -37,14 +37,14 @@ class GossipSettings:
     verify_outgoing: bool = True
     """With a keyring: what is sent is encrypted."""
     leave_timeout_s: float = 1.0
-    """MetalLB waits that long for its leaving to be sent."""
+    """Longest wait for the leave message to be sent, as in MetalLB."""
     handoff_queue_depth: int = 1024
     queue_check_interval_s: float = 30.0
-    """Both are read from the file and unused: messages are handled as they come."""
+    """Unused, like `handoff_queue_depth`: it is read from the file, but nothing is queued."""
 
 
 LAN: Final = GossipSettings()
-"""What runs unless something else is asked for."""
+"""The default settings: memberlist's LAN profile."""
 
 WAN: Final = GossipSettings(
     probe_interval_s=5.0,
@@ -117,13 +117,13 @@ def parse_settings(document: Json) -> GossipSettings:
 
 
 class _File:
-    """The keys of the file, any case."""
+    """Reads typed values from the tuning file; keys are case-insensitive."""
 
     def __init__(self, document: JsonObject) -> None:
         self._values = {key.lower(): value for key, value in document.items()}
 
     def duration(self, key: str) -> float:
-        """Return seconds."""
+        """Return a key's Go duration in seconds."""
         value = self._value(key)
         if (
             not isinstance(value, str)
@@ -134,7 +134,7 @@ class _File:
         return sum(float(number) * _UNITS_S[unit] for number, unit in _PART.findall(value))
 
     def integer(self, key: str, *, minimum: int = 0) -> int:
-        """Return an integer that makes sense."""
+        """Return a key's integer, which must be from `minimum` to `_INTEGER_MAX`."""
         value = self._value(key)
         if isinstance(value, bool) or not isinstance(value, int):
             raise _error(key, f"{value!r} is not an integer")
@@ -143,7 +143,7 @@ class _File:
         return value
 
     def boolean(self, key: str) -> bool:
-        """Return true or false."""
+        """Return a key's value, which must be a boolean."""
         value = self._value(key)
         if not isinstance(value, bool):
             raise _error(key, f"{value!r} is not true or false")

@@ -62,9 +62,9 @@ class _Stream:
     parser: StreamParser
     sequence: int = 0
     request: StreamMessage | None = None
-    """What is written once the connection stands; None: what is known then."""
+    """The message to send once connected; None for a push/pull of the state at that time."""
     is_reading: bool = False
-    """Whether a long message is being read, a part at a time. Meanwhile these two wait:"""
+    """A long message is being parsed in steps; new bytes and a close are deferred meanwhile."""
     unread: bytes = b""
     is_closed: bool = False
 
@@ -151,12 +151,12 @@ class Streams:
         return acked
 
     def on_turn(self, *, now: float) -> None:
-        """Go on with a long message."""
+        """Do the next step of encoding, decoding or merging a long message."""
         self._turns.on_turn(now=now)
 
     def on_accepted(self, source: SocketAddress, *, now: float) -> StreamId | None:
         """Serve a connection, if there are not too many."""
-        served = sum(s.purpose is _Purpose.SERVE for s in self._streams.values())
+        served = sum(stream.purpose is _Purpose.SERVE for stream in self._streams.values())
         if served + len(self._turns) >= INCOMING_STREAMS_MAX:
             self._drop(DropReason.STREAMS_FULL)
             return None
@@ -213,7 +213,7 @@ class Streams:
         self._open(_Purpose.JOIN, peer, None, deadline=deadline)
 
     def _end_join(self, stream: _Stream, *, now: float) -> None:
-        """Make room for the peers that wait; those that are members now need not be asked."""
+        """Finish a join and start waiting ones, skipping peers that are members by now."""
         self._joining.discard(stream.peer)
         while self._waiting and len(self._joining) < JOIN_CONCURRENCY:
             peer = next(iter(self._waiting))
@@ -248,7 +248,7 @@ class Streams:
             yield from self._on_answer(stream, message)
 
     def _feed(self, stream_id: StreamId, stream: _Stream) -> StreamMessage | None:
-        """Let the parser have what has come; None: no message yet, or none any more."""
+        """Feed the unread bytes to the parser; None if the message is incomplete or invalid."""
         if stream_id not in self._streams:
             return None
         data, stream.unread = stream.unread, b""
@@ -300,7 +300,7 @@ class Streams:
                 self._fail_join(stream, JoinFailure.MALFORMED, now=self._turns.now)
 
     def _send_state(self, stream_id: StreamId, *, is_join: bool, close: bool) -> Parts[None]:
-        """Write all that is known now."""
+        """Send the current member list as a push/pull."""
         state = PushPull(is_join=is_join, entries=self._roster.entries())
         content = yield from encoding(state)
         if stream_id in self._streams:
@@ -328,10 +328,12 @@ class Streams:
         self._fail_join(stream, JoinFailure.MALFORMED, now=now)
 
     def _make_room(self, *, now: float) -> None:
-        """Cut the longest of all connections when together they have sent too much."""
+        """Close the connection with the largest buffer if all together exceed their limit."""
         if self._buffered_bytes <= STREAM_BUFFERS_MAX_BYTES:
             return
-        longest = max(self._streams, key=lambda i: self._streams[i].parser.buffered_bytes)
+        longest = max(
+            self._streams, key=lambda stream_id: self._streams[stream_id].parser.buffered_bytes
+        )
         stream = self._streams[longest]
         self._drop(DropReason.STREAMS_FULL)
         self._close(longest)

@@ -6,13 +6,13 @@ import math
 
 
 def min_timeout_s(mult: int, member_count: int, probe_interval_s: float) -> float:
-    """Return the shortest suspicion among that many members."""
+    """Return the minimum suspicion timeout in a cluster of this size."""
     scale = max(1.0, math.log10(max(1, member_count)))
     return mult * math.floor(scale * 1000) * probe_interval_s / 1000
 
 
 def confirmations_expected(mult: int, member_count: int) -> int:
-    """Return how many others must agree for the shortest suspicion; 0: it is the shortest anyway.
+    """Return how many confirmations reduce the suspicion timeout to its minimum.
 
     The suspect and the first accuser cannot confirm.
     """
@@ -42,7 +42,7 @@ class Suspicion:
 
     @property
     def timeout_s(self) -> float:
-        """How long it lasts from its beginning, as things stand."""
+        """The suspicion's total duration, given the confirmations so far."""
         confirmations = len(self._senders) - 1
         return timeout_s(confirmations, self._expected, self._shortest_s, self._longest_s)
 

@@ -1,4 +1,4 @@
-"""What the machine sets timers for, and the beat of those that repeat."""
+"""The kinds of timers, and the schedule of the periodic ones."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from enum import IntEnum
 from typing import Final, NamedTuple
 
 _ROUNDING_S: Final = 1e-6
-"""What floating point may make of a time that is now: it is not to come once more."""
+"""Tolerance for rounding errors, so that a periodic timer does not fire twice at one time."""
 
 
 class TimerKind(IntEnum):
@@ -28,7 +28,7 @@ class TimerKind(IntEnum):
 
 
 class Timer(NamedTuple):
-    """One thing to be done at a time.
+    """Identifies a timer by its kind and subject.
 
     `subject` is a stream, a sequence number, the number of a member, or 0.
     """

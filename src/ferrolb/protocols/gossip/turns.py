@@ -12,25 +12,25 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.parts import Parts
 
 PAUSE_S: Final = 0.001
-"""Between two parts: whatever waits in a socket has its turn."""
+"""Pause between two steps of long work, in which the sockets are read."""
 
 _TURN: Final = Timer(TimerKind.TURN)
 
 
 class Turns:
-    """Work that has begun, the oldest first. The first part of any is done at once."""
+    """Runs long tasks one step per timer tick, the oldest first; a first step runs at once."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
         self._unfinished: deque[Parts[None]] = deque()
         self.now = 0.0
-        """When the present part began."""
+        """The time at which the current step began."""
 
     def __len__(self) -> int:
         return len(self._unfinished)
 
     def begin(self, work: Parts[None], *, now: float) -> None:
-        """Do the first part, and the others when it is their turn."""
+        """Run a task's first step now, and queue the rest."""
         self.now = now
         if _has_more(work):
             self._unfinished.append(work)
@@ -38,7 +38,7 @@ class Turns:
                 self._context.set_timer(_TURN, now + PAUSE_S)
 
     def on_turn(self, *, now: float) -> None:
-        """Do one more part."""
+        """Run one step of the oldest unfinished task."""
         self.now = now
         if not _has_more(self._unfinished[0]):
             self._unfinished.popleft()

@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.roster import Roster
 
 TIMES: Final = 4
-"""How often each is sent. With a fifth of all datagrams lost, one in 600 members misses all four,
-and hears of it by gossip."""
+"""How often an urgent message is sent. With a fifth of all datagrams lost, one in 600 members
+misses all four, and hears of it by gossip."""
 
 REPEAT_S: Final = 0.02
 
@@ -30,7 +30,7 @@ class _News:
 
 
 class UrgentBroadcasts:
-    """What is being sent to all members, the newest about each member."""
+    """Sends messages directly to all members several times; a newer one replaces an older."""
 
     def __init__(self, context: Context, roster: Roster) -> None:
         self._context = context

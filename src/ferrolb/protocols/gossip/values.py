@@ -56,7 +56,7 @@ class Member:
 
 
 class Random(Protocol):
-    """Choices of chance; a `random.Random` or `random.SystemRandom` is one."""
+    """A source of randomness, such as `random.Random` or `random.SystemRandom`."""
 
     def random(self) -> float:
         """Return a number from 0 (included) to 1."""
@@ -65,10 +65,10 @@ class Random(Protocol):
         """Return an integer from 0 to `stop`, which is not included."""
 
     def shuffle(self, x: MutableSequence[_T], /) -> None:
-        """Bring a list into any order."""
+        """Shuffle a list in place."""
 
     def sample(self, population: Sequence[_T], /, k: int) -> list[_T]:
-        """Choose `k` different ones."""
+        """Return `k` distinct random elements."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +141,7 @@ class JoinSucceeded:
 
 @dataclass(frozen=True, slots=True)
 class JoinFailed:
-    """A peer that `join` named could not be asked; asking again is the caller's."""
+    """Joining a peer has failed; the caller decides whether to retry."""
 
     peer: SocketAddress
     reason: JoinFailure
@@ -162,7 +162,7 @@ class LeaveDone:
 
 @dataclass(frozen=True, slots=True)
 class SuspectsChanged:
-    """Other members are suspected than before; only with lifelines or watching."""
+    """The set of suspect members has changed; reported only with lifelines or watching."""
 
     names: frozenset[NodeName]
 

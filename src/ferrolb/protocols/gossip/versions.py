@@ -44,7 +44,7 @@ def delegate_versions(vsn: bytes) -> Versions:
 
 
 def is_sound(vsn: bytes) -> bool:
-    """Return whether a member that is alive may say this of itself."""
+    """Return whether a `Vsn` field has a valid range of protocol versions."""
     least, highest, _ = protocol_versions(vsn)
     return 0 < least <= highest
 

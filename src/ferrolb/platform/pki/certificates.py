@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 CA_LIFETIME: Final = timedelta(days=3650)
-"""Ten years: a data directory is to outlive any development cluster."""
+"""Validity of the CA certificate: ten years, longer than any development cluster lasts."""
 
 SERVER_LIFETIME: Final = timedelta(days=365)
-"""One year; a start with less than `RENEW_BEFORE` left makes a new one."""
+"""Validity of a server certificate. It is renewed at a start within `RENEW_BEFORE` of its end."""
 
 RENEW_BEFORE: Final = timedelta(days=30)
-"""A server that starts today must not run into its certificate's end within a month."""
+"""A certificate that expires within this time is replaced at start."""
 
 CLOCK_SKEW: Final = timedelta(minutes=5)
 """Certificates start this much in the past, for clients whose clock is behind."""
@@ -43,7 +43,7 @@ ALWAYS_NAMES: Final = (
 """Names and addresses every server certificate covers."""
 
 _MAX_COMMON_NAME: Final = 64
-"""RFC 5280 appendix A.1, ub-common-name."""
+"""Longest common name in a certificate (RFC 5280 appendix A.1, ub-common-name)."""
 
 CA_CERT_FILE: Final = "ca.crt"
 CA_KEY_FILE: Final = "ca.key"
@@ -75,7 +75,7 @@ class KeyPair:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ServerIdentity:
-    """What the server shows to its clients, and what they check it against."""
+    """A server's certificate and key, and the certificate authority that signed them."""
 
     authority: KeyPair
     server: KeyPair
@@ -161,7 +161,7 @@ def make_self_signed(names: Iterable[str], *, now: datetime) -> KeyPair:
 def load_or_make_identity(
     directory: Path | None, names: Iterable[str], *, now: datetime
 ) -> ServerIdentity:
-    """Return the identity kept in a directory, renewed where it no longer fits; None keeps nothing.
+    """Load CA and server certificate from `directory`, if any; create or renew them as needed.
 
     The authority stays as long as it is valid, so that kubeconfig files written earlier go on
     working; the server certificate is reissued when a name is missing or its end is near.
@@ -189,7 +189,7 @@ def server_context(pair: KeyPair) -> ssl.SSLContext:
 
 
 def write_private(path: Path, content: bytes) -> None:
-    """Replace a file as a whole, readable by its owner only, through a rename."""
+    """Replace a file atomically, making it readable by its owner only."""
     path.parent.mkdir(parents=True, exist_ok=True)
     handle, temporary = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
     try:
@@ -212,7 +212,7 @@ def _private_file(content: bytes) -> Iterator[Path]:
 
 
 def _subject(name: str) -> x509.Name:
-    """Return the name of a certificate's owner, cut where X.509 ends: clients do not check it."""
+    """Return an X.509 subject with this common name, truncated to the allowed length."""
     return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name[:_MAX_COMMON_NAME])])
 
 

@@ -87,6 +87,6 @@ def kubeconfig_text(endpoint: Endpoint) -> str:
 
 
 def write_kubeconfig(endpoint: Endpoint) -> None:
-    """Write the file the endpoint names, whole and for its owner only; nothing if it names none."""
+    """Write the endpoint's kubeconfig atomically and privately, if it has a path for one."""
     if endpoint.kubeconfig is not None:
         write_private(endpoint.kubeconfig, kubeconfig_text(endpoint).encode("utf-8"))

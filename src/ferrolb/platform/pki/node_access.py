@@ -31,9 +31,9 @@ class NodeAccess:
 
     @property
     def proxy_kubeconfig(self) -> Path:
-        """What the control plane writes for every kube-proxy."""
+        """The path of the kubeconfig that the control plane writes for kube-proxy."""
         return self.folder / "kubeconfig-kube-proxy"
 
     def kubelet_kubeconfig(self, node: str) -> Path:
-        """Return what the control plane writes for a node's kubelet."""
+        """Return the path of the kubeconfig that the control plane writes for a kubelet."""
         return self.folder / f"kubeconfig-kubelet-{node}"

@@ -20,7 +20,7 @@ class CrashMetrics:
         registry.add_text(self._write)
 
     def on_crash(self) -> None:
-        """Count a detection."""
+        """Count a detected crash of another speaker."""
         self._crashes += 1
 
     def _write(self) -> Iterator[str]:

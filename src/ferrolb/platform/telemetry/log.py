@@ -82,7 +82,7 @@ def configure_logging(level: str, *, stream: TextIO | None = None) -> None:
 
 
 def _gap_line(count: int) -> str:
-    """Say in the log that lines are missing there."""
+    """Return the log line that reports how many lines were dropped."""
     line = {
         "ts": _timestamp(datetime.now(UTC)),
         "level": "warn",

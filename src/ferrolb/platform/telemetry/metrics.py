@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
 CONTENT_TYPE: Final = "text/plain; version=0.0.4; charset=utf-8"
-"""The format that every scraper knows. prometheus_client names a later version of it, which only
-those should get that ask for it."""
+"""Version 0.0.4 of the Prometheus text format, which every scraper accepts. The default of
+prometheus_client is a later version, which a scraper has to ask for."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,36 +36,36 @@ class PoolSample:
 
 
 _POOL_GAUGES: Final[tuple[tuple[str, str, Callable[[PoolSample], int]], ...]] = (
-    ("addresses_total", "Number of usable IP addresses, per pool", lambda s: s.total),
+    ("addresses_total", "Number of usable IP addresses, per pool", lambda sample: sample.total),
     (
         "ipv4_addresses_total",
         "Number of usable IPv4 addresses, per pool",
-        lambda s: s.ipv4_total,
+        lambda sample: sample.ipv4_total,
     ),
     (
         "ipv6_addresses_total",
         "Number of usable IPv6 addresses, per pool",
-        lambda s: s.ipv6_total,
+        lambda sample: sample.ipv6_total,
     ),
     (
         "addresses_in_use_total",
         "Number of distinct IP addresses in use, per pool",
-        lambda s: s.in_use,
+        lambda sample: sample.in_use,
     ),
     (
         "ipv4_addresses_in_use_total",
         "Number of distinct IPv4 addresses in use, per pool",
-        lambda s: s.ipv4_in_use,
+        lambda sample: sample.ipv4_in_use,
     ),
     (
         "ipv6_addresses_in_use_total",
         "Number of distinct IPv6 addresses in use, per pool",
-        lambda s: s.ipv6_in_use,
+        lambda sample: sample.ipv6_in_use,
     ),
     (
         "services_allocated_total",
         "Number of services allocated an address, per pool",
-        lambda s: s.services,
+        lambda sample: sample.services,
     ),
 )
 
@@ -99,7 +99,7 @@ class Registry(CollectorRegistry):
         self._writers.append(write)
 
     def text(self) -> str:
-        """Return the series written by hand."""
+        """Return the output of all writers that `add_text` registered."""
         return "".join(piece for write in self._writers for piece in write())
 
 
@@ -184,7 +184,7 @@ class ControllerMetrics(ClientMetrics):
 
 
 def new_registry() -> Registry:
-    """Return a registry of its own for one program, with the process's own figures."""
+    """Return a new registry with the standard process metrics and the count of lost log lines."""
     without_created_series: Callable[[], None] = prometheus_client.disable_created_metrics
     without_created_series()
     registry = Registry()

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
     from ferrolb.platform.telemetry.metrics import Registry
 
 FAILOVER_BUCKETS_S: Final = (0.06, 0.25, 0.3, 0.4, 0.5, 0.75, 1, 2, 4, 6, 8, 15, 30, 60, 300)
-"""Narrow around the usual times: 0.06 s, 0.35 s, and 5 to 8 s with MetalLB's timing."""
+"""Histogram buckets, dense around the usual failover times: 0.06 s, 0.35 s, and 5 to 8 s with
+MetalLB's timing."""
 
 
 class UnannouncedGauge:

@@ -27,19 +27,19 @@ if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
 MAX_WAITING_BYTES: Final = 256 * 1024
-"""Printed and not yet taken by the thread: a thousand lines, minutes of a busy program's log. Then
-the oldest go: the newest show why the program is as it is. As much again may be under way."""
+"""Most output queued for the writer thread, about a thousand lines; the oldest are dropped
+first. The thread may hold as much again."""
 
 LAST_LINES_S: Final = 0.15
-"""How long a program that ends waits for its last lines to be read. A reader takes them at once;
-of the two seconds that users are promised for the end, no more than this is left."""
+"""Seconds that an exiting program waits for its last lines to be read. This is what remains of
+the two seconds promised for a shutdown."""
 
 
 class PatientOutput(io.RawIOBase):
     """Accepts lines for a file descriptor without blocking or raising; it may drop them."""
 
     def __init__(self, descriptor: int, *, tell_gap: Callable[[int], str]) -> None:
-        """Make one; `tell_gap` words the line that stands where so many lines are missing."""
+        """Wrap a descriptor; `tell_gap` returns the line that reports so many dropped lines."""
         self.name = descriptor
         self._tell_gap = tell_gap
         # reentrant: what is printed while garbage is collected may come amid another line
@@ -54,8 +54,8 @@ class PatientOutput(io.RawIOBase):
         self.dropped = 0
         """Lines that were dropped, since the start."""
         self.is_over = False
-        """Nothing is taken any more: when an interpreter ends, its threads stand still for good,
-        and a lock stays with the thread that held it."""
+        """Further writes are discarded. At interpreter shutdown the writer thread stops,
+        possibly while it holds the lock."""
 
     @override
     def writable(self) -> bool:
@@ -71,7 +71,7 @@ class PatientOutput(io.RawIOBase):
 
     @override
     def write(self, data: ReadableBuffer, /) -> int:
-        """Take everything; what is no whole line yet waits for its end."""
+        """Queue complete lines for the writer thread, and buffer an incomplete one."""
         text = bytes(data)
         if self.is_over:
             return len(text)
@@ -108,7 +108,7 @@ class PatientOutput(io.RawIOBase):
             self._has_thread = True
             try:
                 threading.Thread(target=self._work, name="output", daemon=True).start()
-            except RuntimeError:  # the process may have no more now; the next line tries again
+            except RuntimeError:  # the thread limit may be reached; the next line tries again
                 self._has_thread = False
         self._changed.notify_all()
 
@@ -150,7 +150,7 @@ class PatientOutput(io.RawIOBase):
         while lines:
             try:
                 count = os.write(self.name, lines)
-            except BlockingIOError:  # another program that has the pipe made it so
+            except BlockingIOError:  # another process made the shared pipe non-blocking
                 select.select((), (self.name,), ())
             except OSError:
                 break
@@ -161,11 +161,11 @@ class PatientOutput(io.RawIOBase):
 
 
 _outputs: Final[list[PatientOutput]] = []
-"""What `be_patient` has put in place: one process has one standard output."""
+"""The wrappers that `be_patient` has installed for standard output and standard error."""
 
 
 def be_patient(*, tell_gap: Callable[[int], str]) -> None:
-    """Put a `PatientOutput` behind `sys.stdout` and `sys.stderr`; again changes nothing.
+    """Make writes to `sys.stdout` and `sys.stderr` non-blocking; a second call does nothing.
 
     Where a test or a caller has put a stream of its own there, it stays.
     """
@@ -176,7 +176,7 @@ def be_patient(*, tell_gap: Callable[[int], str]) -> None:
 
 
 def finish_output() -> None:
-    """Give the last lines their time, and take no more; for a program that ends by `os._exit`."""
+    """Wait briefly for queued output, then discard further writes; call before `os._exit`."""
     until = monotonic() + LAST_LINES_S
     for output in _outputs:
         output.finish(until=until)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.telemetry.metrics import Registry
 
 _LAYER2: Final = "layer2"
-"""The protocol whose series by address these are."""
+"""The value of the label `protocol` for which counters are kept per address."""
 
 MAX_FORMER: Final = 4096
 """How many addresses keep their counters after this node has ceased to announce them. They stay,
@@ -72,7 +72,7 @@ _BY_ADDRESS: Final[tuple[tuple[str, str, Callable[[_Cell], int]], ...]] = (
 
 
 class SpeakerMetrics:
-    """Counts for one node. Addresses appear as `str` writes them, IPv6 compressed."""
+    """The metrics of one speaker. IPv6 addresses in labels are in compressed form."""
 
     def __init__(self, registry: Registry, *, node: NodeName) -> None:
         self._node = node
@@ -93,7 +93,7 @@ class SpeakerMetrics:
         registry.add_text(self._write)
 
     def announced(self, service: ServiceKey, protocol: str, ip: IPAddress) -> None:
-        """A Service's address is announced from here; again changes nothing."""
+        """Record that this node announces a Service's address; repeating it has no effect."""
         key = (service, protocol, ip)
         if key in self._announced:
             return
@@ -120,11 +120,11 @@ class SpeakerMetrics:
             self._give_up(ip)
 
     def request_received(self, ip: IPAddress) -> None:
-        """A host asked for an address announced here."""
+        """Count an unanswered ARP or NDP request for an address announced here."""
         self._cell(ip).requests += 1
 
     def answered(self, ip: IPAddress) -> None:
-        """A host asked for an address announced here, and was answered."""
+        """Count an ARP or NDP request for an address announced here, and its reply."""
         cell = self._cell(ip)
         cell.requests += 1
         cell.responses += 1
@@ -143,7 +143,7 @@ class SpeakerMetrics:
                 yield str(ip), cell.requests - cell.probes, cell.responses - cell.probes
 
     def gratuitous_sent(self, ip: IPAddress) -> None:
-        """One unasked frame went out."""
+        """Count a gratuitous ARP frame or an unsolicited Neighbor Advertisement."""
         self._cell(ip).gratuitous += 1
 
     def claimed(self, ip: IPAddress) -> None:
@@ -151,13 +151,13 @@ class SpeakerMetrics:
         self._cell(ip).claims += 1
 
     def frame_dropped(self, reason: str) -> None:
-        """A frame was not answered; reasons are the few that the code knows."""
+        """Count an unanswered frame; `reason` must come from a small fixed set."""
         self._frame_drops[reason] = self._frame_drops.get(reason, 0) + 1
 
     def follow_gossip(
         self, *, members: Callable[[], int], drops: Callable[[], Mapping[str, int]]
     ) -> None:
-        """Ask these at each scrape: how many members, and what was dropped by reason."""
+        """Set the functions that a scrape calls for the gossip's member and drop counts."""
         self._gossip_members = members
         self._gossip_drops = drops
 

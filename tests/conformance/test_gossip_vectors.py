@@ -16,7 +16,7 @@ from ferrolb.protocols.gossip.framing import (
     with_checksum,
 )
 from ferrolb.protocols.gossip.keyring import Keyring
-from ferrolb.protocols.gossip.lzw import inflate
+from ferrolb.protocols.gossip.lzw import inflating
 from ferrolb.protocols.gossip.messages import (
     Ack,
     Alive,
@@ -32,6 +32,7 @@ from ferrolb.protocols.gossip.messages import (
     encode_stream_message,
 )
 from ferrolb.protocols.gossip.parser import StreamParser
+from ferrolb.protocols.gossip.parts import finish
 from ferrolb.protocols.gossip.suspicion import confirmations_expected, min_timeout_s, timeout_s
 
 NODE_A, NODE_B = NodeName("node-a"), NodeName("node-b")
@@ -138,7 +139,7 @@ def test_compound():
 def test_compression(content, text):
     data = bytes.fromhex(text)
     assert compressed(content) == data
-    assert inflate(data[len("0982a4416c676f00a3427566a4") // 2 :], 100) == content
+    assert finish(inflating(data[len("0982a4416c676f00a3427566a4") // 2 :], 100)) == content
 
 
 def test_state():

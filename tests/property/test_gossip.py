@@ -29,7 +29,7 @@ from ferrolb.protocols.gossip.framing import (
     frame,
     with_checksum,
 )
-from ferrolb.protocols.gossip.lzw import deflate, inflate
+from ferrolb.protocols.gossip.lzw import deflate, inflating
 from ferrolb.protocols.gossip.messages import (
     Ack,
     Alive,
@@ -43,11 +43,12 @@ from ferrolb.protocols.gossip.messages import (
     Suspect,
     User,
     decode_message,
-    decode_stream_message,
+    decoding,
     encode_message,
     encode_stream_message,
 )
 from ferrolb.protocols.gossip.parser import StreamParser
+from ferrolb.protocols.gossip.parts import finish
 
 KEY = derive_key(b"a secret of a cluster")
 
@@ -126,17 +127,17 @@ def test_decoding_a_message_undoes_encoding(message):
 
 @given(states)
 def test_decoding_a_state_undoes_encoding(state):
-    assert decode_stream_message(Reader(encode_stream_message(state))) == state
+    assert finish(decoding(Reader(encode_stream_message(state)))) == state
 
 
 @given(st.binary(max_size=3000) | st.text("ab", max_size=9000).map(str.encode))
 def test_inflating_undoes_deflating(data):
-    assert inflate(deflate(data), len(data)) == data
+    assert finish(inflating(deflate(data), len(data))) == data
 
 
 def test_long_data_pass_the_largest_code_and_come_back():
     data = Random(5).randbytes(30_000) + b"abc" * 20_000
-    assert inflate(deflate(data), len(data)) == data
+    assert finish(inflating(deflate(data), len(data))) == data
 
 
 @given(st.lists(messages, min_size=1, max_size=5), st.booleans(), st.booleans())

@@ -80,11 +80,6 @@ class Reporter:
         """What the speaker has started without, and has not seen since."""
 
     @property
-    def has_given_up(self) -> bool:
-        """Whether the speaker has stopped waiting for something that is still missing."""
-        return bool(self.given_up)
-
-    @property
     def expects_pod_routes(self) -> bool:
         """Whether a missing route to a Pod is a fault: the nodes that work have such routes.
 

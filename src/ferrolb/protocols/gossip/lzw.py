@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.protocols.gossip.constants import DropReason
 from ferrolb.protocols.gossip.errors import MalformedError
-from ferrolb.protocols.gossip.parts import Parts, finish
+
+if TYPE_CHECKING:
+    from ferrolb.protocols.gossip.parts import Parts
 
 _CLEAR: Final = 256
 _END: Final = 257
@@ -83,19 +85,11 @@ def _end_code_width(writer: _BitWriter, highest: int, width: int) -> int:
     return width + 1 if highest == 1 << width else width
 
 
-def inflate(data: bytes, limit: int) -> bytes:
-    """Decompress to at most `limit` bytes.
-
-    Raises:
-        MalformedError: it grows beyond the limit, has a code that means nothing, or no end.
-    """
-    return finish(inflating(data, limit))
-
-
 def inflating(data: bytes, limit: int) -> Parts[bytes]:
     """Decompress LZW data to at most `limit` bytes, yielding between steps.
 
-    Raises `MalformedError` if it exceeds the limit, has an undefined code, or lacks the end code.
+    Raises:
+        MalformedError: it exceeds the limit, has an undefined code, or lacks the end code.
     """
     out: list[bytes] = []
     room = limit

@@ -302,19 +302,11 @@ def decode_message(reader: Reader) -> Message:
     return decoder(read_map(reader))
 
 
-def decode_stream_message(reader: Reader) -> StreamMessage:
-    """Read the message of a connection.
-
-    Raises:
-        WireError: it is none.
-    """
-    return finish(decoding(reader))
-
-
 def decoding(reader: Reader) -> Parts[StreamMessage]:
     """Decode a TCP message, yielding between batches of members.
 
-    Raises `WireError` if it is malformed.
+    Raises:
+        WireError: it is malformed.
     """
     kind = reader.u8()
     fields = read_map(reader)

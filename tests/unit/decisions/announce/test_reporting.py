@@ -138,7 +138,7 @@ def test_it_waits_a_minute_for_the_proxy_once_the_node_is_ready_and_then_warns()
 
     def look(now, proxy=Proxy.ABSENT):
         reporter.on_health(is_node_ready=True, proxy=proxy, now=now)
-        return reporter.awaited, reporter.has_given_up
+        return reporter.awaited, bool(reporter.given_up)
 
     assert look(500) == look(499 + PROXY_WAIT_S) == (Awaited.PROXY, False)
     assert look(500 + PROXY_WAIT_S) == look(900) == (None, True)

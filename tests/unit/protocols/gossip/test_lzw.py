@@ -3,7 +3,8 @@ from random import Random
 import pytest
 
 from ferrolb.protocols.gossip.errors import MalformedError
-from ferrolb.protocols.gossip.lzw import deflate, inflate
+from ferrolb.protocols.gossip.lzw import deflate, inflating
+from ferrolb.protocols.gossip.parts import finish
 
 
 def test_ends_next_to_a_change_of_width_or_a_clear():
@@ -11,14 +12,14 @@ def test_ends_next_to_a_change_of_width_or_a_clear():
     # come within these sizes.
     data = Random(1).randbytes(4_100)
     for size in [*range(250, 270), *range(760, 790), *range(3_830, 4_100)]:
-        assert inflate(deflate(data[:size]), size) == data[:size]
+        assert finish(inflating(deflate(data[:size]), size)) == data[:size]
 
 
 def test_a_bomb_is_stopped_at_the_limit():
     bomb = deflate(bytes(3_000_000))
     assert len(bomb) < 6_000
     with pytest.raises(MalformedError, match="more than 65536") as caught:
-        inflate(bomb, 65_536)
+        finish(inflating(bomb, 65_536))
     assert caught.value.reason == "too_large"
 
 
@@ -35,11 +36,11 @@ def test_a_decoder_whose_table_is_full_goes_on():
         highest = min(highest + 1, 4096)
         if highest >= 1 << width and width < 12:
             width += 1
-    assert inflate(bits.to_bytes((at + 7) // 8, "little"), 5000) == b"A" * 5000
+    assert finish(inflating(bits.to_bytes((at + 7) // 8, "little"), 5000)) == b"A" * 5000
 
 
 @pytest.mark.parametrize("text", ["", "00", "0083", "000f04", "000603"])
 def test_codes_that_mean_nothing_and_missing_ends_are_malformed(text):
     with pytest.raises(MalformedError) as caught:
-        inflate(bytes.fromhex(text), 100)
+        finish(inflating(bytes.fromhex(text), 100))
     assert caught.value.reason == "malformed"

@@ -52,7 +52,7 @@ from ferrolb.model.layer2 import (
     is_virtual_router,
 )
 from ferrolb.model.names import Namespace, NodeName, ObjectRef, PoolName, ServiceKey
-from ferrolb.model.old_names import find_old_name
+from ferrolb.model.old_names import find_old_name, with_old_methods
 from ferrolb.model.pool import (
     TAKEAWAY_DELAY_S,
     AddressEntry,
@@ -163,4 +163,5 @@ __all__ = [
     "summarize_range",
     "table_lines",
     "text_at",
+    "with_old_methods",
 ]

@@ -1,9 +1,11 @@
-"""Names that packages exported under another one before; they stay importable."""
+"""Released names of classes, functions and methods that were renamed; they keep working."""
 
 from __future__ import annotations
 
 from pkgutil import resolve_name
-from typing import Final
+from typing import Final, TypeVar
+
+_Class = TypeVar("_Class", bound=type)
 
 OLD_NAMES: Final = {
     "ferrolb.decisions.announce.LateClaims": "ferrolb.decisions.succession:LateClaims",
@@ -15,6 +17,25 @@ OLD_NAMES: Final = {
     "ferrolb.platform.runtime.settle": "ferrolb.platform.runtime:freeze_loaded_objects",
 }
 """The old name, with its package, and today's module and name."""
+
+OLD_METHODS: Final = {
+    "ferrolb.decisions.announce.unannounced.WarningDelays": {"judge": "update"},
+    "ferrolb.decisions.assign.engine.Engine": {"settle": "on_status_written"},
+    "ferrolb.decisions.ipam.allocator.Allocator": {"hold": "hold_frozen"},
+    "ferrolb.protocols.arp_ndp.announcer.Announcer": {
+        "challenges": "probes_unicast",
+        "questions": "probes_held",
+        "searches": "probes_unheld",
+    },
+}
+"""For each class, the old and the current name of its renamed methods."""
+
+
+def with_old_methods(cls: _Class) -> _Class:
+    """Decorate a class so that it also has the method names that `OLD_METHODS` lists for it."""
+    for old, new in OLD_METHODS[f"{cls.__module__}.{cls.__name__}"].items():
+        setattr(cls, old, getattr(cls, new))
+    return cls
 
 
 def find_old_name(package: str, name: str) -> object:

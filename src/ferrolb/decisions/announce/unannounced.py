@@ -5,6 +5,8 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.model import with_old_methods
+
 if TYPE_CHECKING:
     from ferrolb.model import ServiceKey
 
@@ -39,6 +41,7 @@ class Unannounced(NamedTuple):
     """The event's text; empty if there is no event."""
 
 
+@with_old_methods
 class WarningDelays:
     """Holds back the warning for each unannounced Service until `DELAY_S` have passed."""
 
@@ -77,8 +80,6 @@ class WarningDelays:
             del self._reported[key]
             self._waiting = {key: (now - DELAY_S, why), **self._waiting}
         return False
-
-    judge = update  # its released name
 
     def take_due(self, *, now: float) -> list[tuple[ServiceKey, str]]:
         """Return the reports that are due, and mark them as sent."""

@@ -20,7 +20,15 @@ from ferrolb.decisions.assign.situation import Situation
 from ferrolb.decisions.assign.uses import uses_of_node, uses_of_service, version_number
 from ferrolb.decisions.assign.waiting import NOTHING, WaitingRoom
 from ferrolb.decisions.ipam import Allocator
-from ferrolb.model import Annotation, EventType, PoolName, Reason, Verdict, is_served
+from ferrolb.model import (
+    Annotation,
+    EventType,
+    PoolName,
+    Reason,
+    Verdict,
+    is_served,
+    with_old_methods,
+)
 from ferrolb.model.deadlines import earliest
 
 if TYPE_CHECKING:
@@ -43,6 +51,7 @@ SPEAKERS_AGAIN_S: Final = 10.0
 """Seconds between passes over a Service that waits for older speakers; Pods are not watched."""
 
 
+@with_old_methods
 class Engine:
     """Decides for all Services; owns the allocator.
 
@@ -270,9 +279,6 @@ class Engine:
             duplicates = known.duplicates.intersection(shown)
             self._known[key] = replace(known, duplicates=duplicates, refused_version=version)
         return self._woken() - {key}
-
-    settle = on_status_written
-    """Its earlier name."""
 
     def forget(self, key: ServiceKey, *, now: float = 0.0) -> frozenset[ServiceKey]:
         """Drop a deleted Service; return the Services to wake."""

@@ -29,6 +29,7 @@ from ferrolb.model import (
     other_family,
     quote,
     quote_list,
+    with_old_methods,
 )
 
 if TYPE_CHECKING:
@@ -42,6 +43,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, Pool, PoolName
 
 
+@with_old_methods
 class Allocator:
     """Allocations of all Services, in the pools in force.
 
@@ -241,9 +243,6 @@ class Allocator:
         if conflict is None:
             self._record(claim, _ordered(ips), None)
         return conflict
-
-    hold = hold_frozen
-    """Its earlier name."""
 
     def allocate(self, claim: Claim, *, room_for: int = 1) -> Assigned | Refused:
         """Assign an address from any pool that permits automatic assignment.

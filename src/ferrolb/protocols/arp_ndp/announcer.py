@@ -7,7 +7,7 @@ from dataclasses import replace
 from ipaddress import IPv6Address, ip_address
 from typing import TYPE_CHECKING, Final, Protocol
 
-from ferrolb.model import MacAddress, is_virtual_router
+from ferrolb.model import MacAddress, is_virtual_router, with_old_methods
 from ferrolb.protocols.arp_ndp.gratuitous import GratuitousSchedule
 from ferrolb.protocols.arp_ndp.holdings import Holdings
 from ferrolb.protocols.arp_ndp.ndp import solicited_node_group
@@ -65,6 +65,7 @@ class Listener(Protocol):
         """A host says that it has an address. `is_answer` is as for `Claimed`."""
 
 
+@with_old_methods
 class Announcer:
     """All addresses that this node answers for, on all interfaces. `now` is monotonic seconds.
 
@@ -352,9 +353,6 @@ class Announcer:
             for responder in self._responders.values()
             if ip.packed in responder.addresses or responder in self._speaking(ip, rule)
         ]
-
-    # their names in an earlier release
-    questions, searches, challenges = probes_held, probes_unheld, probes_unicast
 
     def await_owner(self, ip: IPAddress, rule: InterfaceRule) -> None:
         """Report other hosts that have this not yet announced address, until `forget_owner`."""

@@ -36,7 +36,6 @@ from ferrolb.model.classes import (
     parse_classes,
     served_classes,
 )
-from ferrolb.model.condition import ADDRESS_ASSIGNED, AddressCondition
 from ferrolb.model.event import EventNote, EventType
 from ferrolb.model.fitness import FailedInterface, Fitness
 from ferrolb.model.json import Json, JsonArray, JsonObject, array_at, object_at, text_at
@@ -64,11 +63,13 @@ from ferrolb.model.pool import (
 from ferrolb.model.pool_rules import NO_RULES, PoolRule, PoolRules
 from ferrolb.model.selector import LabelSelector, Operator, Requirement, label_keys
 from ferrolb.model.service import (
+    ADDRESS_ASSIGNED,
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
     ANNOTATION_PREFIXES,
     MAX_ADDRESS_COUNT,
     SOURCE_RANGES_ANNOTATION,
+    AddressCondition,
     Annotation,
     Ingress,
     IPFamilyPolicy,

@@ -30,6 +30,9 @@ ADDRESS_COUNT_ANNOTATION: Final = "ferrolb.io/address-count"
 ADDRESSES_ANNOTATION: Final = "ferrolb.io/addresses"
 """Requests particular addresses, also several of one family."""
 
+ADDRESS_ASSIGNED: Final = "ferrolb.io/addressAssigned"
+"""The type of the condition that says whether a Service has its address."""
+
 MAX_ADDRESS_COUNT: Final = 16
 """Addresses of one family for one Service. Each costs an election on every speaker and rules in
 every service proxy; 16 IPv6 records still fit into a DNS answer of 512 bytes."""
@@ -145,3 +148,12 @@ class Service:
     def addresses_in_status(self) -> tuple[RequestedAddress, ...]:
         """The addresses of `ingress`; entries without one are left out."""
         return tuple(entry.ip for entry in self.ingress if entry.ip is not None)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AddressCondition:
+    """Whether a Service has its address, and why not. Equality ignores the message."""
+
+    is_assigned: bool
+    reason: str
+    message: str = field(compare=False)

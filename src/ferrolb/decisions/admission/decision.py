@@ -6,9 +6,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.admission.reviews import Decision, Refusal
-from ferrolb.decisions.admission.splits import split_warnings
-from ferrolb.decisions.config import own_annotations, stray_annotations
-from ferrolb.model import ServiceKey, object_at
+from ferrolb.decisions.config import ConfigurationObjects, own_annotations, stray_annotations
+from ferrolb.decisions.ipam import Allocator
+from ferrolb.model import BadAddress, ServiceKey, object_at, parse_address, quote_some
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -56,7 +56,7 @@ def decide(
         for issue in stray_annotations(rule.kind, own_annotations(review.new))
         if not any(issue.message in warning for warning in decision.warnings)
     ]
-    splits = split_warnings(rule.kind, review.new, assigned or {}) if decision.is_allowed else []
+    splits = _split_warnings(rule.kind, review.new, assigned or {}) if decision.is_allowed else []
     return replace(decision, warnings=(*decision.warnings, *strays, *splits))
 
 
@@ -113,3 +113,25 @@ def _youngest(raw: Json) -> Json:
 
 def _is_named(raw: Json, name: str) -> bool:
     return object_at(raw, "metadata").get("name") == name
+
+
+def _split_warnings(
+    kind: str, new: Json, assigned: Mapping[ServiceKey, Sequence[str]]
+) -> list[str]:
+    """Return a warning if the object is a pool that has only some of a Service's addresses."""
+    objects = ConfigurationObjects.by_kind(lambda wanted: [new] if wanted == kind else ())
+    if not (assigned and (objects.pools or objects.legacy_pools)):
+        return []
+    allocator = Allocator()
+    allocator.set_pools(objects.load_pools().pools)
+    divided = []
+    for key, texts in assigned.items():
+        ips = (ip for ip in map(parse_address, texts) if not isinstance(ip, BadAddress))
+        if len({allocator.is_uncovered([ip]) for ip in ips}) > 1:
+            divided.append(key)
+    if not divided:
+        return []
+    return [
+        f"spec.addresses: this pool has only some addresses of {quote_some(sorted(divided))}. A "
+        "Service keeps those of one pool and loses the others; `ferrolb plan` shows which"
+    ]

@@ -17,7 +17,9 @@ from ferrolb.decisions.announce.decision import (
     decide,
     is_moved,
     judge,
+    node_matters,
     unfit_reason,
+    unusable,
 )
 from ferrolb.decisions.announce.delivery import Delivery, Obstacle, deliver, explain_undelivered
 from ferrolb.decisions.announce.events import (
@@ -71,7 +73,6 @@ from ferrolb.decisions.announce.unannounced import (
     WarningDelays,
 )
 from ferrolb.decisions.announce.unrouted import explain_unrouted
-from ferrolb.decisions.announce.usable import node_matters, unusable
 from ferrolb.decisions.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts, Placing
 from ferrolb.decisions.announce.view import Standing, View, interfaces_of
 from ferrolb.model import find_old_name

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
         IPAddress,
         L2Advertisement,
         MacAddress,
+        Node,
         NodeName,
         PoolName,
         Service,
@@ -312,3 +313,25 @@ def _lost(node: NodeName, standing: Standing | None) -> WithholdReason:
     if standing is not None and node in standing.listed:
         return WithholdReason.NOT_OWNER
     return WithholdReason.NO_MATCHING_ADVERTISEMENT
+
+
+def unusable(
+    addresses: tuple[IPAddress, ...], rule: InterfaceRule, existing: Collection[str]
+) -> tuple[IPAddress, ...]:
+    """Return all the addresses if none of the rule's interfaces exists, otherwise none.
+
+    They count as not announced: no responder, no `nodeAssigned`, no metric, no status.
+    """
+    if rule.names is None or not rule.names.isdisjoint(existing):
+        return ()
+    return addresses
+
+
+def node_matters(old: Node | None, new: Node | None) -> bool:
+    """Return whether a change of a Node can change a decision; None stands for a node not there.
+
+    Nodes are updated every few seconds; heartbeats, taints and cordons are no matter.
+    """
+    if old is None or new is None:
+        return old is not new
+    return old != new

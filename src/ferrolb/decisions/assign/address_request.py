@@ -8,8 +8,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.assign.events import family_error
-from ferrolb.decisions.assign.several import largest_family, read_addresses, read_count
-from ferrolb.decisions.config import explain_address
+from ferrolb.decisions.config import explain_address, plain
 from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
@@ -27,7 +26,7 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
     from ferrolb.model import IPAddress, PoolSet, Service
 
@@ -75,7 +74,7 @@ def address_request_of(
     has_ours = ADDRESS_COUNT_ANNOTATION in marks or ADDRESSES_ANNOTATION in marks
     if not (has_ours or service.external_ips):
         return request
-    count, listed = read_count(service), read_addresses(service)
+    count, listed = _read_count(service), _read_addresses(service)
     if isinstance(count, str):
         return _unreadable(request, ADDRESS_COUNT_ANNOTATION, count)
     if isinstance(listed, str):
@@ -94,7 +93,7 @@ def address_request_of(
 
 
 def _with_count(request: AddressRequest, count: int | None) -> AddressRequest:
-    named = largest_family(request.ips)
+    named = _largest_family(request.ips)
     text = f"{request.source} has more addresses of one family than"
     if named > MAX_ADDRESS_COUNT:
         text += f" the limit of {MAX_ADDRESS_COUNT}: remove some"
@@ -116,7 +115,7 @@ def _external_ips(service: Service, pools: PoolSet, *, is_patient: bool) -> tupl
     ips = [ip for ip in dict.fromkeys(service.external_ips) if not isinstance(ip, BadAddress)]
     shown = tuple(ip for ip in ips if ip in service.addresses_in_status)
     # a single address is kept also without a request
-    if largest_family(shown) > 1 and _is_rule_unknown(shown, pools, is_patient=is_patient):
+    if _largest_family(shown) > 1 and _is_rule_unknown(shown, pools, is_patient=is_patient):
         return shown
     return tuple(ip for ip in ips if any(ip in prefix for prefix in prefixes))
 
@@ -171,3 +170,37 @@ def explain_address_request(service: Service, error: str) -> str:
     # a long value is shortened so that the event has room for the cause
     shown = error.replace(quote(listed or single), quote_short(listed or single))
     return f"{shown.replace(Annotation.LOAD_BALANCER_IPS.stable, name, 1)}: {cause}"
+
+
+def _read_count(service: Service) -> int | str | None:
+    """Return the count, or an error with its remedy; None without the annotation."""
+    written = service.annotations.get(ADDRESS_COUNT_ANNOTATION)
+    if written is None:
+        return None
+    text = plain(written).strip()
+    if re.fullmatch(r"[0-9]{1,9}", text) and 1 <= int(text) <= MAX_ADDRESS_COUNT:
+        return int(text)
+    return (
+        f"invalid {ADDRESS_COUNT_ANNOTATION}: {quote_short(written)}: write a whole number from 1 "
+        f"to {MAX_ADDRESS_COUNT}"
+    )
+
+
+def _read_addresses(service: Service) -> tuple[IPAddress, ...] | str:
+    """Return the listed addresses without repetitions, or an error with its remedy."""
+    ips: dict[IPAddress, None] = {}
+    for item in re.findall(r"[^\s,;]+", plain(service.annotations.get(ADDRESSES_ANNOTATION, ""))):
+        ip = parse_address(item)
+        if isinstance(ip, BadAddress):
+            is_range = "-" in item or "/" in item
+            cause = "list each address by itself" if is_range else explain_address(item)
+            return f"invalid {ADDRESSES_ANNOTATION}: {quote_short(item)}: {cause}"
+        ips[ip] = None
+        if len(ips) > 2 * MAX_ADDRESS_COUNT:
+            break  # too many, whatever follows
+    return tuple(ips)
+
+
+def _largest_family(ips: Iterable[IPAddress]) -> int:
+    """Return the number of addresses in the family that has most of them."""
+    return max(Counter(ip.version for ip in ips).values(), default=0)

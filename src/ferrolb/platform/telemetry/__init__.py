@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from ferrolb.platform.telemetry.bfd_metrics import follow_bfd
 from ferrolb.platform.telemetry.bgp_metrics import follow_bgp
-from ferrolb.platform.telemetry.crash_metrics import CrashMetrics
 from ferrolb.platform.telemetry.log import (
     LOG_LEVELS,
     Logger,
@@ -26,6 +25,7 @@ from ferrolb.platform.telemetry.metrics import (
     render,
 )
 from ferrolb.platform.telemetry.outage_metrics import (
+    CrashMetrics,
     UnannouncedGauge,
     failover_histogram,
     follow_carried,

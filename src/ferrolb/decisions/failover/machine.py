@@ -329,7 +329,7 @@ class Ownership:
         for name in members:
             replica.use(name)
         speakers.on_members(members, owners=self._owners, now=now)
-        others = [name for name, one in members.items() if one.protocol >= PROTOCOL]
+        others = [name for name, member in members.items() if member.protocol >= PROTOCOL]
         others = sorted(name for name in others if name != self._node)
         self._peers = sorted(others, key=lambda name: name not in speakers.running) or self._peers
         replica.on_members(others, started=speakers.running, now=now)

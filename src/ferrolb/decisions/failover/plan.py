@@ -95,13 +95,13 @@ def settle(
 
 def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
     """Return where each address goes next, without those that stay."""
-    every = sorted(addresses, key=lambda one: (one.ip.version, int(one.ip)))
+    every = sorted(addresses, key=lambda address: (address.ip.version, int(address.ip)))
     loads: _Loads = defaultdict(Counter)
     for address in every:
         _count(address, address.owner, loads, 1)
     chosen = _choose([address for address in every if address.owner is None], loads)
     working = [address for address in every if address.owner and address.urgency is Urgency.NONE]
-    for address in sorted(working, key=lambda one: one.able[0] == one.owner):
+    for address in sorted(working, key=lambda address: address.able[0] == address.owner):
         if (node := _better_node(address, loads)) is not None:
             chosen[address.ip] = node
             _count(address, address.owner, loads, -1)
@@ -125,7 +125,7 @@ def _choose(addresses: Sequence[Placed], loads: _Loads) -> dict[IPAddress, NodeN
         if address.able:
             batches[address.service, address.spread, frozenset(address.able)].append(address)
     chosen = {}
-    for service, spread, able in sorted(batches, key=lambda one: (one[0] is None, len(one[2]))):
+    for service, spread, able in sorted(batches, key=lambda key: (key[0] is None, len(key[2]))):
         batch = batches[service, spread, able]
         orders = [address.able for address in batch]
         if spread:

@@ -71,7 +71,9 @@ class Speakers:
     ) -> None:
         """Take all members, this speaker included. Former ones are forgotten unless `owners`."""
         were_running, self.members = self.running, members
-        self.present = frozenset(name for name, one in members.items() if not one.is_suspected)
+        self.present = frozenset(
+            name for name, member in members.items() if not member.is_suspected
+        )
         self.running = frozenset(name for name in self.present if not members[name].is_starting)
         self._ring = sorted(self.running - {self._node}, key=_position)
         has_old = any(speaker.protocol < PROTOCOL for speaker in members.values())

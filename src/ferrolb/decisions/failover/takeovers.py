@@ -104,7 +104,7 @@ class Takeovers:
         since = checks.since if checks.witnessed_at is None else checks.witnessed_at
         questions = [Question(*way, since) for way in vetoes]
         run.needs += questions
-        if any(self._prober[one].is_pending or self._prober[one].answer for one in questions):
+        if any(self._prober[veto].is_pending or self._prober[veto].answer for veto in questions):
             return Finding.WAIT
         return Finding.FREE_WITHOUT_WITNESS if checks.witnessed_at is None else Finding.FREE
 

@@ -15,13 +15,13 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 MAX_LINES: Final = 10
-"""Lines of an answer, not counting its table."""
+"""The most lines in a short answer, not counting its table."""
 
 _MAX_LINE_CHARS: Final = 400
-"""Annotations and messages can have any length. Commands are never cut."""
+"""The length at which a line is cut, as messages can be very long. Commands are never cut."""
 
 _MAX_PADDING: Final = 28
-"""One long subject does not push all other lines to the right."""
+"""The widest column of subjects, so that a long one does not push all lines to the right."""
 
 
 def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = None) -> list[str]:
@@ -35,17 +35,17 @@ def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = No
     if answer.footer:
         end.append(_line(answer.footer, limit))
     if answer.do:
-        end += ["Do:", *(f"  {escape(one)}" for one in answer.do)]
+        end += ["Do:", *(f"  {escape(line)}" for line in answer.do)]
     room = MAX_LINES - 1 - len(unknown) - len(end)
     causes = answer.causes if is_wide else _fitting(answer.causes, room)
-    padding = min(max((len(escape(one.subject)) for one in causes), default=0), _MAX_PADDING)
+    padding = min(max((len(escape(cause.subject)) for cause in causes), default=0), _MAX_PADDING)
     lines = [_line(answer.verdict, limit), *_table(answer.table, width)]
     for cause in causes:
         subject = f"{escape(cause.subject):{padding}}   " if cause.subject else ""
         code = f" [{cause.code}]" if is_wide and cause.code else ""
         line, start = _line(f"  {subject}{cause.text}{code}", limit), 2 + len(subject)
         lines += hanging_lines(line[:start], line[start:], width=width)
-        lines += [f"  {'':{padding}}   {escape(one)}" for one in cause.do]
+        lines += [f"  {'':{padding}}   {escape(line)}" for line in cause.do]
     if hidden := len(answer.causes) - len(causes):
         lines.append(f"  and {hidden} more: -o wide shows all")
     for text in unknown:
@@ -54,13 +54,13 @@ def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = No
 
 
 def render_json(answer: Answer) -> JsonObject:
-    """Return the whole answer; the encoder escapes it."""
+    """Return the whole answer as a JSON object; escaping is left to the encoder."""
     return {
         "verdict": answer.verdict,
         "code": str(answer.code),
         "severity": answer.severity.value,
-        "causes": [_cause_json(one) for one in answer.causes],
-        "do": [*answer.do, *(line for one in answer.causes for line in one.do)],
+        "causes": [_cause_json(cause) for cause in answer.causes],
+        "do": [*answer.do, *(line for cause in answer.causes for line in cause.do)],
         "unknown": list(map(str, answer.unknown)),
         **answer.details,
     }
@@ -76,20 +76,20 @@ def _cause_json(cause: Cause) -> JsonObject:
 
 
 def merge_unknown(unknown: Sequence[str]) -> str:
-    """Join the sentences; those that differ only in the kind become one."""
+    """Join the notes on what could not be read; those that differ only in the kind merge."""
     kinds: dict[tuple[str, str], list[str]] = {}
     for text in unknown:
         start, kind, end = text.parts if isinstance(text, AboutKind) else (text, "", "")
         kinds.setdefault((start, end), []).append(kind)
     return "; ".join(
-        start + ", ".join(dict.fromkeys(some)) + end for (start, end), some in kinds.items()
+        start + ", ".join(dict.fromkeys(plurals)) + end for (start, end), plurals in kinds.items()
     )
 
 
 def _fitting(causes: Sequence[Cause], room: int) -> Sequence[Cause]:
     """Return all causes if they fit, else those that leave a line to count the rest."""
     shown = list(causes[: max(room, 0)])
-    while shown and sum(1 + len(one.do) for one in shown) + (len(shown) < len(causes)) > room:
+    while shown and sum(1 + len(cause.do) for cause in shown) + (len(shown) < len(causes)) > room:
         shown.pop()
     return shown
 

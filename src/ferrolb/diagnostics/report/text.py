@@ -19,7 +19,7 @@ def escape(text: str) -> str:
     r"""Return the text with control and direction-changing characters written like `\x1b`."""
     if text.isprintable():
         return text
-    return "".join(one if one.isprintable() else ascii(one)[1:-1] for one in text)
+    return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
 
 
 def command(*words: object) -> str:
@@ -33,20 +33,20 @@ def advice(text: str) -> str:
 
 
 def at_a_cost(cost: str, *commands: str) -> tuple[str, ...]:
-    """Return what commands cost, and the commands as comments: the user has to decide."""
-    lines = (one if one.startswith("#") else f"# {one}" for one in commands)
+    """Return a comment that names a drawback, then the commands, commented out."""
+    lines = (line if line.startswith("#") else f"# {line}" for line in commands)
     return (advice(f"{cost}:"), *lines) if commands else ()
 
 
 def name_some(names: Iterable[object]) -> str:
-    """Return `a, b, c and 2 more`."""
+    """Return the first names and a count of the rest, such as `a, b, c and 2 more`."""
     texts = [str(name) for name in names]
     shown = ", ".join(texts[:_NAMES_SHOWN])
     return f"{shown} and {len(texts) - _NAMES_SHOWN} more" if texts[_NAMES_SHOWN:] else shown
 
 
 def count_of(number: int, noun: str) -> str:
-    """Return `1 node` or `2 nodes`."""
+    """Return a number with its noun in singular or plural, such as `1 node` or `2 nodes`."""
     plural = "es" if noun.endswith("s") else "s"
     return f"{number} {noun}{'' if number == 1 else plural}"
 
@@ -56,5 +56,5 @@ def _quote(word: str) -> str:
         return shlex.quote(word)
     # POSIX.1-2024 section 2.2.4, dollar-single-quotes
     data = word.encode(errors="replace")
-    parts = (chr(one) if bytes([one]).isalnum() else f"\\{one:03o}" for one in data)
+    parts = (chr(byte) if bytes([byte]).isalnum() else f"\\{byte:03o}" for byte in data)
     return f"$'{''.join(parts)}'"

@@ -20,7 +20,7 @@ class Severity(StrEnum):
 
 
 class AboutKind(str):
-    """A clause about one kind of objects, which keeps its parts so that several can be joined."""
+    """A text such as "you may not list nodes" that keeps its parts, to be merged with others."""
 
     __slots__ = ("parts",)
     parts: tuple[str, str, str]
@@ -51,13 +51,13 @@ class Answer:
 
     severity: Severity
     code: str
-    """Stable, for scripts."""
+    """The identifier of the verdict; it is stable, so scripts can rely on it."""
     verdict: str
     """One sentence that names the cause."""
     causes: tuple[Cause, ...] = ()
-    """The most important first: the last ones may be left out of the text."""
+    """The lines below the verdict, the most important first; text output may omit the last."""
     do: tuple[str, ...] = ()
-    """Lines from `command` and `advice`, to be pasted into a shell together."""
+    """The remedy: commands and comments that can be pasted into a shell together."""
     unknown: tuple[str, ...] = ()
     """What could not be read."""
     table: tuple[tuple[str, ...], ...] = ()

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Assigner:
-    """Trial passes over Services; a waiting Service keeps nothing from its trial."""
+    """Predicts the addresses that the controller would give a Service, without reserving any."""
 
     def __init__(
         self, snapshot: Snapshot, pools: PoolSet, new_engine: Callable[[], Engine]
@@ -45,10 +45,10 @@ class Assigner:
         if outcome.addresses:
             return outcome
         pools = tuple(
-            PoolVerdict(one.pool, Reason.NO_FREE_ADDRESS, "no free address")
-            if one.reason is Reason.NO_ADDRESS_OF_FAMILY and self.full_versions(one.pool)
-            else one
-            for one in outcome.verdict.pools
+            PoolVerdict(verdict.pool, Reason.NO_FREE_ADDRESS, "no free address")
+            if verdict.reason is Reason.NO_ADDRESS_OF_FAMILY and self.full_versions(verdict.pool)
+            else verdict
+            for verdict in outcome.verdict.pools
         )
         return replace(
             outcome, verdict=replace(outcome.verdict, reason=Reason.NO_FREE_ADDRESS, pools=pools)
@@ -60,10 +60,10 @@ class Assigner:
         if self._snapshot.has_all_services:
             return {
                 name: {
-                    4: (one.assigned_ipv4, one.available_ipv4),
-                    6: (one.assigned_ipv6, one.available_ipv6),
+                    4: (usage.assigned_ipv4, usage.available_ipv4),
+                    6: (usage.assigned_ipv6, usage.available_ipv6),
                 }
-                for name, one in self._engine.usage().items()
+                for name, usage in self._engine.usage().items()
             }
         found: dict[PoolName, dict[int, tuple[int, int]]] = {}
         for pool in self._snapshot.own(POOL_KIND):
@@ -80,7 +80,7 @@ class Assigner:
     def full_versions(self, pool: PoolName) -> list[int]:
         """Return the IP versions of which the pool has assigned every address."""
         if pool in self._pools.pools and self._pools.pools[pool].rules.is_closed:
-            return []  # it counts none as available
+            return []  # a closed pool reports no available address, even if it is not full
         return [
             version
             for version, (used, free) in self.counters.get(pool, {}).items()
@@ -100,7 +100,11 @@ class Assigner:
 
     def _free_part(self, pool: Pool) -> Pool:
         full = self.full_versions(pool.name)
-        entries = (one for one in pool.entries if all(p.version not in full for p in one.prefixes))
+        entries = (
+            entry
+            for entry in pool.entries
+            if all(prefix.version not in full for prefix in entry.prefixes)
+        )
         return replace(pool, entries=tuple(entries))
 
 

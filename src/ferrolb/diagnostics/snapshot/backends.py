@@ -19,14 +19,14 @@ class Backend:
 
     labels: Mapping[str, str]
     ports: Mapping[Port, str]
-    """What its containers declare, each with its name. A container may listen on others too."""
+    """The declared container ports with their names. A container may listen on others too."""
 
     def target(self, protocol: str, target_port: int | str) -> Port | None:
-        """Return the port to which a number or a name leads; None for a name that it lacks."""
+        """Resolve a Service's `targetPort` for this Pod; None if it has no port of that name."""
         if isinstance(target_port, int):
             return Port(protocol, target_port)
-        named = (one for one, name in self.ports.items() if name == target_port)
-        return next((one for one in named if one.protocol == protocol), None)
+        named = (port for port, name in self.ports.items() if name == target_port)
+        return next((port for port in named if port.protocol == protocol), None)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,14 +41,14 @@ class Backends:
 
 
 def read_backend(pod: JsonObject) -> Backend:
-    """Return what a Pod declares; sidecars are among its `initContainers`."""
+    """Return a Pod's labels and declared ports, with those of sidecars in `initContainers`."""
     containers = (*array_at(pod, "spec", "containers"), *array_at(pod, "spec", "initContainers"))
     return Backend(
-        labels={key: text_at(one) for key, one in object_at(pod, "metadata", "labels").items()},
+        labels={key: text_at(value) for key, value in object_at(pod, "metadata", "labels").items()},
         ports={
-            _port(one, "containerPort"): text_at(one, "name")
+            _port(port, "containerPort"): text_at(port, "name")
             for container in containers
-            for one in array_at(container, "ports")
+            for port in array_at(container, "ports")
         },
     )
 
@@ -56,8 +56,8 @@ def read_backend(pod: JsonObject) -> Backend:
 def read_targets(service: JsonObject) -> dict[Port, int | str]:
     """Return the `targetPort` of each port of a Service; it defaults to the port's own number."""
     targets: dict[Port, int | str] = {}
-    for one in array_at(service, "spec", "ports"):
-        port, target = _port(one, "port"), object_at(one).get("targetPort")
+    for entry in array_at(service, "spec", "ports"):
+        port, target = _port(entry, "port"), object_at(entry).get("targetPort")
         targets[port] = target if target and isinstance(target, int | str) else port.port
     return targets
 

@@ -38,7 +38,7 @@ class Webhook:
 
 @dataclass(frozen=True, kw_only=True)
 class Snapshot:
-    """The objects that a command asked for; all other fields are empty."""
+    """The state of a cluster as one command has read it; what it did not ask for is empty."""
 
     installation: Installation = field(default_factory=Installation)
     lacks_speaker_workload: bool = False
@@ -55,17 +55,17 @@ class Snapshot:
     webhooks: tuple[Webhook, ...] = ()
     endpoints: Mapping[ServiceKey, Endpoints] = field(default_factory=dict)
     backends: Mapping[ServiceKey, Backends] = field(default_factory=dict)
-    """Read only for the Services that were asked about by name or address."""
+    """The Pods and NetworkPolicies of the Services that were asked about by name or address."""
     nodes: Mapping[NodeName, Node] = field(default_factory=dict)
     node_addresses: Mapping[NodeName, tuple[RequestedAddress, ...]] = field(default_factory=dict)
     namespaces: Mapping[Namespace, Mapping[str, str]] = field(default_factory=dict)
-    """The labels of each."""
+    """The labels of each Namespace."""
     layer2: Mapping[ServiceKey, Mapping[NodeName, tuple[str, ...]]] = field(default_factory=dict)
     """From ServiceL2Status: the announcing nodes with their interfaces; none means all."""
     layer2_addresses: Mapping[tuple[ServiceKey, NodeName], frozenset[RequestedAddress]] = field(
         default_factory=dict
     )
-    """What each of those nodes announces, where a Service's addresses are elected separately."""
+    """The addresses announced by Service and node, where each address has its own election."""
     bgp: Mapping[ServiceKey, Mapping[NodeName, tuple[str, ...]]] = field(default_factory=dict)
     """From ServiceBGPStatus: the announcing nodes with the names of their BGPPeers."""
     objects: Mapping[str, Sequence[JsonObject]] = field(default_factory=dict)
@@ -81,7 +81,7 @@ class Snapshot:
         """Return the objects of a kind in the installation's namespace."""
         namespace = self.installation.namespace
         found = self.objects.get(kind, ())
-        return [one for one in found if text_at(one, "metadata", "namespace") == namespace]
+        return [obj for obj in found if text_at(obj, "metadata", "namespace") == namespace]
 
     def find(self, kind: str, name: str) -> JsonObject | None:
         """Return one object of the installation's namespace."""
@@ -95,15 +95,15 @@ class Snapshot:
     def warnings(self) -> dict[str, list[JsonObject]]:
         """The Warning events in the installation's namespace, by the kind of their object."""
         found: dict[str, list[JsonObject]] = {}
-        for one in self.own("Event"):
-            if text_at(one, "type") != "Normal":
-                found.setdefault(text_at(one, "involvedObject", "kind"), []).append(one)
+        for event in self.own("Event"):
+            if text_at(event, "type") != "Normal":
+                found.setdefault(text_at(event, "involvedObject", "kind"), []).append(event)
         return found
 
     @cached_property
     def _by_name(self) -> dict[tuple[str, str], JsonObject]:
         return {
-            (kind, text_at(one, "metadata", "name")): one
+            (kind, text_at(obj, "metadata", "name")): obj
             for kind in self.objects
-            for one in self.own(kind)
+            for obj in self.own(kind)
         }

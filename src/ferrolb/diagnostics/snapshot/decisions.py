@@ -38,7 +38,10 @@ if TYPE_CHECKING:
 
 
 class Decisions:
-    """What the programs have in force, as far as the objects tell; computed on first use."""
+    """The configuration and decisions of controller and speakers, recomputed from a snapshot.
+
+    Each part is computed on first use.
+    """
 
     def __init__(
         self,
@@ -47,7 +50,7 @@ class Decisions:
         earlier: Decisions | None = None,
         accepted_pools: AcceptedPools | None = None,
     ) -> None:
-        """The optional arguments say what running programs keep in place of invalid objects."""
+        """Wrap a snapshot; the optional arguments give invalid objects' last valid versions."""
         self._earlier = earlier
         self._accepted_pools = accepted_pools
         self.snapshot = snapshot
@@ -89,7 +92,7 @@ class Decisions:
 
     @cached_property
     def assigner(self) -> Assigner:
-        """What the controller would do with one Service."""
+        """The predictor of the addresses that the controller would give a Service."""
         return Assigner(self.snapshot, self.pools.pools, self.engine)
 
     @cached_property
@@ -98,14 +101,15 @@ class Decisions:
         snapshot = self.snapshot
         ready = {pod.name for pod in snapshot.installation.speakers.values() if pod.is_ready}
         return {
-            NodeName(one.node): one
-            for one in map(read_facts, snapshot.own("ConfigurationState"))
-            if one is not None and (not one.pod or one.pod in ready or "Pod" in snapshot.unread)
+            NodeName(facts.node): facts
+            for facts in map(read_facts, snapshot.own("ConfigurationState"))
+            if facts is not None
+            and (not facts.pod or facts.pod in ready or "Pod" in snapshot.unread)
         }
 
     @property
     def has_no_speakers(self) -> bool:
-        """Whether none are installed, and none that runs outside a Pod has reported."""
+        """Whether no speakers are installed, and none that runs outside a Pod has reported."""
         return self.snapshot.lacks_speaker_workload and not self.facts
 
     @cached_property
@@ -119,7 +123,7 @@ class Decisions:
     @cached_property
     def gaps(self) -> GossipGaps:
         """The speakers that do not reach each other."""
-        return gossip_gaps({one.node: one for one in self.facts.values()})
+        return gossip_gaps({facts.node: facts for facts in self.facts.values()})
 
     @cached_property
     def running_speakers(self) -> frozenset[NodeName]:
@@ -131,7 +135,7 @@ class Decisions:
 
     @cached_property
     def view(self) -> View:
-        """What the speakers elect by."""
+        """The input of the speakers' election: pools, advertisements, nodes and members."""
         installation = self.snapshot.installation
         view = View(
             pools=self.pools.pools,
@@ -141,15 +145,15 @@ class Decisions:
             nodes=self.snapshot.nodes,
             members=self.running_speakers if installation.has_gossip else None,
             lost_interfaces={
-                node: frozenset(one.lost_interfaces)
-                for node, one in self.facts.items()
-                if one.gossip
+                node: frozenset(facts.lost_interfaces)
+                for node, facts in self.facts.items()
+                if facts.gossip
             },
             fitness=fitness_of(
                 {
-                    node: one.gossip.mark.encode() or MARK
-                    for node, one in self.facts.items()
-                    if one.gossip
+                    node: facts.gossip.mark.encode() or MARK
+                    for node, facts in self.facts.items()
+                    if facts.gossip
                 }
             ),
             is_mixed=installation.is_metallb,
@@ -162,11 +166,11 @@ class Decisions:
 
     @cached_property
     def refused_guests(self) -> dict[ServiceKey, str]:
-        """Why Services are not announced although a pool is meant to announce their class."""
+        """By Service of another class, why it is not announced although a pool lists the class."""
         return refused_guests(self.snapshot.services.values(), self.view)
 
     def reporting(self, part: Service) -> list[NodeName]:
-        """Return the nodes whose ServiceL2Status covers one of the `parts_of` a Service."""
+        """Return the nodes whose ServiceL2Status says that they announce these addresses."""
         ips, listed = part.addresses_in_status, self.snapshot.layer2_addresses
         # a status without addresses is from before the Service had several
         is_first = part.ingress[:1] == self.snapshot.services.get(part.key, part).ingress[:1]
@@ -185,7 +189,7 @@ class Decisions:
     @cached_property
     def breaches(self) -> Sequence[Breach]:
         """The rules of pools that the snapshot's Services break."""
-        has_rules = any(one.rules.written for one in self.pools.pools.pools.values())
+        has_rules = any(pool.rules.written for pool in self.pools.pools.pools.values())
         return self.engine().breaches() if has_rules else ()
 
     @cached_property
@@ -212,7 +216,7 @@ class Decisions:
         return self._bgp[node]
 
     def engine(self, *, takeaway_delay_s: float = 0.0) -> Engine:
-        """Return a new engine that has adopted the snapshot's Services."""
+        """Return a new allocation engine with the snapshot's pools, nodes and assignments."""
         snapshot, installation = self.snapshot, self.snapshot.installation
         engine = Engine(
             lb_class=installation.lb_class,

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def refused_guests(services: Collection[Service], view: View) -> dict[ServiceKey, str]:
-    """Return the cause for each such Service that has addresses and is not announced."""
+    """Return why Services are not announced whose class is in `ferrolb.io/announce-classes`."""
     pools = view.pools.pools.values()
     listed = {name for pool in pools for name in pool.rules.announced_classes}
     unreadable = {pool.name for pool in pools if PoolRule.ANNOUNCE_CLASSES in pool.rules.unreadable}

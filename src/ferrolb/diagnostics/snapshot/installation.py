@@ -23,7 +23,7 @@ _VARIABLES: Final = {
     "METALLB_ML_BIND_PORT": "ml-bindport",
     "METALLB_BGP_TYPE": "bgp-type",
 }
-"""Only these settings are kept: others may hold the gossip's key."""
+"""The environment variables that are read, with their flags; others may hold the gossip key."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,7 +47,7 @@ class ProgramPod:
     restarts: int = 0
     account: str = ""
     flags: Mapping[str, str] | None = None
-    """None if the Pod has neither arguments nor variables."""
+    """The relevant settings by flag name; None if the Pod has neither arguments nor variables."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -56,7 +56,7 @@ class Installation:
 
     namespace: str = DEFAULT_NAMESPACE
     is_found: bool = False
-    """A Pod or a ConfigurationState is there; otherwise all else is assumed."""
+    """Whether a Pod or a ConfigurationState was found; if not, the other fields are defaults."""
     is_metallb: bool = False
     lb_class: str = ""
     """The value of `--lb-class`, which may be a list."""
@@ -74,26 +74,30 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
     labels = object_at(pod, "metadata", "labels")
     component = text_at(labels, "component") or text_at(labels, "app.kubernetes.io/component")
     containers = array_at(pod, "spec", "containers")
-    container = min(containers, key=lambda one: text_at(one, "name") != component, default=None)
+    container = min(
+        containers, key=lambda container: text_at(container, "name") != component, default=None
+    )
     if component not in {"controller", "speaker"} or not _is_ours(labels, container):
         return None
     statuses = array_at(pod, "status", "containerStatuses")
     # sidecars, such as FRR, keep running while the program crashes
-    own = [one for one in statuses if text_at(one, "name") == component]
-    if any("running" not in object_at(one, "state") for one in own):
+    own = [status for status in statuses if text_at(status, "name") == component]
+    if any("running" not in object_at(status, "state") for status in own):
         is_running, statuses = False, own
     reasons = [
-        text_at(one, "state", state, "reason")
-        for one in statuses
+        text_at(status, "state", state, "reason")
+        for status in statuses
         for state in ("waiting", "terminated")
     ]
     failed = [
-        one for one in array_at(pod, "status", "conditions") if text_at(one, "status") == "False"
+        condition
+        for condition in array_at(pod, "status", "conditions")
+        if text_at(condition, "status") == "False"
     ]
-    reasons += [text_at(one, "reason") for one in failed]
+    reasons += [text_at(condition, "reason") for condition in failed]
     phase = text_at(pod, "status", "phase") or "Pending"
     fallback = "its node does not respond" if phase == "Running" else phase
-    counts = (object_at(one).get("restartCount") for one in statuses)
+    counts = (object_at(status).get("restartCount") for status in statuses)
     return ProgramPod(
         component=component,
         namespace=text_at(pod, "metadata", "namespace"),
@@ -102,11 +106,11 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
         image=text_at(container, "image"),
         container=text_at(container, "name"),
         is_running=is_running,
-        is_ready=is_running and all(text_at(one, "type") != "Ready" for one in failed),
+        is_ready=is_running and all(text_at(condition, "type") != "Ready" for condition in failed),
         problem="" if is_running else next(filter(None, reasons), fallback),
         message="" if is_running else _message(pod, statuses, failed),
         last_exit=next(filter(None, map(_last_exit, own or statuses)), ""),
-        restarts=sum(one for one in counts if isinstance(one, int)),
+        restarts=sum(count for count in counts if isinstance(count, int)),
         account=text_at(pod, "spec", "serviceAccountName"),
         flags=_flags(container),
     )
@@ -124,12 +128,12 @@ def _is_ours(labels: JsonObject, container: Json) -> bool:
 
 
 def _message(pod: JsonObject, statuses: Sequence[Json], failed: Sequence[Json]) -> str:
-    waiting = [object_at(one, "state", "waiting") for one in statuses]
+    waiting = [object_at(status, "state", "waiting") for status in statuses]
     # the message of a back-off only repeats its reason
-    sources: list[Json] = [one for one in waiting if one.get("reason") != "CrashLoopBackOff"]
-    sources += [one for one in failed if text_at(one, "type") == "PodScheduled"]
+    sources: list[Json] = [state for state in waiting if state.get("reason") != "CrashLoopBackOff"]
+    sources += [condition for condition in failed if text_at(condition, "type") == "PodScheduled"]
     return next(
-        filter(None, (text_at(one, "message") for one in (*sources, pod.get("status")))), ""
+        filter(None, (text_at(source, "message") for source in (*sources, pod.get("status")))), ""
     )
 
 
@@ -164,10 +168,10 @@ def find_installation(
     )
     return min(
         (_installation(name, pods, states) for name in sorted(names)),
-        key=lambda one: (
-            not is_served(lb_class, one.lb_class),
-            not one.controllers,
-            one.namespace != DEFAULT_NAMESPACE,
+        key=lambda installation: (
+            not is_served(lb_class, installation.lb_class),
+            not installation.controllers,
+            installation.namespace != DEFAULT_NAMESPACE,
         ),
     )
 
@@ -175,25 +179,25 @@ def find_installation(
 def _installation(
     namespace: str, pods: Sequence[ProgramPod], states: Sequence[JsonObject]
 ) -> Installation:
-    others = frozenset(one.namespace for one in pods) - {namespace}
+    others = frozenset(pod.namespace for pod in pods) - {namespace}
     # running Pods come last, so they replace the others of their node
     pods = sorted(
-        (one for one in pods if one.namespace == namespace), key=lambda one: one.is_running
+        (pod for pod in pods if pod.namespace == namespace), key=lambda pod: pod.is_running
     )
-    states = [one for one in states if _namespace_of(one) == namespace]
-    controllers = tuple(one for one in pods if one.component == "controller")
-    speakers = {one.node: one for one in pods if one.component == "speaker" and one.node}
-    of_speaker = next((one.flags for one in reversed(speakers.values())), None)
+    states = [state for state in states if _namespace_of(state) == namespace]
+    controllers = tuple(pod for pod in pods if pod.component == "controller")
+    speakers = {pod.node: pod for pod in pods if pod.component == "speaker" and pod.node}
+    of_speaker = next((pod.flags for pod in reversed(speakers.values())), None)
     of_speaker = _reported_flags(states) if of_speaker is None else of_speaker
     flags = of_speaker or {}
     of_controller = next(
-        (one.flags for one in reversed(controllers) if one.flags is not None), flags
+        (pod.flags for pod in reversed(controllers) if pod.flags is not None), flags
     )
-    is_ours = any(is_ferrolb(one.image) for one in pods) or _has_our_conditions(states, pods)
+    is_ours = any(is_ferrolb(pod.image) for pod in pods) or _has_our_conditions(states, pods)
     return Installation(
         namespace=namespace,
         is_found=bool(pods or states),
-        is_metallb=not is_ours and any("metallb" in one.image for one in pods),
+        is_metallb=not is_ours and any("metallb" in pod.image for pod in pods),
         lb_class=of_controller.get("lb-class", ""),
         ignores_exclude_label=bool(read_boolean(flags.get("ignore-exclude-lb", "no") or "yes")),
         has_gossip=of_speaker is None or bool(flags.get("ml-bindaddr")),
@@ -205,24 +209,29 @@ def _installation(
 
 
 def _has_our_conditions(states: Sequence[JsonObject], pods: Sequence[ProgramPod]) -> bool:
-    """Return whether FerroLB writes the states. Its conditions outlast a return to MetalLB."""
-    if writers := {one.pod for one in map(read_facts, states) if one}:
-        return not writers.isdisjoint({"", *(one.name for one in pods)})
+    """Return whether FerroLB, and not MetalLB, writes these ConfigurationStates.
+
+    Its conditions alone do not prove that: they outlast a return to MetalLB.
+    """
+    if writers := {facts.pod for facts in map(read_facts, states) if facts}:
+        return not writers.isdisjoint({"", *(pod.name for pod in pods)})
     return any(
-        one.type.startswith("ferrolb.io/") for state in states for one in read_conditions(state)
+        condition.type.startswith("ferrolb.io/")
+        for state in states
+        for condition in read_conditions(state)
     )
 
 
 def _flags(container: Json) -> dict[str, str] | None:
-    words = [text_at(one) for key in ("command", "args") for one in array_at(container, key)]
+    words = [text_at(word) for key in ("command", "args") for word in array_at(container, key)]
     variables = array_at(container, "env")
     if not words and not variables:
         return None
     flags = {
-        _VARIABLES[name]: text_at(one, "value")
-        or text_at(one, "valueFrom", "fieldRef", "fieldPath")
-        for one in variables
-        if (name := text_at(one, "name")) in _VARIABLES
+        _VARIABLES[name]: text_at(variable, "value")
+        or text_at(variable, "valueFrom", "fieldRef", "fieldPath")
+        for variable in variables
+        if (name := text_at(variable, "name")) in _VARIABLES
     }
     for word, following in zip(words, [*words[1:], ""], strict=False):
         name, equals, value = word.lstrip("-").partition("=")
@@ -233,7 +242,9 @@ def _flags(container: Json) -> dict[str, str] | None:
 
 def _reported_flags(states: Sequence[JsonObject]) -> dict[str, str] | None:
     """Return the flags of the speaker that started last, for readers that cannot see its Pod."""
-    facts = max(filter(None, map(read_facts, states)), key=lambda one: one.started, default=None)
+    facts = max(
+        filter(None, map(read_facts, states)), key=lambda facts: facts.started, default=None
+    )
     if facts is None:
         return None
     return {

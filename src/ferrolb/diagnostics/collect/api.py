@@ -1,4 +1,4 @@
-"""Objects from an API server."""
+"""Reads Kubernetes objects from an API server, page by page."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ _PAGE: Final = msgspec.json.Decoder(_Page)
 
 
 class ApiSource:
-    """Reads by GET requests."""
+    """A `Source` that reads objects from an API server by GET requests."""
 
     def __init__(self, client: ApiClient) -> None:
         self.client = client
@@ -92,5 +92,5 @@ class ApiSource:
 
 
 def selector_of(wanted: Mapping[str, str]) -> str:
-    """Return a label or field selector."""
+    """Return a label or field selector such as `a=1,b=2`."""
     return ",".join(f"{name}={value}" for name, value in wanted.items())

@@ -29,13 +29,16 @@ STEM: Final = "ferrolb-gather"
 INDEX: Final = f"{STEM}.json"
 
 MAX_LOG_BYTES: Final = 64 << 20
-"""Of one container. Kubelets rotate at 10 MiB, those of OpenShift at 50 MiB."""
+"""The size limit for one container's log. Kubelets rotate at 10 MiB, OpenShift's at 50."""
 
 _MAX_LINE_BYTES: Final = 8 << 20
-"""The API server stores objects of up to 1.5 MiB; as JSON they can be some times larger."""
+"""The size limit for one line of an archived file.
+
+The API server stores objects of up to 1.5 MiB; as JSON they can be some times larger.
+"""
 
 _MAX_DIRECTORY_BYTES: Final = 16 << 20
-"""ZIP's own list of files, which is read at once: enough for the logs of 50,000 nodes."""
+"""The size limit for the ZIP central directory: enough for the logs of 50,000 nodes."""
 
 _DAMAGE: Final = (OSError, EOFError, ValueError, RuntimeError, zipfile.BadZipFile, zlib.error)
 
@@ -43,7 +46,7 @@ _AGAIN: Final = "copy it again, or repeat ferrolb gather"
 
 
 class Listed(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, rename="camel"):
-    """The outcome of one request. It tells an empty list from one that was refused."""
+    """The outcome of one list request of `gather`, to tell an empty list from a refused one."""
 
     group: str = ""
     kind: str
@@ -53,18 +56,18 @@ class Listed(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, rena
 
 
 class Index(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """What the archive has, and what it lacks."""
+    """The table of contents of an archive: its files, and what could not be gathered."""
 
     format: int = FORMAT
     ferrolb: str
     time: datetime
-    """The API server's, when the Leases were read."""
+    """The API server's time when the last objects, the Leases, were gathered."""
     lists: list[Listed]
     objects: list[str]
     logs: list[str]
     missing_logs: list[str]
     last_errors: dict[str, str] = {}
-    """By Pod, the error that an answer would have quoted from its log at that time."""
+    """By Pod name, the last error in its log when the archive was written."""
 
 
 class _Format(msgspec.Struct):
@@ -83,7 +86,9 @@ def find_archive(root: Path) -> Archive | None:
     """
     try:
         if root.is_dir():
-            found = sorted(root.rglob(f"{STEM}*.zip")) or [one.parent for one in root.rglob(INDEX)]
+            found = sorted(root.rglob(f"{STEM}*.zip")) or [
+                path.parent for path in root.rglob(INDEX)
+            ]
         elif root.is_file():
             with root.open("rb") as file:
                 found = [root] if file.read(4) == b"PK\3\4" or root.suffix == ".zip" else []
@@ -92,13 +97,13 @@ def find_archive(root: Path) -> Archive | None:
     except OSError as error:
         raise SurveyError("badFile", f"{root} cannot be read: {error.strerror}.") from error
     if found[1:]:
-        names = name_some([str(one) for one in found])
+        names = name_some([str(path) for path in found])
         raise SurveyError("badFile", f"{root} has several archives; name one: {names}.")
     return Archive(found[0]) if found else None
 
 
 class Archive:
-    """A ZIP file, or a folder with its content."""
+    """An archive of `ferrolb gather`: a ZIP file, or the folder that it was unpacked to."""
 
     def __init__(self, path: Path) -> None:
         """Read the index; raise `SurveyError` if that fails."""
@@ -119,7 +124,7 @@ class Archive:
 
     @contextmanager
     def opened(self) -> Iterator[Members]:
-        """Open it for reading; raise `SurveyError` if it is no archive of ours."""
+        """Open the archive for reading; raise `SurveyError` if it is damaged or foreign."""
         if self.path.is_dir():
             yield Members(self.path, None)
             return
@@ -175,7 +180,7 @@ class Members:
 
 
 class _ShortReads(io.FileIO):
-    """Refuses to read as much at once as a damaged header may ask for."""
+    """A file that refuses very large reads, which a damaged ZIP header could cause."""
 
     @override
     def read(self, size: int | None = -1, /) -> bytes:

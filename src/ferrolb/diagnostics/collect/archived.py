@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import Resource
 
 _OVERHEAD_BYTES: Final = 400
-"""What Python needs for one stored object besides its text."""
+"""The memory that one stored object needs in addition to its JSON text."""
 
 
 class _Names(msgspec.Struct):
@@ -41,7 +41,7 @@ def file_of(resource: Resource) -> str:
 
 
 class ArchiveSource:
-    """Keeps the objects as text, at most `MAX_SAVED_JSON_BYTES` in all."""
+    """A `Source` that reads from an archive, holding up to `MAX_SAVED_JSON_BYTES` in memory."""
 
     def __init__(self, archive: Archive) -> None:
         self.time: Final = archive.index.time
@@ -64,23 +64,23 @@ class ArchiveSource:
         if damage := self._damage.get(file_of(resource)):
             return Listing(failure=damage)
         kind = resource.group, resource.kind
-        lists = [one for one in self._lists if (one.group, one.kind) == kind]
+        lists = [listed for listed in self._lists if (listed.group, listed.kind) == kind]
         if not lists:
             return Listing(failure=AboutKind.of("the archive has no ", resource.plural))
         lists = (
-            [one for one in lists if one.namespace == query.namespace]
-            or [one for one in lists if not one.namespace]
+            [listed for listed in lists if listed.namespace == query.namespace]
+            or [listed for listed in lists if not listed.namespace]
             or lists
         )
-        if failure := next((one.failure for one in lists if one.failure), ""):
+        if failure := next((listed.failure for listed in lists if listed.failure), ""):
             return Listing(failure=f"when the archive was written: {failure}")
         return Listing(
             [
-                msgspec.Raw(one.text)
-                for one in self._objects.get(file_of(resource), ())
-                if _is_selected(one, query)
+                msgspec.Raw(stored.text)
+                for stored in self._objects.get(file_of(resource), ())
+                if _is_selected(stored, query)
             ],
-            is_undefined=all(one.is_undefined for one in lists),
+            is_undefined=all(listed.is_undefined for listed in lists),
         )
 
     def _load(self, files: Members, name: str) -> list[_Stored]:
@@ -94,12 +94,15 @@ class ArchiveSource:
         return found
 
 
-def _is_selected(one: _Stored, query: Query) -> bool:
-    if query.namespace not in {"", one.names.namespace} or query.name not in {"", one.names.name}:
+def _is_selected(stored: _Stored, query: Query) -> bool:
+    if query.namespace not in {"", stored.names.namespace} or query.name not in {
+        "",
+        stored.names.name,
+    }:
         return False
     if not (query.labels or query.fields):
         return True
     try:
-        return query.selects(object_at(msgspec.json.decode(one.text)))
+        return query.selects(object_at(msgspec.json.decode(stored.text)))
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         return True  # its reader reports it as malformed

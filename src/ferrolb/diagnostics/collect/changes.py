@@ -50,34 +50,40 @@ _STAYING: Final = frozenset(
 )
 
 _MAX_SINGLE_READS: Final = 32
-"""With more changed Services, one list of all is cheaper."""
+"""The most Services that are fetched one by one; beyond that, listing all is cheaper."""
 
 
 async def read_change(survey: Survey, intent: Intent) -> Change:
-    """Read the cluster into `survey`, and return the change; raise `SurveyError` if unknown."""
+    """Read the cluster into `survey`, and return the change that `intent` would make.
+
+    Raises:
+        SurveyError: objects that the plan needs cannot be read, or do not exist.
+    """
     await asyncio.gather(
         survey.read_configuration(), survey.read_services(), survey.read_endpoints()
     )
     survey.require_installation()
     if survey.client:
-        await require_groups(survey.client, [one for one in intent.applied if not _is_planned(one)])
+        await require_groups(survey.client, [obj for obj in intent.applied if not _is_planned(obj)])
     own = survey.snapshot().installation.namespace
     usual = intent.namespace or (survey.client.namespace if survey.client else "") or "default"
     deleted = [
-        _placed(one, (intent.namespace or own) if PLANNED[one.kind].group == _GROUP else usual)
-        for one in intent.deleted
+        _placed(
+            target, (intent.namespace or own) if PLANNED[target.kind].group == _GROUP else usual
+        )
+        for target in intent.deleted
     ]
     applied = [
-        (_placed(Target.of(text_at(one, "kind"), one), usual), one)
-        for one in intent.applied
-        if _is_planned(one)
+        (_placed(Target.of(text_at(obj, "kind"), obj), usual), obj)
+        for obj in intent.applied
+        if _is_planned(obj)
     ]
     targets = [*deleted, *(target for target, _ in applied)]
     _require_one_installation(targets, survey.snapshot().installation.others)
     await _read_live(survey, targets)
-    survey.require("Service", "IPAddressPool", *{one.kind for one in deleted})
+    survey.require("Service", "IPAddressPool", *{target.kind for target in deleted})
     pools = (*survey.snapshot().own("IPAddressPool"), *intent.applied)
-    if any(array_at(one, "spec", "serviceAllocation", "namespaceSelectors") for one in pools):
+    if any(array_at(pool, "spec", "serviceAllocation", "namespaceSelectors") for pool in pools):
         survey.require("Namespace")
     if intent.drained:
         survey.require("Node")
@@ -93,21 +99,21 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
 
 
 def _has_own_annotations(snapshot: Snapshot, applied: Sequence[JsonObject]) -> bool:
-    """Return whether anything that can make an address stay with its node is in use."""
+    """Return whether an annotation is in use that makes an address's present node matter."""
     objects = (*snapshot.own("L2Advertisement"), *snapshot.own("IPAddressPool"), *applied)
     names = chain(
-        *(own_annotations(one) for one in objects),
-        *(one.annotations for one in snapshot.services.values()),
+        *(own_annotations(obj) for obj in objects),
+        *(service.annotations for service in snapshot.services.values()),
     )
-    return any(read_failback(one)[0] for one in objects) or not _STAYING.isdisjoint(names)
+    return any(read_failback(obj)[0] for obj in objects) or not _STAYING.isdisjoint(names)
 
 
 def _require_one_installation(targets: Sequence[Target], others: frozenset[str]) -> None:
-    for one in targets:
-        if PLANNED[one.kind].group == _GROUP and one.namespace in others:
+    for target in targets:
+        if PLANNED[target.kind].group == _GROUP and target.namespace in others:
             raise SurveyError(
                 "badArgument",
-                f"{one} belongs to another installation: use --lb-namespace={one.namespace}.",
+                f"{target} belongs to another installation: use --lb-namespace={target.namespace}.",
             )
 
 
@@ -127,14 +133,14 @@ def _placed(target: Target, namespace: str) -> Target:
 
 
 async def _read_live(survey: Survey, targets: Sequence[Target]) -> None:
-    """Read whole objects where the snapshot has only what decisions need."""
-    kinds = {PLANNED[one.kind] for one in targets}
-    lists = {one for one in kinds if one.group != _GROUP}
+    """Read the complete objects that the change touches; a snapshot has only some fields."""
+    kinds = {PLANNED[target.kind] for target in targets}
+    lists = {resource for resource in kinds if resource.group != _GROUP}
     if lists != kinds:
         lists.add(_WEBHOOKS)
     if kinds & {kube.BGP_PEERS, kube.BGP_ADVERTISEMENTS}:
         lists.add(kube.NODES)
-    services = {one for one in targets if one.kind == "Service"}
+    services = {target for target in targets if target.kind == "Service"}
     if services:
         lists.add(resources.SERVICE_CIDRS)
     reads = []
@@ -156,15 +162,15 @@ def _definition(resource: kube.Resource) -> JsonObject:
 
 
 class _Draft:
-    """The objects as the API server would store them."""
+    """A copy of the cluster's objects, to which changes are applied as by the API server."""
 
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
         self._stored = {
-            kind: {Target.of(kind, one): one for one in snapshot.objects.get(kind, ())}
+            kind: {Target.of(kind, obj): obj for obj in snapshot.objects.get(kind, ())}
             for kind in PLANNED
         }
-        self._existing = {target for some in self._stored.values() for target in some}
+        self._existing = {target for of_kind in self._stored.values() for target in of_kind}
         self._steps: list[Step] = []
         self._problems: list[Cause] = []
         self._reselected: list[ServiceKey] = []
@@ -173,14 +179,14 @@ class _Draft:
         """Delete an object; a Namespace with its content."""
         if target not in self._existing:
             known = {*self._existing, *(Target("Service", *key) for key in self._snapshot.services)}
-            others = (one for one in known if one.kind == target.kind)
-            hint = did_you_mean(target.name, ((one.name, _argument(one)) for one in others))
+            others = (other for other in known if other.kind == target.kind)
+            hint = did_you_mean(target.name, ((other.name, _argument(other)) for other in others))
             raise SurveyError("notFound", f"There is no {target} to delete.{hint}")
         if target.kind == "Namespace":
             services = (Target("Service", *key) for key in self._snapshot.services)
-            for one in sorted({*services, *self._existing}):
-                if one.namespace == target.name:
-                    self._store(Step(one))
+            for contained in sorted({*services, *self._existing}):
+                if contained.namespace == target.name:
+                    self._store(Step(contained))
         try:
             self._admit(Step(target))
         except RefusedError as error:
@@ -200,18 +206,18 @@ class _Draft:
             self._report(target, "refused", str(error))
 
     def finish(self, intent: Intent) -> Change:
-        """Return the whole change."""
-        drained = frozenset(NodeName(one.strip().removeprefix("node/")) for one in intent.drained)
+        """Return the applied and deleted objects, and the drained nodes, as one `Change`."""
+        drained = frozenset(NodeName(node.strip().removeprefix("node/")) for node in intent.drained)
         if missing := drained.difference(self._snapshot.nodes):
-            hint = did_you_mean(min(missing), ((one, one) for one in self._snapshot.nodes))
+            hint = did_you_mean(min(missing), ((node, node) for node in self._snapshot.nodes))
             raise SurveyError("notFound", f"There is no node {quote_short(min(missing))}.{hint}")
         unknown = []
-        if kinds := {text_at(one, "kind") for one in intent.applied if not _is_planned(one)}:
+        if kinds := {text_at(obj, "kind") for obj in intent.applied if not _is_planned(obj)}:
             unknown.append(f"the effect of the kinds {name_some(sorted(kinds))}")
         if self._reselected:
             unknown.append(f"which Pods {name_some(self._reselected)} would select")
         return Change(
-            steps=tuple(one for one in self._steps if one.target.kind != "EndpointSlice"),
+            steps=tuple(step for step in self._steps if step.target.kind != "EndpointSlice"),
             endpoints=self._endpoints(),
             drained=drained,
             problems=tuple(self._problems),
@@ -229,7 +235,7 @@ class _Draft:
                 live, content, families=self._families, serial=len(self._steps)
             )
             service = kube.service_from(kube.decode_service(_encoded(content)))
-            selectors = [object_at(one, "spec", "selector") for one in (live, content)]
+            selectors = [object_at(version, "spec", "selector") for version in (live, content)]
             if service.is_load_balancer and selectors[0] != selectors[1]:
                 self._reselected.append(service.key)
             return Step(target, content, service=service)
@@ -263,25 +269,27 @@ class _Draft:
         """The cluster's IP families. The Service `kubernetes` has the primary one."""
         snapshot = self._snapshot
         services = sorted(
-            snapshot.services.values(), key=lambda one: one.key != ("default", "kubernetes")
+            snapshot.services.values(), key=lambda service: service.key != ("default", "kubernetes")
         )
         ranges = snapshot.objects.get(resources.SERVICE_CIDRS.kind, ())
-        cidrs = [cidr for one in ranges for cidr in array_at(one, "spec", "cidrs")]
-        return plan.families_of([*(ip for one in services for ip in one.cluster_ips), *cidrs]) or [
-            "IPv4"
+        cidrs = [
+            cidr for service_cidr in ranges for cidr in array_at(service_cidr, "spec", "cidrs")
         ]
+        return plan.families_of(
+            [*(ip for service in services for ip in service.cluster_ips), *cidrs]
+        ) or ["IPv4"]
 
     def _endpoints(self) -> dict[ServiceKey, Endpoints]:
-        """Return all endpoints anew; slices were read whole only if the change has some."""
+        """Return the endpoints of all Services after the change; empty if no slice changes."""
         if all(step.target.kind != "EndpointSlice" for step in self._steps):
             return {}
         slices: dict[ServiceKey, list[kube.EndpointSliceObject]] = {
             key: [] for key in self._snapshot.endpoints
         }
         for content in self._stored["EndpointSlice"].values():
-            if key := (one := kube.decode_endpoint_slice(_encoded(content))).key:
-                slices.setdefault(key, []).append(one)
-        return {key: kube.endpoints_from(some) for key, some in slices.items()}
+            if key := (endpoint_slice := kube.decode_endpoint_slice(_encoded(content))).key:
+                slices.setdefault(key, []).append(endpoint_slice)
+        return {key: kube.endpoints_from(own_slices) for key, own_slices in slices.items()}
 
 
 def _encoded(content: JsonObject) -> bytes:

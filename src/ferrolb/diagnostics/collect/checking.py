@@ -28,11 +28,11 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.report import Answer
 
 _MAX_LOGS: Final = 3
-"""Logs that one answer reads; more Pods usually have the same error."""
+"""The most Pod logs that are read for one answer; more usually show the same error."""
 
 
 async def ask_preflight(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
-    """Check the environment."""
+    """Read the cluster, and return the answer of `ferrolb preflight`."""
     await survey.read_configuration()
     await asyncio.gather(survey.read_services(), read_environment(survey))
     await read_programs(survey)
@@ -41,7 +41,10 @@ async def ask_preflight(survey: Survey, *, ignore: Collection[str] = ()) -> Answ
 
 
 async def read_environment(survey: Survey) -> None:
-    """Read what tells of other software. The role for people may not watch it."""
+    """Read the DaemonSets and kube-proxy's ConfigMap, which reveal conflicting software.
+
+    The role that FerroLB provides for users may not watch them.
+    """
     await asyncio.gather(
         survey.read_objects(resources.DAEMON_SETS),
         survey.read_objects(kube.CONFIG_MAPS, resources.KUBE_PROXY),
@@ -49,17 +52,17 @@ async def read_environment(survey: Survey) -> None:
 
 
 async def read_missing_causes(survey: Survey, findings: Iterable[Finding] = ()) -> bool:
-    """Read the logs of programs that are not ready, or that the findings leave in doubt.
+    """Read the logs of programs that are not ready, or that may explain one of the findings.
 
     Return whether any of them has logged an error.
     """
     installation = survey.snapshot().installation
     pods = [
-        one
-        for one in (*installation.controllers, *installation.speakers.values())
-        if one.restarts and not one.is_ready
+        pod
+        for pod in (*installation.controllers, *installation.speakers.values())
+        if pod.restarts and not pod.is_ready
     ]
-    for found in reversed([one for one in findings if one.entry.wants_logs]):
+    for found in reversed([finding for finding in findings if finding.entry.wants_logs]):
         if Kind.CONTROLLER in found.entry.concerns:
             pods[:0] = installation.controllers
         pods[:0] = [
@@ -79,7 +82,11 @@ async def ask_status(
     connects: bool = False,
     progress: Callable[[int, int], None] = lambda *_: None,
 ) -> Answer:
-    """Summarize the installation. If it `connects`, `progress` gets attempts finished and all."""
+    """Read the cluster, and return the answer of `ferrolb status`.
+
+    With `connects`, each Service is tried by TCP, and `progress` gets the numbers of finished and
+    of all attempts.
+    """
     await _read_services(survey)
     if explains := needs_explanations(Decisions(survey.snapshot())):
         await survey.read_endpoints()
@@ -97,7 +104,7 @@ async def read_everything(survey: Survey) -> Decisions:
     """Read enough for the status, and to explain any object without another request."""
     await _read_services(survey)
     await survey.read_endpoints()
-    if any(one.unknown_annotations for one in survey.snapshot().services.values()):
+    if any(service.unknown_annotations for service in survey.snapshot().services.values()):
         await survey.read_objects(kube.SERVICES)
     await read_programs(survey)
     return Decisions(survey.snapshot())
@@ -115,7 +122,10 @@ async def _read_services(survey: Survey) -> None:
 
 
 async def read_programs(survey: Survey) -> None:
-    """Call this last: after long lists, a Lease that was read before them would look expired."""
+    """Read the installation's webhooks, Warning events, Deployments and Leases.
+
+    Call this last: after long lists, a Lease that was read before them would look expired.
+    """
     own = Query(namespace=survey.snapshot().installation.namespace)
     await asyncio.gather(
         survey.read_webhooks(),

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, Service, ServiceKey
 
 _TIMEOUT_S: Final = 3.0
-"""Enough for one lost SYN."""
+"""The time limit for one TCP connection attempt: enough for one lost SYN."""
 
 _MAX_CONNECTIONS: Final = 16
-"""A Service may have thousands of ports; trying all would be a port scan."""
+"""The most connections that `connect_to` tries; thousands would be a port scan."""
 
 AT_ONCE: Final = 64
 """Connections that `status` has open together; macOS allows a process 256 files."""
@@ -54,15 +54,15 @@ async def connect_to_each(
 
 
 async def connect_to(services: Iterable[Service]) -> list[Connection]:
-    """Try the first TCP ports at the addresses in the Services' status."""
+    """Test TCP connections to the Services' addresses and ports, up to `_MAX_CONNECTIONS`."""
     targets = [
-        (ip, one.port)
+        (ip, port.port)
         for service in services
-        for one in service.ports
-        if one.protocol == "TCP"
+        for port in service.ports
+        if port.protocol == "TCP"
         for ip in addresses_of(service)
     ]
-    return await asyncio.gather(*(_connect(*one) for one in targets[:_MAX_CONNECTIONS]))
+    return await asyncio.gather(*(_connect(*target) for target in targets[:_MAX_CONNECTIONS]))
 
 
 async def _connect(ip: IPAddress, port: int) -> Connection:
@@ -80,7 +80,7 @@ async def _connect(ip: IPAddress, port: int) -> Connection:
 
 
 def _source_for(ip: IPAddress, port: int) -> IPAddress | None:
-    """Return this machine's address on the route to another. Connecting UDP sends nothing."""
+    """Return the local source address for reaching `ip`. Connecting UDP sends nothing."""
     family = socket.AF_INET if ip.version == 4 else socket.AF_INET6
     try:
         with socket.socket(family, socket.SOCK_DGRAM) as probe:

@@ -24,23 +24,23 @@ _LOADER: Final = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
 _NOT_SPACE: Final = re.compile(r"\S")
 
 _LINE_END: Final = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
-"""As the parser counts lines (YAML 1.1 section 4.1.4)."""
+"""Matches the line breaks that the YAML parser counts (YAML 1.1 section 4.1.4)."""
 
 _ODD: Final = "\xa0\xad\u1680\u2000-\u200f\u202f\u205f\u2060\u3000"
 """Characters that look like a space or like nothing. To YAML they are letters."""
 
 _FOR_SPACE: Final = re.compile(rf"""[ -]*+(?:"?[\w./-]++"?: *+)??([\t{_ODD}])""")
-"""A tab or an odd character in the indentation, after a list's dash, or after a key."""
+"""Matches a tab or a space look-alike in the indentation, after a dash, or after a key."""
 
 _MAX_DEPTH: Final = 200
-"""Nesting of YAML. The C loader recurses without a limit; a CRD has about 30 levels."""
+"""The deepest YAML nesting accepted. The C loader has no limit; a CRD has about 30 levels."""
 
 _MAX_ALIASED: Final = 1_000_000
 """Values that YAML aliases may add to a file; nested aliases grow exponentially."""
 
 
 class _OddSpaceError(ValueError):
-    """YAML is valid, but a character in this line, counted from 0, changes its meaning unseen."""
+    """A character that only looks like a space changes the meaning of `line`, counted from 0."""
 
     def __init__(self, line: int) -> None:
         super().__init__(line)
@@ -78,7 +78,7 @@ def parse_documents(data: bytes, name: str, *, is_typed: bool = False) -> list[J
 
 
 def _describe(data: bytes, name: str, *, line: int | None) -> str:
-    """Return the sentence for a mistake in a line. The parser may notice one a line late."""
+    """Return the message for a syntax error in `line`, which the parser may report one late."""
     if line is None:
         return f"{name} is not valid YAML or JSON."
     if data.lstrip().startswith(b"```"):
@@ -95,7 +95,7 @@ def _describe(data: bytes, name: str, *, line: int | None) -> str:
 
 
 def _odd_spaces(data: bytes) -> dict[int, str]:
-    """Return the characters that stand where YAML may need a space, by their lines."""
+    """Return by line number the tabs and space look-alikes where YAML may need a space."""
     text = data.decode(json.detect_encoding(data), errors="replace")
     if not re.search(f"[\t{_ODD}]", text):
         return {}
@@ -107,7 +107,7 @@ def _parse(data: bytes, *, is_typed: bool) -> list[Json]:
     try:
         return _parse_json(data.decode(json.detect_encoding(data)))
     except ValueError:
-        if len(data) > MAX_INPUT_BYTES:  # so much is accepted only as JSON
+        if len(data) > MAX_INPUT_BYTES:  # only JSON may be this large
             raise
         _check_yaml(data, _odd_spaces(data) if is_typed else {})
         documents: list[Json] = msgspec.to_builtins(
@@ -145,7 +145,7 @@ def _check_yaml(data: bytes, odd_spaces: Mapping[int, str]) -> None:
 
 
 def _check_scalar(event: yaml.ScalarEvent, line: int, odd_spaces: Mapping[int, str]) -> None:
-    """Refuse text that has swallowed what was meant as a space."""
+    """Raise `_OddSpaceError` if a YAML scalar contains its line's space look-alike."""
     odd = odd_spaces.get(line, "\t")
     if odd != "\t" and odd in event.value:
         raise _OddSpaceError(line)

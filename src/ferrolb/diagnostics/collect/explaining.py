@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 
 class Explainer:
-    """Answers one question."""
+    """Reads the objects for one `ferrolb explain` command, and returns its answer."""
 
     def __init__(self, survey: Survey, *, connects: bool = False) -> None:
         self._survey = survey
@@ -58,16 +58,18 @@ class Explainer:
         return key in await self._survey.find_services(key.namespace, name=key.name)
 
     async def locate(self, key: ServiceKey) -> ServiceKey:
-        """Return the Service that a name without a namespace means; `key` has the usual one.
+        """Return the Service that a name without a namespace means; `key` is tried first.
 
         If it is not there, that is the only Service of this name, or the only load balancer.
         """
         found = await self._survey.find_services(key.namespace, name=key.name)
-        meant = [one for one, is_load_balancer in found.items() if is_load_balancer] or [*found]
+        meant = [
+            candidate for candidate, is_load_balancer in found.items() if is_load_balancer
+        ] or [*found]
         return meant[0] if key not in found and len(meant) == 1 else key
 
     async def kind_of(self, key: ServiceKey, *, elsewhere: ServiceKey | None = None) -> str:
-        """Return whether a name is that of a service, pool, node or peer.
+        """Return which kind of object has this name: "service", "pool", "node" or "peer".
 
         If it is none of them, it may mean the Service `elsewhere`, in another namespace.
         """
@@ -75,8 +77,8 @@ class Explainer:
         await asyncio.gather(survey.read_services(key), survey.read_configuration())
         snapshot = survey.snapshot()
         names = {
-            kind: {text_at(one, "metadata", "name") for one in some}
-            for kind, some in snapshot.objects.items()
+            kind: {text_at(obj, "metadata", "name") for obj in of_kind}
+            for kind, of_kind in snapshot.objects.items()
         }
         existing: dict[str, Collection[str]] = {
             "service": [key.name] if key in snapshot.services else [],
@@ -84,7 +86,7 @@ class Explainer:
             "node": snapshot.nodes,
             "peer": names.get(PEER_KIND, ()),
         }
-        kinds = [kind for kind, some in existing.items() if key.name in some]
+        kinds = [kind for kind, kind_names in existing.items() if key.name in kind_names]
         if not kinds and elsewhere not in {None, key}:
             return "service"
         if len(kinds) > 1:
@@ -95,7 +97,12 @@ class Explainer:
         if not kinds:
             survey.require("Service", POOL_KIND, "Node", PEER_KIND)
             hint = await self._suggest(
-                key, [(one, f"{kind} {one}") for kind, some in existing.items() for one in some]
+                key,
+                [
+                    (name, f"{kind} {name}")
+                    for kind, kind_names in existing.items()
+                    for name in kind_names
+                ],
             )
             raise SurveyError(
                 "notFound",
@@ -129,7 +136,7 @@ class Explainer:
         """Explain an address."""
         await self._survey.read_services_at([ip])
         self._survey.require("Service")
-        if any(ip in one.external_ips for one in self._survey.snapshot().services.values()):
+        if any(ip in service.external_ips for service in self._survey.snapshot().services.values()):
             await self._survey.read_configuration()  # a pool may take it as a request
         keys = users_of(self._decisions(), ip)
         connections = await self._read_around(keys)
@@ -167,12 +174,14 @@ class Explainer:
         return explain_peer(await self._examine([]), name)
 
     async def _suggest(self, key: ServiceKey, others: Iterable[tuple[str, str]] = ()) -> str:
-        """Return a question that names Services, or others, with the same or a similar name."""
+        """Return a "Did you mean" hint with Services or `others` of a similar name, or ""."""
         services = await self._survey.find_services(key.namespace)
-        return did_you_mean(key.name, [*((one.name, one) for one in services), *others])
+        return did_you_mean(
+            key.name, [*((candidate.name, candidate) for candidate in services), *others]
+        )
 
     async def _examine(self, keys: list[ServiceKey]) -> Examination:
-        """Return the examination, after reading the logs that these Services' problems call for."""
+        """Return the cluster's checks, after reading logs that may explain these Services."""
         examination = Examination(self._decisions())
         services = examination.decisions.snapshot.services
         problems = (diagnose(examination, services[key]).problem for key in keys)
@@ -186,7 +195,7 @@ class Explainer:
         survey = self._survey
         services = [survey.snapshot().services[key] for key in keys]
         await survey.read_configuration(
-            lb_class=next((one.load_balancer_class or "" for one in services), "")
+            lb_class=next((service.load_balancer_class or "" for service in services), "")
         )
         survey.require_installation()
         await asyncio.gather(

@@ -35,20 +35,20 @@ def read_documents(path: Path) -> list[JsonObject]:
 
 
 def open_saved(root: Path) -> FileSource | ArchiveSource:
-    """Return what `--from` names; raise `SurveyError` if nothing of it can be read."""
+    """Open the files or archive of `--from`; raise `SurveyError` if nothing is readable."""
     archive = find_archive(root)
     return ArchiveSource(archive) if archive else FileSource(root)
 
 
 class FileSource:
-    """One file, or all YAML and JSON files below a directory."""
+    """A `Source` that reads one file, or all YAML and JSON files below a directory."""
 
     def __init__(self, root: Path) -> None:
         self._objects: dict[tuple[str, str], dict[tuple[str, str], JsonObject]] = {}
         self.skipped: list[str] = []
         """Why files were left out."""
         below = (
-            one for one in root.rglob("*") if one.suffix.lower() in _SUFFIXES and one.is_file()
+            path for path in root.rglob("*") if path.suffix.lower() in _SUFFIXES and path.is_file()
         )
         try:
             paths = sorted(below) if root.is_dir() else [root]
@@ -81,8 +81,8 @@ class FileSource:
             return Listing(
                 failure="" if is_saved else AboutKind.of("the files have no ", resource.plural)
             )
-        selected = (one for one in found.values() if query.selects(one))
-        return Listing([msgspec.Raw(json.dumps(one).encode()) for one in selected])
+        selected = (obj for obj in found.values() if query.selects(obj))
+        return Listing([msgspec.Raw(json.dumps(obj).encode()) for obj in selected])
 
     def _add(self, obj: JsonObject) -> None:
         kind, name = text_at(obj, "kind"), text_at(obj, "metadata", "name")

@@ -1,4 +1,4 @@
-"""Asks a question again whenever the objects that it reads have changed."""
+"""Recomputes a command's answer whenever the objects that it reads have changed."""
 
 from __future__ import annotations
 
@@ -22,19 +22,19 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _SETTLE_S: Final = 1.0
-"""After a change: one `kubectl apply` causes several, and the programs need a moment."""
+"""The wait after a change: one `kubectl apply` causes several, and the programs must react."""
 
 _AGE_S: Final = 10.0
-"""Without a change the answer is computed again from memory, because Leases and events age."""
+"""The interval for recomputing an answer without a change, because Leases and events age."""
 
 _RETRY: Final = Backoff(base_s=0.5, cap_s=15.0)
-"""While lists or watches fail."""
+"""The backoff between attempts while lists or watches fail."""
 
 
 async def follow_answers(
     client: ApiClient, question: Callable[[Survey], Awaitable[T]], *, lb_namespace: str = ""
 ) -> AsyncGenerator[T | Answer, None]:
-    """Yield answers without end; during an outage, that the answer is not known.
+    """Yield a new answer to `question` after each change; "not known" during an outage.
 
     Raises:
         SurveyError: the first answer failed, or waiting cannot help.
@@ -66,7 +66,10 @@ async def follow_answers(
 
 
 async def _wait_for_change(source: LiveSource, took_s: float) -> None:
-    """The pauses grow with the work, so that a large cluster does not keep a core busy."""
+    """Wait until the objects have changed and settled, or the last answer is too old.
+
+    The pauses grow with the work, so that a large cluster does not keep a core busy.
+    """
     with suppress(TimeoutError):
         async with asyncio.timeout(_AGE_S * max(took_s, 1)):
             await source.changed.wait()

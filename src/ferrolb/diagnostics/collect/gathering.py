@@ -39,7 +39,7 @@ _ALL: Final = Query()
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Gathered:
-    """What an archive has, and why it lacks the rest."""
+    """The result of `gather`: how much was archived, and what could not be read."""
 
     objects: int
     logs: int
@@ -55,7 +55,7 @@ async def gather(
     log_params: Mapping[str, str],
     scratch: Path,
 ) -> Gathered:
-    """Fill an archive. Logs pass through files in `scratch`, since they arrive side by side.
+    """Write the cluster's objects and logs to `packed`; `scratch` buffers the parallel logs.
 
     Raises:
         SurveyError: the cluster cannot be read.
@@ -67,7 +67,7 @@ async def gather(
     snapshot = survey.snapshot()
     objects = _Objects(ApiSource(client), packed, snapshot.installation.namespace)
     await objects.add_all()
-    failures = sorted({one.failure for one in objects.lists} - {""})
+    failures = sorted({listed.failure for listed in objects.lists} - {""})
     if not objects.count:
         raise SurveyError("notReadable", f"Nothing can be gathered: {'; '.join(failures[:3])}.")
     time = client.server_time or datetime.now(UTC)
@@ -98,14 +98,14 @@ def _sessions(snapshot: Snapshot) -> dict[str, list[object]]:
     """Return the BGP sessions that each speaker publishes, for a reader without this program."""
     states = snapshot.own(kube.CONFIGURATION_STATES.kind)
     return {
-        text_at(one, "metadata", "name"): msgspec.to_builtins(list(facts.sessions))
-        for one in states
-        if (facts := read_facts(one)) and facts.sessions
+        text_at(state, "metadata", "name"): msgspec.to_builtins(list(facts.sessions))
+        for state in states
+        if (facts := read_facts(state)) and facts.sessions
     }
 
 
 class _Objects:
-    """Writes one kind after the other, so that only one list is in memory."""
+    """Writes redacted objects to an archive, kind by kind, so that one list is in memory."""
 
     def __init__(self, source: ApiSource, packed: zipfile.ZipFile, namespace: str) -> None:
         self._source = source
@@ -120,7 +120,7 @@ class _Objects:
     async def add_all(self) -> None:
         own = Query(namespace=self._namespace)
         await self._add(kube.SERVICES, _ALL, keep=self._note_selector)
-        tenants = [Query(namespace=one) for one in sorted(self._selectors)]
+        tenants = [Query(namespace=namespace) for namespace in sorted(self._selectors)]
         await self._add(resources.NETWORK_POLICIES, *tenants)
         await self._add(kube.PODS, *resources.PROGRAMS, *tenants, keep=self._is_relevant_pod)
         for resource in resources.OF_CLUSTER:
@@ -128,7 +128,7 @@ class _Objects:
         for resource in resources.OF_INSTALLATION:
             await self._add(resource, own)
         for resource in (kube.VALIDATING_WEBHOOK_CONFIGURATIONS, resources.PROMETHEUS_RULES):
-            await self._add(resource, _ALL, keep=lambda one: "metallb" in str(one))
+            await self._add(resource, _ALL, keep=lambda obj: "metallb" in str(obj))
         await self._add(kube.CONFIG_MAPS, resources.KUBE_PROXY, resources.extras(self._namespace))
         await self._add(kube.CUSTOM_RESOURCE_DEFINITIONS, resources.PEER_DEFINITION)
         await self._add(
@@ -149,7 +149,7 @@ class _Objects:
     def _is_relevant_pod(self, pod: JsonObject) -> bool:
         labels = object_at(pod, "metadata", "labels").items()
         selectors = self._selectors.get(text_at(pod, "metadata", "namespace"), ())
-        return any(one.items() <= labels for one in selectors) or bool(program_in(pod))
+        return any(selector.items() <= labels for selector in selectors) or bool(program_in(pod))
 
     async def _add(
         self,
@@ -171,7 +171,7 @@ class _Objects:
         self.count += len(seen)
 
     async def _read(self, resource: kube.Resource, query: Query) -> list[msgspec.Raw]:
-        """List; without the right to do so in all namespaces, in the installation's."""
+        """List objects; if that fails for all namespaces, try the installation's namespace."""
         listing = await self._source.read(resource, query)
         is_optional = resource is kube.ADDRESS_POOLS  # obsolete, so roles rarely include it
         self.lists.append(
@@ -230,7 +230,7 @@ class _Logs:
 
 
 class _Copy:
-    """Writes lines into a file, up to the limit."""
+    """Writes redacted log lines to a file, up to `MAX_LOG_BYTES`."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file

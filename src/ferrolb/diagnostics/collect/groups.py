@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ApiClient
 
 _SIMILAR: Final = 0.8
-"""`metalb.io` is as similar to `metallb.io`, but `longhorn.io` or `projectcalico.org` are not."""
+"""The similarity from which an API group counts as a typo: `metalb.io`, not `longhorn.io`."""
 
 
 def group_of(obj: JsonObject) -> str:
@@ -25,7 +25,7 @@ def group_of(obj: JsonObject) -> str:
 
 
 def is_slip(written: str, meant: str) -> bool:
-    """Return whether a group is a mistake for `meant`, and not another project's.
+    """Return whether an API group is a typo for `meant`, and not another project's group.
 
     Other projects have kinds named like ours: Knative's Service, Calico's BGPPeer. Their groups are
     domain names, as those of all custom resources must be.
@@ -41,24 +41,24 @@ def is_slip(written: str, meant: str) -> bool:
 async def require_groups(client: ApiClient, objects: Sequence[JsonObject]) -> None:
     """Raise `SurveyError` for a group that neither the cluster nor one of the objects defines."""
     defined = {
-        text_at(one, "spec", "group")
-        for one in objects
-        if text_at(one, "kind") in {"CustomResourceDefinition", "APIService"}
+        text_at(obj, "spec", "group")
+        for obj in objects
+        if text_at(obj, "kind") in {"CustomResourceDefinition", "APIService"}
     }
-    wanted = [one for one in objects if group_of(one) not in {"", *defined}]
+    wanted = [obj for obj in objects if group_of(obj) not in {"", *defined}]
     if not wanted:
         return
     try:
         listed = parse_object(await client.get(ApiPath("/apis")))
     except ApiError:
         return  # the plan names the kinds whose effect it does not know
-    served = {text_at(one, "name") for one in array_at(listed, "groups")}
-    for one in wanted:
-        if served and (group := group_of(one)) not in served:
+    served = {text_at(api_group, "name") for api_group in array_at(listed, "groups")}
+    for obj in wanted:
+        if served and (group := group_of(obj)) not in served:
             similar = get_close_matches(group[:253], served, n=1, cutoff=_SIMILAR)
             raise SurveyError(
                 "badFile",
                 f"The cluster has no API group {quote_short(group)}, which the "
-                f"{text_at(one, 'kind')} {quote_short(text_at(one, 'metadata', 'name'))} names"
+                f"{text_at(obj, 'kind')} {quote_short(text_at(obj, 'metadata', 'name'))} names"
                 + (f": did you mean {similar[0]}?" if similar else "."),
             )

@@ -16,22 +16,28 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 MAX_INPUT_BYTES: Final = 32 << 20
-"""10,000 Services are about 12 MB of YAML, and parsing a megabyte takes about a second."""
+"""The size limit for input files.
+
+10,000 Services are about 12 MB of YAML, and parsing a megabyte takes about a second.
+"""
 
 MAX_SAVED_JSON_BYTES: Final = 512 << 20
-"""A saved cluster with 10,000 Services and their Pods has about 200 MB; JSON is parsed faster."""
+"""The size limit for a saved cluster in JSON.
+
+A saved cluster with 10,000 Services and their Pods has about 200 MB; JSON is parsed faster.
+"""
 
 _PIECE_BYTES: Final = 1 << 16
 
 _MAX_ERROR_BYTES: Final = 2048
-"""How much of Kustomize's error output is repeated: its end."""
+"""How many bytes from the end of Kustomize's error output are shown to the user."""
 
 _BUILDERS: Final = {"kubectl": "kustomize", "kustomize": "build"}
-"""Programs and their subcommands. kubectl is first, because it will apply the result."""
+"""The commands that can build a kustomization; kubectl first, as it will apply the result."""
 
 
 def read_stream(stream: IO[bytes], name: str, *, limit: int = MAX_INPUT_BYTES) -> bytes:
-    """Return everything; raise `SurveyError` as soon as it is more than `limit`."""
+    """Read a stream to its end; raise `SurveyError` as soon as it exceeds `limit` bytes."""
     pieces, size = [], 0
     while piece := stream.read(_PIECE_BYTES):
         pieces.append(piece)
@@ -86,7 +92,7 @@ def build_kustomization(folder: Path) -> bytes:
             lines = errors.read().decode(errors="replace").splitlines()
     except OSError as error:
         raise SurveyError("badFile", f"{builder[0]} cannot be run: {error.strerror}.") from error
-    why = " ".join(one.strip() for one in lines if not one.startswith("#"))  # not its warnings
+    why = " ".join(line.strip() for line in lines if not line.startswith("#"))  # not its warnings
     why = why.removeprefix("error: ").removeprefix("Error: ") or f"status {process.returncode}"
     raise SurveyError("badFile", f"Kustomize cannot build {folder}: {why}.")
 

@@ -1,4 +1,4 @@
-"""What the user intends, read from files and arguments."""
+"""Parses the files and arguments of `ferrolb plan`: what to apply, delete and drain."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 PLANNED: Final = {
-    one.kind: one
-    for one in (
+    resource.kind: resource
+    for resource in (
         kube.SERVICES,
         kube.IP_ADDRESS_POOLS,
         kube.L2_ADVERTISEMENTS,
@@ -47,7 +47,11 @@ PLANNED: Final = {
 """The kinds whose effect can be predicted."""
 
 _NAMES: Final = {
-    **{name: one for one in PLANNED.values() for name in (one.kind.lower(), one.plural)},
+    **{
+        name: resource
+        for resource in PLANNED.values()
+        for name in (resource.kind.lower(), resource.plural)
+    },
     "svc": kube.SERVICES,
     "pool": kube.IP_ADDRESS_POOLS,
     "peer": kube.BGP_PEERS,
@@ -56,23 +60,26 @@ _NAMES: Final = {
 }
 
 _OTHER_KINDS: Final = ("MetalLB", "ConfigurationState", "ServiceL2Status", "ServiceBGPStatus")
-"""The rest of the group metallb.io."""
+"""The kinds of the API group metallb.io whose effect is not predicted."""
 
 _SUFFIXES: Final = (".yaml", ".yml", ".json")
 
 _KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml")
-"""With one of these, a folder is built. `kubectl apply -f` passes over a file `Kustomization`."""
+"""File names that make a folder a kustomization. `kubectl apply -f` skips `Kustomization`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Intent:
-    """Deletions come first, then the applied objects in their order."""
+    """The objects to apply or delete, and the nodes to drain, as given to `ferrolb plan`.
+
+    Deletions come first, then the applied objects in their order.
+    """
 
     applied: Sequence[JsonObject] = ()
     deleted: Sequence[Target] = ()
     drained: Sequence[str] = ()
     namespace: str = ""
-    """For objects without one; empty: as kubectl would choose."""
+    """The namespace for objects that name none; empty: the one that kubectl would choose."""
 
 
 def find_kind(name: str) -> kube.Resource | None:
@@ -87,7 +94,7 @@ def parse_target(text: str) -> Target:
     kind, *names = (part.strip() for part in text.split("/"))
     resource = find_kind(kind)
     if resource is None or len(names) not in (1, 1 + resource.namespaced) or not all(names):
-        hint = "" if resource else did_you_mean(kind, ((one, one) for one in _NAMES))
+        hint = "" if resource else did_you_mean(kind, ((name, name) for name in _NAMES))
         raise SurveyError(
             "badArgument",
             f"{quote_short(text)} is not KIND/NAME or KIND/NAMESPACE/NAME "
@@ -109,8 +116,10 @@ def read_applied(
     Raises:
         SurveyError: `kubectl apply` would fail, or the input is too large.
     """
-    inputs = {_label(one): _contents(one, is_recursive=is_recursive) for one in files}
-    inputs |= {one: _built(Path(one)) for one in kustomizations}
+    inputs = {
+        _label(argument): _contents(argument, is_recursive=is_recursive) for argument in files
+    }
+    inputs |= {argument: _built(Path(argument)) for argument in kustomizations}
     contents: dict[str, list[tuple[str, bytes]]] = {name: [] for name in inputs}
     size = 0
     for name, parts in inputs.items():
@@ -120,8 +129,8 @@ def read_applied(
             if size > MAX_INPUT_BYTES:
                 raise too_large("The input", MAX_INPUT_BYTES)
     objects = []
-    for name, some in contents.items():
-        found = [obj for file, data in some for obj in _checked(data, file)]
+    for name, input_files in contents.items():
+        found = [obj for file, data in input_files for obj in _checked(data, file)]
         if not found:
             raise SurveyError("badFile", f"{name} has no Kubernetes objects.")
         objects += found
@@ -143,12 +152,12 @@ def _contents(name: str, *, is_recursive: bool) -> Iterator[tuple[str, bytes]]:
         raise SurveyError("badArgument", text)
     elif path.name in _KUSTOMIZATIONS and os.path.isfile(path):  # noqa: PTH113
         yield from _built(path.parent)
-    elif any(os.path.isfile(path / one) for one in _KUSTOMIZATIONS):  # noqa: PTH113
+    elif any(os.path.isfile(path / file_name) for file_name in _KUSTOMIZATIONS):  # noqa: PTH113
         yield from _built(path)
     elif os.path.isdir(path):  # noqa: PTH112
-        for one in sorted(path.rglob("*") if is_recursive else path.glob("*")):
-            if one.suffix in _SUFFIXES and one.is_file():
-                yield str(one), read_file(one)
+        for file in sorted(path.rglob("*") if is_recursive else path.glob("*")):
+            if file.suffix in _SUFFIXES and file.is_file():
+                yield str(file), read_file(file)
     else:
         yield name, read_file(path)
 

@@ -15,10 +15,10 @@ from ferrolb.diagnostics.collect import resources
 from ferrolb.model import ADDRESS_ASSIGNED, Json, array_at, object_at, text_at
 
 REMOVED: Final = "(removed)"
-"""Stands for a text of which the commands need to know only that there is one."""
+"""The placeholder for a redacted text; the commands only need to know that one was set."""
 
 Filter: TypeAlias = Callable[[Json], Json]
-"""Returns what is kept of a value; None leaves it out."""
+"""A function that returns the part of a JSON value to archive, or None to omit it."""
 
 
 def only(whole: str = "", /, **parts: Filter) -> Filter:
@@ -63,7 +63,7 @@ _PROXY_SETTINGS: Final = _matches(
 
 
 def _files(data: Json) -> Json:
-    """Keep kube-proxy's mode and strictARP, and whether `bgpextras` has any configuration."""
+    """Reduce ConfigMap data to kube-proxy's mode and strictARP, and whether `extras` is set."""
     files = {
         name: _presence(text)
         if name == "extras"
@@ -83,7 +83,7 @@ def _webhook_path(url: Json) -> Json:
 
 
 def _may_be_program(subject: Json) -> bool:
-    """Return whether the subject of a binding can stand for a Pod; the others are people."""
+    """Return whether an RBAC subject is a ServiceAccount or a system name, and not a person."""
     kind, name = text_at(subject, "kind"), text_at(subject, "name")
     return kind == "ServiceAccount" or name.startswith("system:")
 
@@ -99,12 +99,12 @@ METADATA: Final = only(
     "name namespace uid generation creationTimestamp deletionTimestamp",
     ownerReferences=only("apiVersion kind name"),
 )
-"""Of every object. Labels and annotations depend on whose it is."""
+"""The metadata kept of every object. `Redactor` chooses labels and annotations."""
 
 STATUS_WRITERS: Final = only(
     "manager subresource time", fieldsV1=_nested("f:status.f:loadBalancer.f:ingress", only())
 )
-"""Of a Service's `managedFields`: who has written its addresses."""
+"""The filter for a Service's `managedFields`: it keeps who has written the addresses."""
 
 WORKLOAD_ANNOTATIONS: Final = only(
     "app.kubernetes.io/version argocd.argoproj.io/tracking-id argocd.argoproj.io/instance "
@@ -133,7 +133,8 @@ _OTHER_CONTAINER: Final = only(
     args=_items(lambda word: word == "--run-router=true"),
     readinessProbe=_nested("exec.command", _items(lambda word: word == "-bird-ready")),
 )
-"""The signs of ServiceLB, kube-vip, MetalLB's operator, kube-router and Calico."""
+"""The filter for other products' containers. It keeps what identifies ServiceLB, kube-vip,
+MetalLB's operator, kube-router and Calico."""
 
 _OTHER_WORKLOAD: Final = _nested(
     "spec.template.spec", only("hostNetwork", containers=_OTHER_CONTAINER)
@@ -144,7 +145,11 @@ _BINDING: Final = only("roleRef", subjects=_items(_may_be_program, only("kind na
 _ROLE: Final = only(rules=only("apiGroups resources resourceNames verbs"))
 
 OWN_KINDS: Final = frozenset(
-    {"ServiceL2Status", "ServiceBGPStatus", *(each.kind for each in resources.CONFIGURATION)}
+    {
+        "ServiceL2Status",
+        "ServiceBGPStatus",
+        *(resource.kind for resource in resources.CONFIGURATION),
+    }
 )
 
 BY_KIND: Final[dict[str, Filter]] = {
@@ -199,7 +204,7 @@ BY_KIND: Final[dict[str, Filter]] = {
         only(myASN=only("format"), peerASN=only("format")),
     ),
 }
-"""What is kept besides the metadata. The Pods and workloads here are those of other products."""
+"""By kind, the filter for all but the metadata. For our own workloads, see `of_program`."""
 
 
 def of_program(container: str) -> Filter:
@@ -252,13 +257,13 @@ _QUERY: Final = re.compile(r"""(?<=\w\?)[\w.-]+=[^\s"'\\]*""")
 _SECRET_NAME: Final = re.compile(
     r"passw|token|credential|(?:secret|key|pass|auth)(?:$|[-_.]?data)", re.IGNORECASE
 )
-"""Of a variable or flag. `ML_SECRET_KEY_PATH` and `secret-name` only refer to one."""
+"""Matches variables and flags that hold a secret; not `ML_SECRET_KEY_PATH` or `secret-name`."""
 
 _FLAG: Final = re.compile(r"--?[a-zA-Z][a-z0-9-]+")
 
 
 def own_message(message: Json) -> str:
-    """Return a text by or about controller or speaker, up to the first password.
+    """Redact a message by or about controller or speaker: cut it off at the first password.
 
     URLs lose their login and their query.
     """
@@ -268,7 +273,7 @@ def own_message(message: Json) -> str:
 
 
 def _own_variable(variable: Json) -> Json:
-    """Keep the name, and the value of a setting.
+    """Redact an environment variable: keep its value only if it is a non-secret setting.
 
     Any other value becomes a reference, which the commands take for unknown rather than for wrong.
     """
@@ -281,7 +286,7 @@ def _own_variable(variable: Json) -> Json:
 
 
 def _own_words(command_line: Json) -> Json:
-    """Keep all but the values of flags such as `--ml-secret-key`, and scripts for a shell."""
+    """Redact a command line: remove shell scripts and the values of secret flags."""
     words = [str(word) for word in array_at(command_line)]
     kept: list[Json] = []
     for before, word in zip(["", *words], words, strict=False):

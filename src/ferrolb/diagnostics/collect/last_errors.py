@@ -17,12 +17,12 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import ProgramPod
 
 _PATIENCE_S: Final = 1.5
-"""For all logs together. The API server would wait 30 s for a dead node."""
+"""The time limit for reading all logs. The API server would wait 30 s for a dead node."""
 
 _TAIL: Final = {"tailLines": "200"}
 
 _RECENT: Final = {"sinceSeconds": "600"}
-"""Older errors of a running program have probably ended."""
+"""Log parameters for a running program: its older errors have probably been resolved."""
 
 
 class _Record(msgspec.Struct):
@@ -34,7 +34,7 @@ class _Record(msgspec.Struct):
 
 
 async def read_last_errors(client: ApiClient, pods: Iterable[ProgramPod]) -> dict[str, str]:
-    """Return the errors by Pod. A log that cannot be read has none."""
+    """Return the last logged error by Pod name; unreadable logs are skipped."""
     found: dict[str, str] = {}
 
     async def read(pod: ProgramPod) -> None:
@@ -54,7 +54,7 @@ async def read_last_errors(client: ApiClient, pods: Iterable[ProgramPod]) -> dic
 
 
 def error_in(line: str, *, has_ended: bool) -> str:
-    """Return the error in a record. Other lines, such as a crash's, count if the program ended."""
+    """Return the error in a log line, or "". Plain text counts only if the program has ended."""
     try:
         record = msgspec.json.decode(line, type=_Record)
     except (msgspec.DecodeError, RecursionError):

@@ -26,7 +26,7 @@ _WATCH_S: Final = 600
 """How long one watch request lasts."""
 
 _PAUSE_S: Final = 1.0
-"""Before a watch is resumed, in case a proxy ends each one at once."""
+"""The pause before a watch is resumed, in case a proxy ends each one at once."""
 
 _ABSENT_S: Final = 60.0
 """How long a list is used that cannot be watched, as when its kind is undefined or forbidden."""
@@ -54,12 +54,12 @@ _Objects = dict[tuple[str, str], msgspec.Raw]
 
 
 class LiveSource(ApiSource):
-    """Answers a repeated query from memory. Call `close` at the end."""
+    """A `Source` that caches each list, and updates it by a watch. Call `close` at the end."""
 
     def __init__(self, client: ApiClient) -> None:
         super().__init__(client)
         self.changed: Final = asyncio.Event()
-        """Set when a reading would give something else; the reader clears it."""
+        """Set when a watched object changes or a watch is lost; the caller clears it."""
         self.lost_watches = 0
         self._known: dict[str, tuple[_Objects | Listing, asyncio.Task[None]]] = {}
 
@@ -88,7 +88,7 @@ class LiveSource(ApiSource):
     def _keep(
         self, resource: Resource, query: Query, listing: Listing
     ) -> tuple[_Objects | Listing, asyncio.Task[None]]:
-        if not listing.version or resource == DAEMON_SETS:  # the role for people only lists those
+        if not listing.version or resource == DAEMON_SETS:  # users may not watch DaemonSets
             return listing, asyncio.create_task(asyncio.sleep(_ABSENT_S))
         objects: _Objects = {}
         for item in listing.items:

@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
 
 async def read_migration(survey: Survey, *, namespace: str, is_back: bool) -> Snapshot:
-    """Read the workloads, and either their revisions or everything that can be an obstacle."""
+    """Read what `migrate check` needs: possible obstacles, or with `is_back` old revisions."""
     await survey.read_configuration()
     found = survey.snapshot().installation
     own = Query(namespace=found.namespace if found.is_found else namespace)
     kinds = [kube.DEPLOYMENTS, resources.DAEMON_SETS, *(resources.REVISIONS if is_back else ())]
-    await asyncio.gather(*(survey.read_objects(one, own) for one in kinds))
+    await asyncio.gather(*(survey.read_objects(resource, own) for resource in kinds))
     if is_back:
         await survey.read_services()
         return survey.snapshot()

@@ -31,10 +31,10 @@ _SILENCE_S: Final = 1800.0
 """A quiet stream is opened again after this time, in case its connection is dead."""
 
 _RECORDS: Final = 2000
-"""Kept of each speaker, the newest."""
+"""How many of the newest log records are kept for each speaker."""
 
 _MAX_GONE: Final = 100
-"""Deleted Pods whose records are kept."""
+"""The most deleted Pods whose log records are kept."""
 
 
 class MoveFeed:
@@ -47,7 +47,7 @@ class MoveFeed:
         lb_namespace: str = "",
         changed: Callable[[], None] = lambda: None,
     ) -> None:
-        """`changed` is called when `moves` may return something else."""
+        """Prepare the feed; it calls `changed` whenever the result of `moves` may differ."""
         self._client = client
         self._lb_namespace = lb_namespace
         self._changed = changed
@@ -58,7 +58,7 @@ class MoveFeed:
         self._moves: Moves | None = None
 
     def moves(self) -> Moves:
-        """Return the moves that were read so far."""
+        """Return the moves of addresses between nodes that the logs have shown so far."""
         if self._moves is None:
             unknown = filter(None, (self._problem, *describe_failures(self._failures)))
             logs = [
@@ -92,21 +92,21 @@ class MoveFeed:
         except SurveyError as error:
             self._problem = str(error).removesuffix(".")
             return False
-        pods = {one.name: one for one in found if one.component == "speaker"}
+        pods = {pod.name: pod for pod in found if pod.component == "speaker"}
         self._problem = "" if pods else "no Pod of a speaker was found"
         for name, (pod, task) in list(self._streams.items()):
             if pods.get(name) != pod:
                 task.cancel()
                 del self._streams[name]
                 self._failures.pop(name, None)
-        for name in [one for one in self._logs if one not in pods][:-_MAX_GONE]:
+        for name in [name for name in self._logs if name not in pods][:-_MAX_GONE]:
             del self._logs[name]
         for name in pods.keys() - self._streams.keys():
             self._streams[name] = pods[name], group.create_task(self._follow(pods[name]))
         return True
 
     async def _follow(self, pod: ProgramPod) -> None:
-        """Read until only a change of the Pod can bring more."""
+        """Stream a Pod's log, with reconnects, until the Pod has stopped or access is refused."""
         log = self._logs.get(pod.name) or Log(pod.name, limit=_RECORDS)
         if log.first is None:
             await read_previous(self._client, pod, log)

@@ -24,23 +24,23 @@ _SILENCE_S: Final = 5.0
 _NO_ANSWER: Final = f"no answer from the node in {_SILENCE_S:g} s"
 
 _TOTAL_S: Final = 60.0
-"""For all logs together; what was read until then is used."""
+"""The time limit for reading all logs; what was read until then is used."""
 
 AT_ONCE: Final = 32
 """Logs that are read side by side; each takes a connection from the API server to a kubelet."""
 
 _NO_PREVIOUS: Final = 400
-"""The kubelet's status when it has removed the previous container."""
+"""The HTTP status of a log request for a previous container that the kubelet has removed."""
 
 _REMOVED: Final = ("unable to retrieve container logs", "failed to try resolving symlinks")
-"""What it sends instead, with status 200, if the Pod's status still names that container."""
+"""The kubelet's texts, sent with status 200, for a removed container that the Pod still names."""
 
 
 class Lines(Protocol):
-    """Where the lines of a log go."""
+    """A receiver of log lines."""
 
     def add(self, line: str, /) -> object:
-        """Take one line."""
+        """Receive one line of the log."""
 
 
 async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], list[str]]:
@@ -56,7 +56,7 @@ async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], l
             log = logs[pod.name]
             failure = await read_log(client, pod, log)
             if failure != _NO_ANSWER:
-                # after a rotation there is a gap between the two, which the answer must show
+                # rotation leaves a gap between the previous and the current log; show it
                 earlier = Log(pod.name if log.has_start else f"{pod.name} (previous)")
                 previous.append(earlier)
                 failure = await read_previous(client, pod, earlier) or failure
@@ -68,17 +68,19 @@ async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], l
     except TimeoutError:
         pass  # `failures` names the unfinished logs
     absent = sorted({"controller", "speaker"} - {pod.component for pod in pods})
-    if absent == ["controller"]:  # the lab's has no Pod, but its log is served under this name
+    if absent == ["controller"]:  # a lab's controller has no Pod, but a log of this name
         log, pod = Log("controller"), replace(pods[0], name="controller", container="controller")
         if not await read_log(client, pod, log) and log.entries:
             logs[log.name], absent = log, []
-    unknown = describe_failures(failures) + [f"no Pod of a {one} was found" for one in absent]
-    current = [one for one in logs.values() if one.entries or not failures[one.name]]
-    return [*current, *(one for one in previous if one.entries)], unknown
+    unknown = describe_failures(failures) + [
+        f"no Pod of a {component} was found" for component in absent
+    ]
+    current = [log for log in logs.values() if log.entries or not failures[log.name]]
+    return [*current, *(log for log in previous if log.entries)], unknown
 
 
 async def read_previous(client: ApiClient, pod: ProgramPod, log: Log) -> str:
-    """Add the lines of the previous container, if there is one; return the failure."""
+    """Add the log of a Pod's previous container, if any; return why that failed, or ""."""
     return await read_log(client, pod, log, previous="true") if pod.restarts else ""
 
 
@@ -133,4 +135,4 @@ def describe_failures(failures: Mapping[str, str]) -> list[str]:
     for name, failure in sorted(failures.items()):
         names.setdefault(failure, []).append(name)
     names.pop("", None)
-    return [f"the log of {name_some(some)} cannot be read: {why}" for why, some in names.items()]
+    return [f"the log of {name_some(pods)} cannot be read: {why}" for why, pods in names.items()]

@@ -51,10 +51,10 @@ _ALL: Final = Query()
 
 
 class Survey:
-    """Collects objects. A kind that cannot be read is recorded in `Snapshot.unread`."""
+    """Reads objects from a `Source` into a snapshot, and records the kinds that it cannot read."""
 
     def __init__(self, source: Source, *, lb_namespace: str = "") -> None:
-        """Without `lb_namespace`, the installation is searched in all namespaces."""
+        """Start with an empty snapshot. Without `lb_namespace`, all namespaces are searched."""
         self._source = source
         self._lb_namespace = lb_namespace
         self._snapshot = Snapshot()
@@ -104,17 +104,20 @@ class Survey:
             self._read(kube.NODES, _ALL, kube.decode_node),
             self._read(kube.NAMESPACES, _ALL, kube.decode_namespace),
             asyncio.gather(
-                *(self._search(kube.PODS, one, _decode_pod) for one in resources.PROGRAMS)
+                *(self._search(kube.PODS, query, _decode_pod) for query in resources.PROGRAMS)
             ),
             asyncio.gather(
-                *(self._search(one, _ALL, _decode_object) for one in resources.CONFIGURATION)
+                *(
+                    self._search(resource, _ALL, _decode_object)
+                    for resource in resources.CONFIGURATION
+                )
             ),
         )
         self._objects.update(
-            zip((one.kind for one in resources.CONFIGURATION), custom, strict=True)
+            zip((resource.kind for resource in resources.CONFIGURATION), custom, strict=True)
         )
         self._unread.pop(kube.ADDRESS_POOLS.kind, None)  # obsolete, so roles rarely include it
-        unique = {(pod.namespace, pod.name): pod for some in pods for pod in some if pod}
+        unique = {(pod.namespace, pod.name): pod for listed in pods for pod in listed if pod}
         self._snapshot = replace(
             self._snapshot,
             installation=find_installation(
@@ -125,11 +128,12 @@ class Survey:
             ),
             nodes={node.name: node for node in map(kube.node_from, nodes)},
             node_addresses={
-                NodeName(one.metadata.name): tuple(map(parse_address, one.addresses))
-                for one in nodes
+                NodeName(node.metadata.name): tuple(map(parse_address, node.addresses))
+                for node in nodes
             },
             namespaces={
-                Namespace(one.metadata.name): one.metadata.labels or {} for one in namespaces
+                Namespace(namespace.metadata.name): namespace.metadata.labels or {}
+                for namespace in namespaces
             },
         )
         lacks_speakers = await self._lacks_speaker_workload()
@@ -149,12 +153,14 @@ class Survey:
     async def read_programs(self) -> list[ProgramPod]:
         """Return the installation's Pods that have a node; raise `SurveyError` if not readable."""
         found = await asyncio.gather(
-            *(self._search(kube.PODS, one, _decode_pod) for one in resources.PROGRAMS)
+            *(self._search(kube.PODS, query, _decode_pod) for query in resources.PROGRAMS)
         )
         self.require(kube.PODS.kind)
-        pods = [*{(pod.namespace, pod.name): pod for some in found for pod in some if pod}.values()]
+        pods = [
+            *{(pod.namespace, pod.name): pod for listed in found for pod in listed if pod}.values()
+        ]
         namespace = find_installation(pods, {}, namespace=self._lb_namespace).namespace
-        return [one for one in pods if one.namespace == namespace and one.node]
+        return [pod for pod in pods if pod.namespace == namespace and pod.node]
 
     async def read_services(self, key: ServiceKey | None = None) -> None:
         """Read one Service, or all."""
@@ -176,10 +182,10 @@ class Survey:
         of_nodes = Query(
             namespace="default", fields={"involvedObject.kind": "Node", "type": "Warning"}
         )
-        await asyncio.gather(*(self.read_objects(kube.EVENTS, one) for one in (own, of_nodes)))
+        await asyncio.gather(*(self.read_objects(kube.EVENTS, query) for query in (own, of_nodes)))
 
     def add_logged(self, errors: Mapping[str, str]) -> None:
-        """Add the last error of some Pods."""
+        """Add to the snapshot the last logged error of some Pods, by Pod name."""
         self._snapshot = replace(self._snapshot, logged={**self._snapshot.logged, **errors})
 
     async def find_services(self, namespace: str, *, name: str = "") -> dict[ServiceKey, bool]:
@@ -204,7 +210,7 @@ class Survey:
 
         def decode(data: msgspec.Raw) -> kube.ServiceObject | None:
             content = bytes(data).lower()
-            return kube.decode_service(data) if any(one in content for one in texts) else None
+            return kube.decode_service(data) if any(text in content for text in texts) else None
 
         self._add_services(filter(None, await self._read(kube.SERVICES, _ALL, decode)))
 
@@ -220,11 +226,11 @@ class Survey:
         """Add the events of all Services that have these fields."""
         query = Query(fields={"involvedObject.kind": "Service", **fields})
         found = await self._read(kube.EVENTS, query, _decode_object)
-        events = {key: list(some) for key, some in self._snapshot.events.items()}
-        for one in found:
-            about = object_at(one, "involvedObject")
+        events = {key: list(known) for key, known in self._snapshot.events.items()}
+        for event in found:
+            about = object_at(event, "involvedObject")
             key = ServiceKey(text_at(about, "namespace"), text_at(about, "name"))
-            events.setdefault(key, []).append(one)
+            events.setdefault(key, []).append(event)
         self._snapshot = replace(self._snapshot, events=events)
 
     async def read_webhooks(self) -> None:
@@ -240,8 +246,8 @@ class Survey:
                     self._unread["Webhook"] = failure
                 elif service.items or self._is_whole:  # saved files may lack any Service
                     usable = (
-                        one.has_usable
-                        for one in self._decode(
+                        endpoint_slice.has_usable
+                        for endpoint_slice in self._decode(
                             kube.ENDPOINT_SLICES, slices, kube.decode_endpoint_slice
                         )
                     )
@@ -259,10 +265,12 @@ class Survey:
         """Read the endpoints of one Service, or of all."""
         query = _slices_of(key) if key else _ALL
         slices: dict[ServiceKey, list[kube.EndpointSliceObject]] = {}
-        for one in await self._read(kube.ENDPOINT_SLICES, query, kube.decode_endpoint_slice):
-            if owner := one.key:
-                slices.setdefault(owner, []).append(one)
-        found = {owner: kube.endpoints_from(some) for owner, some in slices.items()}
+        for endpoint_slice in await self._read(
+            kube.ENDPOINT_SLICES, query, kube.decode_endpoint_slice
+        ):
+            if owner := endpoint_slice.key:
+                slices.setdefault(owner, []).append(endpoint_slice)
+        found = {owner: kube.endpoints_from(own_slices) for owner, own_slices in slices.items()}
         self._snapshot = replace(self._snapshot, endpoints={**self._snapshot.endpoints, **found})
 
     async def read_backends(self, key: ServiceKey) -> None:
@@ -275,22 +283,26 @@ class Survey:
             kube.PODS: replace(own, labels=selector),
             resources.NETWORK_POLICIES: own,
         }
-        listings = await asyncio.gather(*(self._source.read(*one) for one in queries.items()))
+        listings = await asyncio.gather(
+            *(self._source.read(*request) for request in queries.items())
+        )
         # saved files cannot tell a kind that was left out from one without objects
-        if self._is_whole and (failures := [one.failure for one in listings if one.failure]):
+        if self._is_whole and (
+            failures := [listing.failure for listing in listings if listing.failure]
+        ):
             self._unread["Backend"] = failures[0]
         services, pods, policies = listings
         for service in self._decode(kube.SERVICES, services, _decode_object):
             found = Backends(
                 targets=read_targets(service),
-                pods=self._decode(kube.PODS, pods, lambda one: read_backend(_decode_object(one))),
+                pods=self._decode(kube.PODS, pods, lambda raw: read_backend(_decode_object(raw))),
                 policies=self._decode(resources.NETWORK_POLICIES, policies, _decode_object),
             )
             backends = {**self._snapshot.backends, key: found}
             self._snapshot = replace(self._snapshot, backends=backends)
 
     async def read_announcements(self, key: ServiceKey | None = None, *, node: str = "") -> None:
-        """Read the status objects of one Service, of one node, or all."""
+        """Read the ServiceL2Status and ServiceBGPStatus of one Service, one node, or all."""
         labels = {kube.NODE_LABEL: node} if node else {}
         if key:
             labels |= {
@@ -304,10 +316,17 @@ class Survey:
         )
         self._snapshot = replace(
             self._snapshot,
-            layer2={**self._snapshot.layer2, **_by_service([one for one, _ in layer2])},
+            layer2={
+                **self._snapshot.layer2,
+                **_by_service([status_object for status_object, _ in layer2]),
+            },
             layer2_addresses={
                 **self._snapshot.layer2_addresses,
-                **{(one.status.key, NodeName(one.status.node)): ips for one, ips in layer2 if ips},
+                **{
+                    (status_object.status.key, NodeName(status_object.status.node)): ips
+                    for status_object, ips in layer2
+                    if ips
+                },
             },
             bgp={**self._snapshot.bgp, **_by_service(bgp)},
         )
@@ -371,17 +390,19 @@ def _slices_of(key: ServiceKey) -> Query:
 def _guarding_services(configuration: JsonObject) -> list[ServiceKey]:
     """Return the Services of the webhooks for metallb.io; none if there are other groups too."""
     webhooks = array_at(configuration, "webhooks")
-    rules = (rule for one in webhooks for rule in array_at(one, "rules"))
+    rules = (rule for webhook in webhooks for rule in array_at(webhook, "rules"))
     if {text_at(group) for rule in rules for group in array_at(rule, "apiGroups")} != {
         "metallb.io"
     }:
         return []
     services = (
-        object_at(one, "clientConfig", "service")
-        for one in webhooks
-        if text_at(one, "failurePolicy") != "Ignore"
+        object_at(webhook, "clientConfig", "service")
+        for webhook in webhooks
+        if text_at(webhook, "failurePolicy") != "Ignore"
     )
-    keys = {ServiceKey(text_at(one, "namespace"), text_at(one, "name")) for one in services}
+    keys = {
+        ServiceKey(text_at(service, "namespace"), text_at(service, "name")) for service in services
+    }
     return sorted(filter(all, keys))
 
 
@@ -410,7 +431,7 @@ def _by_service(
     objects: list[kube.ServiceStatusObject],
 ) -> dict[ServiceKey, dict[NodeName, tuple[str, ...]]]:
     found: dict[ServiceKey, dict[NodeName, tuple[str, ...]]] = {}
-    for status in (one.status for one in objects if one.status.node):
+    for status in (status_object.status for status_object in objects if status_object.status.node):
         names = status.peers if isinstance(status, kube.BgpStatusContent) else status.interfaces
         found.setdefault(status.key, {})[NodeName(status.node)] = names
     return found

@@ -36,7 +36,7 @@ _SELECTABLE: Final = frozenset({"Service", "Node", "Namespace", *kept_fields.OWN
 
 
 class Redactor:
-    """Reduces the objects of one cluster.
+    """Strips objects of secrets and of all fields that no command reads, for an archive.
 
     Give it Services and NetworkPolicies before Pods, which keep the labels that those select by.
     Give it events last: they keep their message if they are about controller or speakers.
@@ -44,10 +44,10 @@ class Redactor:
 
     def __init__(self) -> None:
         self._labels = {"kubernetes.io/service-name", "olm.owner"}
-        self._containers: dict[tuple[str, ...], str] = {}  # by own Pod or workload
+        self._containers: dict[tuple[str, ...], str] = {}  # the program's, by Pod or workload
 
     def redact(self, obj: JsonObject) -> JsonObject:
-        """Return what the commands read of an object, which must name its kind."""
+        """Return an object with only the fields that commands read; it must have `kind`."""
         kind, program = text_at(obj, "kind"), program_in(obj)
         self._note_selectors(obj)
         if program:
@@ -105,7 +105,7 @@ class Redactor:
 
 
 def redact_line(line: str) -> str:
-    """Return a line of a log. FerroLB's own have no secrets; other programs dump their input."""
+    """Return a log line without passwords. FerroLB's own lines have none, and stay unchanged."""
     return line if _OWN_LINE.search(line) else own_message(line)
 
 

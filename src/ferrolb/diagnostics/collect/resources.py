@@ -47,7 +47,7 @@ OF_CLUSTER: Final = (
     DAEMON_SETS,
     SERVICE_CIDRS,
 )
-"""Saved whole, from all namespaces."""
+"""The kinds that `gather` saves from all namespaces."""
 
 OF_INSTALLATION: Final = (
     *ROLES,
@@ -56,7 +56,7 @@ OF_INSTALLATION: Final = (
     kube.SERVICE_L2_STATUSES,
     kube.SERVICE_BGP_STATUSES,
 )
-"""Saved from the installation's namespace."""
+"""The kinds that `gather` saves only from the installation's namespace."""
 
 PROGRAMS: Final = tuple(
     Query(labels={label: component})
@@ -68,5 +68,5 @@ PEER_DEFINITION: Final = Query(name="bgppeers.metallb.io")
 
 
 def extras(namespace: str) -> Query:
-    """Select the ConfigMap with raw configuration for FRR."""
+    """Return the query for the ConfigMap `bgpextras`, which has raw FRR configuration."""
     return Query(namespace=namespace, name="bgpextras").as_list()

@@ -52,8 +52,8 @@ def read_saved_logs(root: Path) -> tuple[list[Log], list[str]]:
                 logs[name].add(line)
         except (OSError, EOFError, zlib.error) as error:
             unknown.append(f"{path} cannot be read: {getattr(error, 'strerror', None) or error}")
-    ours = [one for one in logs.values() if one.entries or (one.first and _OURS.search(one.name))]
-    ours = ours or [one for one in logs.values() if one.first]
+    ours = [log for log in logs.values() if log.entries or (log.first and _OURS.search(log.name))]
+    ours = ours or [log for log in logs.values() if log.first]
     if not ours and not unknown:
         unknown.append(
             f"{root} has no log of a controller or speaker at --log-level=info "
@@ -63,7 +63,7 @@ def read_saved_logs(root: Path) -> tuple[list[Log], list[str]]:
 
 
 def read_saved_moves(root: Path) -> Moves:
-    """Return the moves in saved logs."""
+    """Return the moves of addresses between nodes that saved logs record."""
     return find_moves(*read_saved_logs(root))
 
 
@@ -73,7 +73,7 @@ def _read_archived(archive: Archive) -> tuple[list[Log], list[str]]:
     with archive.opened() as files:
         for name in archive.index.logs:
             pod = name.removeprefix("logs/").removesuffix(".log").removesuffix(".previous")
-            # after a rotation there is a gap between the two, which the answer must show
+            # rotation leaves a gap between the previous and the current log; show it
             has_gap = name.endswith(".previous.log") and not (pod in logs and logs[pod].has_start)
             log = logs[name if pod in logs else pod] = Log(f"{pod} (previous)" if has_gap else pod)
             try:
@@ -84,7 +84,7 @@ def _read_archived(archive: Archive) -> tuple[list[Log], list[str]]:
             if room < 0:
                 unknown.append(f"the logs after {name} are beyond the limit for all records")
                 break
-    return [one for one in logs.values() if one.first], unknown
+    return [log for log in logs.values() if log.first], unknown
 
 
 def _may_be_log(path: Path) -> bool:
@@ -96,7 +96,7 @@ def _name_of(path: Path) -> str:
     if not _IN_POD_FOLDER.fullmatch(path.name):
         return _ROTATED.sub("", path.name)
     folders = path.absolute().parts[:-1]
-    return next((one for one in reversed(folders) if "-" in one), folders[-1])
+    return next((folder for folder in reversed(folders) if "-" in folder), folders[-1])
 
 
 def _lines(path: Path) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""What the API and saved files have in common."""
+"""The interface for reading objects, whether from an API server or from saved files."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class SurveyError(Exception):
-    """The question cannot be answered: print the sentence and exit with 2."""
+    """A command cannot read what it needs: print the message and exit with status 2."""
 
     def __init__(self, code: str, sentence: str) -> None:
         super().__init__(sentence)
@@ -32,7 +32,7 @@ class Query:
     name: str = ""
     labels: Mapping[str, str] = field(default_factory=dict)
     fields: Mapping[str, str] = field(default_factory=dict)
-    """As in a field selector: `involvedObject.name`."""
+    """Required values by field path, such as `involvedObject.name`, as in a field selector."""
 
     def as_list(self) -> Query:
         """Return the same selection in a form that can be listed and watched."""
@@ -40,7 +40,7 @@ class Query:
         return replace(self, name="", fields={**self.fields, **named})
 
     def selects(self, obj: JsonObject) -> bool:
-        """Return whether the API server would answer with this object."""
+        """Return whether an object matches the query's namespace, name, labels and fields."""
         meta = object_at(obj, "metadata")
         return (
             self.namespace in {"", text_at(meta, "namespace")}
@@ -58,11 +58,11 @@ class Listing:
     failure: str = ""
     is_undefined: bool = False
     version: str = ""
-    """Where a watch continues this list."""
+    """The list's `resourceVersion`, from which a watch can start."""
 
 
 class Source(Protocol):
-    """Where objects come from."""
+    """A reader of Kubernetes objects: from an API server, saved files or an archive."""
 
     async def read(self, resource: Resource, query: Query) -> Listing:
         """Return the selected objects; raise `SurveyError` if nothing at all can be read."""

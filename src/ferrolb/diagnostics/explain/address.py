@@ -29,14 +29,17 @@ _MAX_USERS: Final = 20
 def users_of(decisions: Decisions, ip: IPAddress) -> list[ServiceKey]:
     """Return the first Services that have the address or ask for it, holders first."""
     found = [
-        one
-        for one in decisions.snapshot.services.values()
-        if one.is_load_balancer
-        and ip in (*one.addresses_in_status, *address_request_of(one, decisions.pools.pools).ips)
+        service
+        for service in decisions.snapshot.services.values()
+        if service.is_load_balancer
+        and ip
+        in (*service.addresses_in_status, *address_request_of(service, decisions.pools.pools).ips)
     ]
     return [
-        one.key
-        for one in sorted(found, key=lambda one: (ip not in one.addresses_in_status, one.key))
+        service.key
+        for service in sorted(
+            found, key=lambda service: (ip not in service.addresses_in_status, service.key)
+        )
     ][:_MAX_USERS]
 
 
@@ -48,25 +51,33 @@ def explain_address(
     snapshot = decisions.snapshot
     answers = {}
     for key in users_of(decisions, ip):
-        own = [one for one in connections if Port("TCP", one.port) in snapshot.services[key].ports]
+        own = [
+            connection
+            for connection in connections
+            if Port("TCP", connection.port) in snapshot.services[key].ports
+        ]
         answers[key] = explain_service(examination, key, connections=own)
     if not answers:
         return answer_of(_unused(decisions, ip), snapshot, f"No LoadBalancer Service has {ip}:")
     first = answers.pop(min(answers, key=lambda key: answers[key].severity is Severity.OK))
-    others = (Cause("also", one.verdict, one.code) for one in answers.values())
+    others = (Cause("also", answer.verdict, answer.code) for answer in answers.values())
     return replace(first, causes=(*first.causes, *others))
 
 
 def _unused(decisions: Decisions, ip: IPAddress) -> Finding:
     snapshot, pools = decisions.snapshot, decisions.pools.pools
-    for one in snapshot.services.values():
-        if ip in one.external_ips and (found := unannounced_external_ip(decisions, one, ip)):
+    for service in snapshot.services.values():
+        if ip in service.external_ips and (
+            found := unannounced_external_ip(decisions, service, ip)
+        ):
             return found
-    owners = [f"Node {node}" for node, some in snapshot.node_addresses.items() if ip in some]
-    for key, one in snapshot.services.items():
-        if ip in (*one.cluster_ips, *one.external_ips):
-            owners.append(f"{key} ({'clusterIP' if ip in one.cluster_ips else 'externalIPs'})")
-    macs = (read_used_addresses(one).get(ip) for one in snapshot.own("ConfigurationState"))
+    owners = [
+        f"Node {node}" for node, addresses in snapshot.node_addresses.items() if ip in addresses
+    ]
+    for key, service in snapshot.services.items():
+        if ip in (*service.cluster_ips, *service.external_ips):
+            owners.append(f"{key} ({'clusterIP' if ip in service.cluster_ips else 'externalIPs'})")
+    macs = (read_used_addresses(state).get(ip) for state in snapshot.own("ConfigurationState"))
     owners += [f"another host, {mac.hex(':')}" for mac in macs if mac]
     if owners:
         return of_services.ADDRESS_OWNED(owners=owners)

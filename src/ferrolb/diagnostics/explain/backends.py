@@ -19,7 +19,7 @@ _EVERYWHERE: Final = ("0.0.0.0/0", "::/0")
 
 
 def about_backends(snapshot: Snapshot, service: Service) -> Iterator[Finding]:
-    """Yield what is wrong, or may be, with each port; nothing if no Pod was read."""
+    """Yield findings about a Service's target ports and NetworkPolicies, if Pods were read."""
     backends = snapshot.backends.get(service.key)
     if backends is None or not backends.pods:
         return
@@ -38,9 +38,12 @@ def about_backends(snapshot: Snapshot, service: Service) -> Iterator[Finding]:
 
 def _about_port(entry: Entry, service: Service, backends: Backends, port: Port) -> Finding:
     """Return a finding about a port; it has a fix if only one target is possible."""
-    declared = sorted({one for pod in backends.pods for one in pod.ports}, key=str)
+    declared = sorted({pod_port for pod in backends.pods for pod_port in pod.ports}, key=str)
     ref, fix = kubectl.ref_of(service), ""
-    if len(possible := [one for one in declared if one.protocol == port.protocol]) == 1:
+    if (
+        len(possible := [pod_port for pod_port in declared if pod_port.protocol == port.protocol])
+        == 1
+    ):
         index = [*backends.targets].index(port)
         fix = kubectl.set_field(ref, f"ports/{index}/targetPort", possible[0].port)
     return entry(
@@ -55,25 +58,26 @@ def _about_port(entry: Entry, service: Service, backends: Backends, port: Port) 
 
 def _limiting(backends: Backends, pod: Backend, port: Port) -> list[str]:
     """Return the policies that isolate a Pod, unless one of them opens the port to everybody."""
-    isolating = [one for one in backends.policies if _isolates(one, pod)]
-    rules = (rule for one in isolating for rule in array_at(one, "spec", "ingress"))
+    isolating = [policy for policy in backends.policies if _isolates(policy, pod)]
+    rules = (rule for policy in isolating for rule in array_at(policy, "spec", "ingress"))
     if any(_admits_everybody(rule) and _covers(rule, pod, port) for rule in rules):
         return []
-    return [text_at(one, "metadata", "name") for one in isolating]
+    return [text_at(policy, "metadata", "name") for policy in isolating]
 
 
 def _isolates(policy: JsonObject, pod: Backend) -> bool:
     written = object_at(policy, "spec", "podSelector")
     selectors = parse_selectors([written], path="spec", field="podSelector").selectors
     kinds = array_at(policy, "spec", "policyTypes") or ["Ingress"]
-    return "Ingress" in kinds and any(one.matches(pod.labels) for one in selectors)
+    return "Ingress" in kinds and any(selector.matches(pod.labels) for selector in selectors)
 
 
 def _admits_everybody(rule: Json) -> bool:
     sources = array_at(rule, "from")
     return not sources or any(
-        text_at(one, "ipBlock", "cidr") in _EVERYWHERE and not array_at(one, "ipBlock", "except")
-        for one in sources
+        text_at(source, "ipBlock", "cidr") in _EVERYWHERE
+        and not array_at(source, "ipBlock", "except")
+        for source in sources
     )
 
 
@@ -87,4 +91,4 @@ def _covers(rule: Json, pod: Backend, port: Port) -> bool:
         return not first or first == pod.ports.get(port)
 
     entries = array_at(rule, "ports")
-    return not entries or any(matches(object_at(one)) for one in entries)
+    return not entries or any(matches(object_at(entry)) for entry in entries)

@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from ferrolb.model import Service, ServiceKey
 
 MAX_EXPLAINED: Final = 300
-"""Explanations in one answer; each takes up to a millisecond per node. With more Services than
-this, only those that no speaker reports as announced are explained."""
+"""The most Services explained in one answer; each takes up to a millisecond per node. In a larger
+cluster, only those that no speaker reports as announced are explained."""
 
 NEW_S: Final = 30.0
-"""A Service this young may still wait for the programs, or for its Pods."""
+"""The age up to which a Service that is not served counts as starting, and not as faulty."""
 
 _ON_THE_WAY: Final = (
     of_services.NOT_ASSIGNED_YET.code,
@@ -36,7 +36,7 @@ _ON_THE_WAY: Final = (
 
 
 class State(StrEnum):
-    """How far a Service is."""
+    """Whether a Service has an address, and is announced."""
 
     SERVED = "served"
     WAITING = "waiting"
@@ -48,7 +48,7 @@ class State(StrEnum):
 
 
 class Census:
-    """The LoadBalancer Services of the installation's class."""
+    """Sorts the installation's LoadBalancer Services by state, and finds their problems."""
 
     def __init__(self, decisions: Decisions) -> None:
         self.examination = Examination(decisions)
@@ -57,26 +57,31 @@ class Census:
         nodes = {
             node
             for found in (snapshot.layer2, snapshot.bgp)
-            for some in found.values()
-            for node in some
+            for by_node in found.values()
+            for node in by_node
         }
         self._running = {node for node in nodes if not speaker_problem(decisions, node)}
         facts = decisions.facts.items()
         self._down = {
-            (node, one.peer) for node, own in facts for one in own.sessions if not one.is_up
+            (node, session.peer)
+            for node, own in facts
+            for session in own.sessions
+            if not session.is_up
         }
-        self._claimed = {one.address for _, own in facts for one in own.claimants}
+        self._claimed = {facts.address for _, own in facts for facts in own.claimants}
         handled = [
-            one
-            for one in snapshot.services.values()
-            if one.is_load_balancer
-            and (decisions.view.announces(one) or one.key in decisions.refused_guests)
+            service
+            for service in snapshot.services.values()
+            if service.is_load_balancer
+            and (decisions.view.announces(service) or service.key in decisions.refused_guests)
         ]
-        self.other_class = sum(one.is_load_balancer for one in snapshot.services.values()) - len(
-            handled
-        )
+        self.other_class = sum(
+            service.is_load_balancer for service in snapshot.services.values()
+        ) - len(handled)
         self.states = {
-            one.key: self._reported_state(one) for one in handled if not one.is_being_deleted
+            service.key: self._reported_state(service)
+            for service in handled
+            if not service.is_being_deleted
         }
         self.codes: dict[ServiceKey, str] = {}
         """The cause for each Service with a problem; filled by `examine`."""
@@ -94,7 +99,7 @@ class Census:
         return [services[key] for key in sorted(keys)]
 
     def examine(self) -> list[Finding]:
-        """Correct the states by the explanations, and return a finding for each state and cause."""
+        """Diagnose the Services, update `states`, and return a finding per state and cause."""
         return self._findings
 
     @cached_property
@@ -113,8 +118,8 @@ class Census:
                 groups.setdefault((state, problem.code), []).append((service, found, problem))
         largest = sorted(groups.items(), key=lambda group: -len(group[1]))
         findings = [
-            _summary(state, [one.key for one, _, _ in some], *some[0][1:])
-            for (state, _), some in largest
+            _summary(state, [service.key for service, _, _ in members], *members[0][1:])
+            for (state, _), members in largest
         ]
         if left_out:
             findings.append(of_answers.NOT_EXAMINED(services=count_of(left_out, "more Service")))
@@ -135,7 +140,10 @@ class Census:
         return self._explained_nodes.get(key) or tuple(sorted(set(self._reported_nodes(key))))
 
     def _explanations(self) -> Iterator[tuple[Service, Diagnosis | None]]:
-        """Beyond the limit, Services that are scaled to zero share one explanation."""
+        """Yield each suspect Service with its diagnosis, or None after `MAX_EXPLAINED`.
+
+        Beyond the limit, Services that are scaled to zero share one explanation.
+        """
         budget, idle = MAX_EXPLAINED, None
         for service in self.suspects():
             has_endpoint = self._snapshot.endpoints.get(service.key, Endpoints()).has_usable
@@ -204,5 +212,5 @@ def _summary(state: State, keys: list[ServiceKey], first: Diagnosis, problem: Fi
         problem.after(opening, is_name=True),
         severity=Severity.WARNING if is_idle else problem.severity,
         do=(command("ferrolb", "explain", "service", key),),
-        objects=problem.objects | {(Kind.SERVICE, str(one)) for one in keys},
+        objects=problem.objects | {(Kind.SERVICE, str(key)) for key in keys},
     )

@@ -27,10 +27,10 @@ class Connection:
     took_s: float
     error: str = ""
     source: IPAddress | None = None
-    """This machine's address on the way there; None if it has no route."""
+    """The local source address of the connection; None if this machine has no route."""
 
     def describe(self) -> str:
-        """Return a clause with the result."""
+        """Return a phrase such as "port 80 of 192.0.2.1 connected in 1.2 ms"."""
         result = f"connected in {self.took_s * 1000:.1f} ms"
         if self.error:
             result = f"does not connect: {self.error}"
@@ -40,36 +40,41 @@ class Connection:
 def about_clients(
     decisions: Decisions, service: Service, connections: Sequence[Connection]
 ) -> Iterator[Finding | None]:
-    """Yield the findings; one of them is about the first failed connection, if there is one."""
+    """Yield findings on why clients may not reach a Service, and on a failed connection."""
     ips = addresses_of(service)
     if ips and (pool := decisions.view.pool_of(service, ips)):
         yield routed_inside_subnet(decisions, pool, ips)
     for ip in service.external_ips:
         if not isinstance(ip, BadAddress):
             yield segment.unannounced_external_ip(decisions, service, ip)
-    yield from _about_sources(service, next((one for one in connections if one.error), None))
+    yield from _about_sources(
+        service, next((connection for connection in connections if connection.error), None)
+    )
 
 
 def why_not_connected(service: Service, failed: Connection) -> Finding:
-    """Return that the Service's source ranges leave out this machine, or else the failure."""
+    """Return the finding for a failed connection; it names source ranges if they apply."""
     *_, found = _about_sources(service, failed)
     return found
 
 
 def _about_sources(service: Service, failed: Connection | None) -> Iterator[Finding]:
-    """The field wins over the annotation. Ranges limit only the clients of their IP family."""
+    """Yield findings about a Service's source ranges, and about a failed connection.
+
+    The field wins over the annotation. Ranges limit only the clients of their IP family.
+    """
     written = service.source_ranges or service.annotated_source_ranges
     field = "loadBalancerSourceRanges" if service.source_ranges else SOURCE_RANGES_ANNOTATION
     prefixes = {text: _prefix(text) for text in written}
     key, ref = service.key, kubectl.ref_of(service)
-    if bad := [text for text, one in prefixes.items() if one is None]:
+    if bad := [text for text, prefix in prefixes.items() if prefix is None]:
         yield of_services.BAD_SOURCE_RANGES(service=key, field=field, ranges=bad, ref=ref)
-    ranges = [one for one in prefixes.values() if one]
-    is_limited = bool(ranges) and all(one.prefixlen for one in ranges)
-    own = [one for one in ranges if failed and one.version == failed.ip.version]
-    if failed and own and all(one.prefixlen for one in own):
+    ranges = [prefix for prefix in prefixes.values() if prefix]
+    is_limited = bool(ranges) and all(prefix.prefixlen for prefix in ranges)
+    own = [prefix for prefix in ranges if failed and prefix.version == failed.ip.version]
+    if failed and own and all(prefix.prefixlen for prefix in own):
         source = failed.source
-        if source is None or any(source in one for one in own):
+        if source is None or any(source in prefix for prefix in own):
             yield of_services.MAYBE_OUTSIDE_SOURCE_RANGES(
                 service=key, field=field, ranges=own, result=failed.describe()
             )

@@ -46,22 +46,22 @@ _ADVERTISEMENTS: Final = (L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
 _RESERVED: Final = ("spec", "serviceAllocation", "namespaces")
 
 _MAX_REPAIRED: Final = 16
-"""Entries of a pool that a command rewrites; a person must be able to check it."""
+"""The most address ranges in a suggested correction of a pool; a person has to check it."""
 
 
 def misplaced(snapshot: Snapshot, kind: str, name: str = "") -> Finding | None:
-    """Return an object in a namespace that no installation reads."""
-    found = next((one for one in _strays(snapshot, kind) if name in {"", _name(one)}), None)
+    """Return a finding if such an object is in a namespace that no installation reads."""
+    found = next((obj for obj in _strays(snapshot, kind) if name in {"", _name(obj)}), None)
     if found is None:
         return None
     copies = {kind: found}
     for other in (*_ADVERTISEMENTS, PEER_KIND) if kind == POOL_KIND else ():
         beside = [
-            one
-            for one in _strays(snapshot, other)
-            if _namespace(one) == _namespace(found) and _may_select(one, _name(found))
+            obj
+            for obj in _strays(snapshot, other)
+            if _namespace(obj) == _namespace(found) and _may_select(obj, _name(found))
         ]
-        if beside and not any(_may_select(one, _name(found)) for one in snapshot.own(other)):
+        if beside and not any(_may_select(obj, _name(found)) for obj in snapshot.own(other)):
             copies[other] = beside[0]
     own = snapshot.installation.namespace
     return of_pools.WRONG_NAMESPACE(
@@ -70,18 +70,18 @@ def misplaced(snapshot: Snapshot, kind: str, name: str = "") -> Finding | None:
         fix=[
             # a BGPPeer may hold a password, which is not printed
             advice(f"create the BGPPeer {_name(obj)} in {own}")
-            if each == PEER_KIND
-            else kubectl.create(kubectl.own_ref(snapshot, each, _name(obj)), obj)
-            for each, obj in copies.items()
+            if object_kind == PEER_KIND
+            else kubectl.create(kubectl.own_ref(snapshot, object_kind, _name(obj)), obj)
+            for object_kind, obj in copies.items()
         ],
     )
 
 
 def misplaced_pool_for(snapshot: Snapshot, service: Service) -> Finding | None:
-    """Return a misplaced pool that is not reserved for other namespaces than the Service's."""
-    for one in _strays(snapshot, POOL_KIND):
-        if service.key.namespace in (array_at(one, *_RESERVED) or [service.key.namespace]):
-            return misplaced(snapshot, POOL_KIND, _name(one))
+    """Return a finding for a pool in the wrong namespace that the Service could have used."""
+    for pool in _strays(snapshot, POOL_KIND):
+        if service.key.namespace in (array_at(pool, *_RESERVED) or [service.key.namespace]):
+            return misplaced(snapshot, POOL_KIND, _name(pool))
     return None
 
 
@@ -94,44 +94,50 @@ def missing_namespaces(snapshot: Snapshot, pool: str) -> list[str]:
     """Return those of `reserved_namespaces` that are known not to exist."""
     if "Namespace" in snapshot.unread:
         return []
-    return [one for one in reserved_namespaces(snapshot, pool) if one not in snapshot.namespaces]
+    return [
+        namespace
+        for namespace in reserved_namespaces(snapshot, pool)
+        if namespace not in snapshot.namespaces
+    ]
 
 
 def invalid(errors: Iterable[ConfigError], *kinds: str, name: str = "") -> Finding | None:
-    """Return the first error in an object of these kinds."""
-    for one in errors:
-        if one.object.kind in kinds and name in {"", one.object.name}:
-            return of_pools.INVALID(ref=one.object, why=one.text, path=one.path or "it")
+    """Return a finding for the first configuration error in an object of these kinds."""
+    for error in errors:
+        if error.object.kind in kinds and name in {"", error.object.name}:
+            return of_pools.INVALID(ref=error.object, why=error.text, path=error.path or "it")
     return None
 
 
 def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
-    """Return the error of this pool or of any, with corrected addresses if they are evident."""
-    for one in decisions.pools.errors:
-        if one.object.kind in {POOL_KIND, LEGACY_POOL_KIND} and name in {"", one.object.name}:
-            lines = one.path.startswith("spec.addresses") and _repaired(decisions, one.object.name)
+    """Return a finding if this pool, or any, is invalid; with a correction if that is evident."""
+    for error in decisions.pools.errors:
+        if error.object.kind in {POOL_KIND, LEGACY_POOL_KIND} and name in {"", error.object.name}:
+            lines = error.path.startswith("spec.addresses") and _repaired(
+                decisions, error.object.name
+            )
             return of_pools.POOL_INVALID(
-                pool=one.object.name,
-                ref=one.object,
-                why=one.cause or one.message,
-                path=one.path or "it",
-                fix=kubectl.patch_spec(one.object, {"addresses": lines}) if lines else "",
-                causes=[Cause(one.path, one.message)],
+                pool=error.object.name,
+                ref=error.object,
+                why=error.cause or error.message,
+                path=error.path or "it",
+                fix=kubectl.patch_spec(error.object, {"addresses": lines}) if lines else "",
+                causes=[Cause(error.path, error.message)],
             )
     return None
 
 
 def configuration_remarks(decisions: Decisions) -> Iterator[Finding]:
     """Yield the remarks that the controller makes about valid objects."""
-    for one in (*decisions.pools.remarks, *decisions.review.remarks):
-        yield of_pools.REMARK(ref=one.object, message=one.message)
+    for remark in (*decisions.pools.remarks, *decisions.review.remarks):
+        yield of_pools.REMARK(ref=remark.object, message=remark.message)
 
 
 def broken_rules(decisions: Decisions) -> Iterator[Finding]:
-    """Yield the rules that Services break, since they had their addresses before."""
-    for one in decisions.breaches:
+    """Yield a finding for each pool rule that earlier assignments to Services violate."""
+    for breach in decisions.breaches:
         yield of_pools.RULE_BROKEN(
-            pool=one.pool, rule=one.rule, text=one.text, service=list(one.services)
+            pool=breach.pool, rule=breach.rule, text=breach.text, service=list(breach.services)
         )
 
 
@@ -144,16 +150,18 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
     """Return why no advertisement selects a pool."""
     snapshot = decisions.snapshot
     meant = advertisements_for(decisions, pool)
-    errors = (one for one in decisions.review.errors if one.object in meant)
+    errors = (error for error in decisions.review.errors if error.object in meant)
     strays = (
-        misplaced(snapshot, kind, _name(one))
+        misplaced(snapshot, kind, _name(advertisement))
         for kind in _ADVERTISEMENTS
-        for one in _strays(snapshot, kind)
-        if _may_select(one, pool)
+        for advertisement in _strays(snapshot, kind)
+        if _may_select(advertisement, pool)
     )
     if found := invalid(errors, *_ADVERTISEMENTS) or next(strays, None):
         return found
-    existing = [(kind, one) for kind in _ADVERTISEMENTS for one in snapshot.own(kind)]
+    existing = [
+        (kind, advertisement) for kind in _ADVERTISEMENTS for advertisement in snapshot.own(kind)
+    ]
     is_on_link = bool(segment.subnet_of_pool(decisions, pool))
     if not (is_on_link or existing) and PEER_KIND in snapshot.unread:
         return of_pools.NO_PROTOCOL(pool=pool)
@@ -165,23 +173,23 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
     kind = BGP_ADVERTISEMENT_KIND if is_routed else L2_ADVERTISEMENT_KIND
     fix = _advertise(snapshot, kind, pool)
     # one that names other pools may have their nodes, interfaces and routers, so it is left alone
-    first = next((one for each, one in existing if each == kind), None)
-    for each, one in existing:
-        names = list(map(text_at, array_at(one, "spec", "ipAddressPools")))
+    first = next((advertisement for its_kind, advertisement in existing if its_kind == kind), None)
+    for its_kind, advertisement in existing:
+        names = list(map(text_at, array_at(advertisement, "spec", "ipAddressPools")))
         unknown = [name for name in names if not snapshot.find(POOL_KIND, name)]
         if any(nearest_name(name, decisions.view.pools.pools) == pool for name in unknown):
-            kind, first = each, one
-            ref = kubectl.own_ref(snapshot, kind, _name(one))
+            kind, first = its_kind, advertisement
+            ref = kubectl.own_ref(snapshot, kind, _name(advertisement))
             fix = kubectl.append(ref, "ipAddressPools", pool)
     if first is None:
         return of_pools.NO_ADVERTISEMENT(pool=pool, kind=kind, fix=fix)
     causes = [
         Cause(
-            _name(one),
-            f"{each} for "
-            f"{quote_some(array_at(one, 'spec', 'ipAddressPools')) or 'pools with other labels'}",
+            _name(obj),
+            f"{its_kind} for "
+            f"{quote_some(array_at(obj, 'spec', 'ipAddressPools')) or 'pools with other labels'}",
         )
-        for each, one in existing
+        for its_kind, obj in existing
     ]
     return of_pools.OTHER_POOL_ADVERTISED(
         pool=pool, kind=kind, name=_name(first), fix=fix, causes=causes
@@ -191,20 +199,20 @@ def unadvertised(decisions: Decisions, pool: PoolName) -> Finding:
 def advertisements_for(decisions: Decisions, pool: PoolName) -> set[ObjectRef]:
     """Return the advertisements that select a pool, and the invalid ones that may be meant to."""
     snapshot, review = decisions.snapshot, decisions.review
-    layer2 = [one.name for one in decisions.view.advertisements_of_pool(pool)]
-    routed = [one.advertisement.name for one in review.reach.get(pool, ())]
+    layer2 = [advertisement.name for advertisement in decisions.view.advertisements_of_pool(pool)]
+    routed = [reach.advertisement.name for reach in review.reach.get(pool, ())]
     refs = {
         *(kubectl.own_ref(snapshot, L2_ADVERTISEMENT_KIND, name) for name in layer2),
         *(kubectl.own_ref(snapshot, BGP_ADVERTISEMENT_KIND, name) for name in routed),
-        *(one.object for one in review.errors if one.object.kind in _ADVERTISEMENTS),
+        *(error.object for error in review.errors if error.object.kind in _ADVERTISEMENTS),
     }
-    return {one for one in refs if _may_select(snapshot.find(one.kind, one.name), pool)}
+    return {ref for ref in refs if _may_select(snapshot.find(ref.kind, ref.name), pool)}
 
 
 def routed_inside_subnet(
     decisions: Decisions, pool: PoolName, ips: Sequence[IPAddress] = ()
 ) -> Finding | None:
-    """Return that a pool, or these addresses of it, lie in the nodes' subnet and have only BGP."""
+    """Return a finding if a pool, or `ips` of it, lie in the nodes' subnet and have only BGP."""
     view = decisions.view
     if pool not in view.routed_pools or view.advertisements_of_pool(pool):
         return None
@@ -217,7 +225,7 @@ def routed_inside_subnet(
 def _advertise(snapshot: Snapshot, kind: str, pool: PoolName) -> str:
     """Return the command that creates an advertisement of one pool, for all nodes."""
     names = (f"{pool}-{number}" if number > 1 else pool for number in count(1))
-    name = next(one for one in names if not snapshot.find(kind, one))
+    name = next(candidate for candidate in names if not snapshot.find(kind, candidate))
     return kubectl.create(
         kubectl.own_ref(snapshot, kind, name), {"spec": {"ipAddressPools": [pool]}}
     )
@@ -235,17 +243,17 @@ def _strays(snapshot: Snapshot, kind: str) -> list[JsonObject]:
     served = {
         snapshot.installation.namespace,
         *snapshot.installation.others,
-        *(_namespace(one) for one in signs if one.get("status")),
+        *(_namespace(obj) for obj in signs if obj.get("status")),
     }
     return [
-        one
-        for one in objects.get(kind, ())
-        if _namespace(one) not in served and not snapshot.find(kind, _name(one))
+        obj
+        for obj in objects.get(kind, ())
+        if _namespace(obj) not in served and not snapshot.find(kind, _name(obj))
     ]
 
 
 def _repaired(decisions: Decisions, name: str) -> JsonArray:
-    """Return the addresses that a pool probably means, without those of other pools."""
+    """Return corrected `spec.addresses` for an invalid pool, without overlaps; or nothing."""
     written = array_at(decisions.snapshot.find(POOL_KIND, name), "spec", "addresses")
     if len(written) > _MAX_REPAIRED:
         return []
@@ -272,14 +280,16 @@ def _entries(prefixes: list[IPNetwork]) -> list[str]:
     """Return adjacent prefixes as one range."""
     if len(prefixes) > 1 and all(int(a[-1]) + 1 == int(b[0]) for a, b in pairwise(prefixes)):
         return [f"{prefixes[0][0]}-{prefixes[-1][-1]}"]
-    return [str(one) for one in prefixes]
+    return [str(prefix) for prefix in prefixes]
 
 
 def _without(prefix: IPNetwork, taken: list[IPNetwork]) -> list[IPNetwork]:
-    common = [one for one in taken if one.version == prefix.version and one.overlaps(prefix)]
+    common = [
+        other for other in taken if other.version == prefix.version and other.overlaps(prefix)
+    ]
     if not common:
         return [prefix]
-    if any(one.prefixlen <= prefix.prefixlen for one in common):
+    if any(other.prefixlen <= prefix.prefixlen for other in common):
         return []
     return [part for half in prefix.subnets() for part in _without(half, common)]
 
@@ -293,7 +303,7 @@ def _namespace(obj: JsonObject) -> str:
 
 
 def reserved_for_missing(snapshot: Snapshot, name: PoolName) -> Finding | None:
-    """Return that a pool is reserved for a namespace that does not exist."""
+    """Return a finding if a pool is reserved for a namespace that does not exist."""
     if not (missing := missing_namespaces(snapshot, name)):
         return None
     ref = kubectl.own_ref(snapshot, POOL_KIND, name)

@@ -24,7 +24,7 @@ _MAX_TRIED: Final = 200
 
 @dataclass(frozen=True, slots=True)
 class Edit:
-    """A Service as it would be, the commands that make it so, and what they give up."""
+    """A suggested change to a Service: its result, its kubectl commands, and its drawbacks."""
 
     service: Service
     do: tuple[str, ...] = ()
@@ -38,7 +38,7 @@ class Edit:
         return at_a_cost(f"this {' and '.join(dict.fromkeys(self.costs))}", *self.do)
 
     def annotated(self, name: Annotation, value: str | None) -> Edit:
-        """Also set an annotation; None removes it under both prefixes."""
+        """Return this edit extended to set an annotation; None removes it under both prefixes."""
         old = self.service.annotations
         kept = {key: text for key, text in old.items() if key not in {name.stable, name.legacy}}
         added = {} if value is None else {self.service.annotation_name(name): value}
@@ -49,7 +49,7 @@ class Edit:
         return Edit(replace(self.service, annotations=kept | added), (*self.do, line), self.costs)
 
     def labelled(self, labels: Mapping[str, str]) -> Edit:
-        """Also set labels."""
+        """Return this edit extended to set labels on the Service."""
         if not labels:
             return self
         line = kubectl.set_metadata("label", kubectl.ref_of(self.service), labels)
@@ -59,30 +59,30 @@ class Edit:
         return edit if is_new else edit.costing("changes a label that others may select it by")
 
     def without_field(self) -> Edit:
-        """Also remove `spec.loadBalancerIP`."""
+        """Return this edit extended to remove `spec.loadBalancerIP`."""
         if not self.service.load_balancer_ip:
             return self
         line = kubectl.patch_spec(kubectl.ref_of(self.service), {"loadBalancerIP": None})
         return Edit(replace(self.service, load_balancer_ip=""), (*self.do, line), self.costs)
 
     def without_address(self) -> Edit:
-        """Also stop requesting a specific address."""
+        """Return this edit extended to remove the request for a specific address."""
         edit = self.without_field().annotated(Annotation.LOAD_BALANCER_IPS, None)
         return self if edit is self else edit.costing(GIVES_UP_ADDRESS)
 
     def to_pool(self, name: str | None) -> Edit:
-        """Also request this pool, or none."""
+        """Return this edit extended to request the named pool; None removes the request."""
         edit = self.annotated(Annotation.ADDRESS_POOL, name)
         if edit is self or not self.service.annotation(Annotation.ADDRESS_POOL):
             return edit
         return edit.costing("gives up the pool that it asks for")
 
     def costing(self, cost: str) -> Edit:
-        """Return it with another cost; `cost` follows "this"."""
+        """Return this edit with one more drawback, worded to follow "this"."""
         return replace(self, costs=(*self.costs, cost))
 
     def careful(self) -> Edit:
-        """Return it with the cost of any change to the request of a Service with an address."""
+        """Return this edit with a warning that the Service's address, if any, may change."""
         if not self.service.ingress:
             return self
         return self.costing("may replace the address that its clients know")

@@ -1,4 +1,4 @@
-"""Events, for what cannot be computed. They outlive their cause, so they are dated."""
+"""Turns Kubernetes events into findings; these are dated, as events outlive their cause."""
 
 from __future__ import annotations
 
@@ -17,9 +17,11 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
 
 _RECENT_S: Final = 60.0
-"""An `addressClaimed` that is older is shown, but no longer counts as a problem."""
+"""The age after which an event `addressClaimed` is only a remark, and no longer a problem."""
 
-_BY_REASON: Final = {one.code: one for one in vars(of_events).values() if isinstance(one, Entry)}
+_BY_REASON: Final = {
+    entry.code: entry for entry in vars(of_events).values() if isinstance(entry, Entry)
+}
 
 _RECOMPUTED: Final = frozenset(
     {
@@ -40,47 +42,51 @@ _RECOMPUTED: Final = frozenset(
         "severalAnnouncers",
     }
 )
-"""Warnings whose cause an explanation works out anew, so that it ends when the cause does."""
+"""Reasons of Warning events that are not quoted, because their cause is checked directly."""
 
 _OF_CONFIGURATION: Final = frozenset({"ConfigurationError", "ConfigurationRemark"})
-"""The same for configuration objects, provided that all of `REVIEWED_KINDS` could be read."""
+"""Reasons of configuration events that are not quoted if all `REVIEWED_KINDS` are readable."""
 
 REVIEWED_KINDS: Final = (POOL_KIND, PEER_KIND, "Node")
-"""What the remarks on the configuration are computed from."""
+"""The kinds that must be readable to compute the remarks on the configuration."""
 
 
 def newest_event(snapshot: Snapshot, service: Service, *entries: Entry) -> Finding | None:
-    """Return the Service's newest event of these entries."""
-    reasons = {one.code for one in entries}
-    found = [one for one in _events_of(snapshot, service) if text_at(one, "reason") in reasons]
+    """Return as a finding the Service's newest event whose reason is one of these entries."""
+    reasons = {entry.code for entry in entries}
+    found = [
+        event for event in _events_of(snapshot, service) if text_at(event, "reason") in reasons
+    ]
     return _of_service(service, found[-1]) if found else None
 
 
 def last_announcer(snapshot: Snapshot, service: Service) -> str:
     """Return the node in MetalLB's newest `nodeAssigned` of layer 2; empty if there is none."""
     found = (
-        texts.announcer_in(text_at(one, "message"))
-        for one in reversed(_events_of(snapshot, service))
-        if text_at(one, "reason") == of_events.NODE_ASSIGNED.code
+        texts.announcer_in(text_at(event, "message"))
+        for event in reversed(_events_of(snapshot, service))
+        if text_at(event, "reason") == of_events.NODE_ASSIGNED.code
     )
     return next((node for node, protocol in found if protocol == "layer2"), "")
 
 
 def contested_status(snapshot: Snapshot, service: Service) -> Finding | None:
-    """Return that another program writes the status too, whichever of the two wrote last.
+    """Return a finding if another program also writes the Service's status.
 
     The controller keeps its warning alive, and ends it by the event `StatusSettled`.
     """
     reasons = (of_events.STATUS_OVERWRITTEN.code, "StatusSettled")
-    found = [one for one in _events_of(snapshot, service) if text_at(one, "reason") in reasons]
+    found = [
+        event for event in _events_of(snapshot, service) if text_at(event, "reason") in reasons
+    ]
     is_standing = found and text_at(found[-1], "reason") == reasons[0]
     return _of_service(service, found[-1]) if is_standing else None
 
 
 def only_in_events(decisions: Decisions, service: Service) -> Iterator[Finding]:
-    """Yield the newest event of each reason that is not worked out anew, mostly as remarks."""
+    """Yield findings for what only a Service's events show: the newest of each reason."""
     snapshot = decisions.snapshot
-    newest = {text_at(one, "reason"): one for one in _events_of(snapshot, service)}
+    newest = {text_at(event, "reason"): event for event in _events_of(snapshot, service)}
     for reason, event in newest.items():
         is_news = reason == of_events.ADDRESS_REPLACED.code or text_at(event, "type") == "Warning"
         if reason == of_events.ADDRESS_CLAIMED.code:
@@ -97,8 +103,8 @@ def other_warnings(decisions: Decisions) -> Iterator[Finding]:
     snapshot = decisions.snapshot
     recomputed = _OF_CONFIGURATION if snapshot.unread.keys().isdisjoint(REVIEWED_KINDS) else ()
     newest = {
-        (_about(one), text_at(one, "reason")): one
-        for one in sorted(snapshot.objects.get("Event", ()), key=_time)
+        (_about(event), text_at(event, "reason")): event
+        for event in sorted(snapshot.objects.get("Event", ()), key=_time)
     }
     for (ref, reason), event in reversed(newest.items()):
         if ref.kind == "Node" and reason in _BY_REASON and Kind.NODE in _BY_REASON[reason].concerns:
@@ -112,9 +118,9 @@ def other_warnings(decisions: Decisions) -> Iterator[Finding]:
 def last_warning(snapshot: Snapshot, kind: str, name: str = "", *, reason: str = "") -> str:
     """Return the message of the newest warning about such an object of the installation."""
     found = (
-        one
-        for one in snapshot.warnings.get(kind, ())
-        if name in {"", _about(one).name} and reason in {"", text_at(one, "reason")}
+        event
+        for event in snapshot.warnings.get(kind, ())
+        if name in {"", _about(event).name} and reason in {"", text_at(event, "reason")}
     )
     return text_at(max(found, key=_time, default=None), "message")
 
@@ -136,9 +142,9 @@ def _quoted(event: JsonObject) -> dict[str, str]:
 def _events_of(snapshot: Snapshot, service: Service) -> list[JsonObject]:
     """Return its events, the oldest first, without those of an earlier Service of that name."""
     found = (
-        one
-        for one in snapshot.events.get(service.key, ())
-        if text_at(one, "involvedObject", "uid") in {"", service.uid}
+        event
+        for event in snapshot.events.get(service.key, ())
+        if text_at(event, "involvedObject", "uid") in {"", service.uid}
     )
     return sorted(found, key=_time)
 

@@ -57,10 +57,10 @@ def node_obstacle(decisions: Decisions, node: NodeName) -> Finding | None:
 
 
 def excluded_by_label(decisions: Decisions, nodes: Sequence[str], entry: Entry) -> Finding:
-    """Return the entry for nodes with the exclude label; its command removes it from them all."""
+    """Return a finding for nodes with the exclude label, with a command that removes it."""
     snapshot = decisions.snapshot
     is_all = len(nodes) == len(snapshot.nodes)
-    targets = ["nodes", "--all"] if is_all else [f"node/{one}" for one in nodes]
+    targets = ["nodes", "--all"] if is_all else [f"node/{node}" for node in nodes]
     # MetalLB's controller does not start with --ignore-exclude-lb
     programs = "the speakers" if snapshot.installation.is_metallb else "controller and speakers"
     fix = command("kubectl", "label", *targets, f"{EXCLUDE_LABEL}-")
@@ -73,9 +73,9 @@ def not_selected(
     ref: ObjectRef,
     entry: Entry = of_nodes.NOT_SELECTED,
 ) -> Finding:
-    """Return that the nodeSelectors of an object leave out nodes; its command adds them all."""
+    """Return the finding that nodeSelectors leave out nodes, with a command that adds them."""
     known = decisions.snapshot.nodes
-    hosts = [known[one].labels.get(_HOSTNAME, "") if one in known else "" for one in nodes]
+    hosts = [known[node].labels.get(_HOSTNAME, "") if node in known else "" for node in nodes]
     selector: Json = {
         "matchExpressions": [{"key": _HOSTNAME, "operator": "In", "values": [*hosts]}]
     }
@@ -84,13 +84,13 @@ def not_selected(
 
 
 def no_local_endpoint(service: Service, entry: Entry = of_nodes.NO_LOCAL_ENDPOINT) -> Finding:
-    """Return that policy Local rules out a node."""
+    """Return the finding that `externalTrafficPolicy: Local` rules out a node without Pods."""
     fix = kubectl.patch_spec(kubectl.ref_of(service), {"externalTrafficPolicy": "Cluster"})
     return entry(service=service.key, fix=fix)
 
 
 def no_endpoint(service: Service) -> Finding:
-    """Return that the Service has no ready endpoint."""
+    """Return the finding that the Service has no ready endpoint."""
     selector = ",".join(f"{key}={value}" for key, value in service.selector)
     fix = command("kubectl", "get", "-n", service.key.namespace, "pods", "--show-labels")
     entry = of_services.NO_ENDPOINT if selector else of_services.NO_SELECTOR
@@ -100,7 +100,7 @@ def no_endpoint(service: Service) -> Finding:
 def service_not_selected(
     service: Service, ref: ObjectRef, *, selectors: Sequence[LabelSelector]
 ) -> Finding:
-    """Return that the serviceSelectors of an advertisement leave out the Service."""
+    """Return the finding that an advertisement's serviceSelectors leave out the Service."""
     edit = Edit(service).labelled(kubectl.labels_to_add(selectors, service.labels))
     return of_pools.SERVICE_NOT_SELECTED(
         service=service.key, ref=ref, selectors=selectors, fix=edit.lines
@@ -110,10 +110,10 @@ def service_not_selected(
 def no_node(
     decisions: Decisions, excluded: Mapping[NodeName, Finding], homes: frozenset[NodeName]
 ) -> Finding:
-    """Return the main reason why every node is excluded. `homes` have the endpoints."""
+    """Return the main reason why no node may announce; `homes` are the nodes with endpoints."""
     if not excluded:
         return of_nodes.NO_NODE()
-    counts = Counter(one.code for one in excluded.values())
+    counts = Counter(finding.code for finding in excluded.values())
     # faults come before what an administrator may have chosen
     order = {
         of_bgp.NO_PEER.code: 2,
@@ -123,8 +123,8 @@ def no_node(
     faults = {of_programs.SPEAKER_STOPPED.code: 1, of_nodes.NETWORK_UNAVAILABLE.code: 1}
     if any(excluded[node].code in faults for node in homes & excluded.keys()):
         order = faults
-    code = max(counts, key=lambda one: (order.get(one, 0), counts[one]))
-    nodes = sorted(node for node, one in excluded.items() if one.code == code)
+    code = max(counts, key=lambda code: (order.get(code, 0), counts[code]))
+    nodes = sorted(node for node, finding in excluded.items() if finding.code == code)
     found = excluded[min(nodes, key=lambda node: node not in homes)]
     if found.entry is of_nodes.NO_LOCAL_ENDPOINT:
         found = of_nodes.NO_LOCAL_ENDPOINTS.with_values(found.values)
@@ -157,14 +157,21 @@ def _for_all(
 
 def _selects_a_node(decisions: Decisions, ref: ObjectRef) -> bool:
     if ref.kind == L2_ADVERTISEMENT_KIND:
-        every = (one for some in decisions.view.advertisements.values() for one in some)
-        return any(one.name == ref.name and one.nodes for one in every)
+        advertisements = (
+            advertisement
+            for of_pool in decisions.view.advertisements.values()
+            for advertisement in of_pool
+        )
+        return any(
+            advertisement.name == ref.name and advertisement.nodes
+            for advertisement in advertisements
+        )
     configs = map(decisions.bgp, decisions.snapshot.nodes)
     if ref.kind == PEER_KIND:
-        return any(one.name == ref.name for config in configs for one in config.peers)
+        return any(peer.name == ref.name for config in configs for peer in config.peers)
     return any(
-        one.name == ref.name
+        advertisement.name == ref.name
         for config in configs
-        for some in config.by_pool.values()
-        for one in some
+        for of_pool in config.by_pool.values()
+        for advertisement in of_pool
     )

@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Announcement:
-    """What one protocol does for a Service."""
+    """How layer 2 or BGP announces a Service: by which nodes, and with which problem."""
 
     summary: str = ""
-    """Follows "announced"; empty if no node was observed to announce."""
+    """Words such as "by node-1 on eth0"; empty if no node was observed to announce."""
     nodes: tuple[NodeName, ...] = ()
     problem: Finding | None = None
     is_ruled_out: bool = False
@@ -58,7 +58,7 @@ def answer_of(
 
 
 def as_sentence(found: Finding) -> str:
-    """Return the clause with a full stop, and with a capital unless it begins with a name."""
+    """Return a finding's text with a full stop, capitalized unless it begins with a name."""
     text = found.text
     if not found.begins_with_name:
         text = text[0].upper() + text[1:]
@@ -66,7 +66,7 @@ def as_sentence(found: Finding) -> str:
 
 
 class NodeGroup(NamedTuple):
-    """Nodes with the same finding. It concerns the objects of all, and has the first's remedy."""
+    """Nodes with the same finding, and that finding merged: all objects, the first remedy."""
 
     nodes: list[str]
     finding: Finding
@@ -83,30 +83,35 @@ class NodeGroup(NamedTuple):
 def group_by_nodes(findings: Iterable[tuple[str, Finding | None]]) -> list[NodeGroup]:
     """Return the nodes whose findings read the same, in the order of their first node."""
     groups: dict[tuple[str, str], list[tuple[str, Finding]]] = {}
-    for node, one in findings:
-        if one is not None:
-            groups.setdefault((one.code, one.text), []).append((node, one))
+    for node, finding in findings:
+        if finding is not None:
+            groups.setdefault((finding.code, finding.text), []).append((node, finding))
     return [
         NodeGroup(
-            sorted({node for node, _ in some}),
-            replace(some[0][1], objects=frozenset(each for _, one in some for each in one.objects)),
+            sorted({node for node, _ in members}),
+            replace(
+                members[0][1],
+                objects=frozenset(
+                    concerned for _, finding in members for concerned in finding.objects
+                ),
+            ),
         )
-        for some in groups.values()
+        for members in groups.values()
     ]
 
 
 def on_nodes(findings: Iterable[tuple[str, Finding | None]]) -> list[Finding]:
-    """Return one finding for each group of nodes."""
-    return [one.as_finding() for one in group_by_nodes(findings)]
+    """Merge equal findings of several nodes into one each, whose text names the nodes."""
+    return [group.as_finding() for group in group_by_nodes(findings)]
 
 
 def by_nodes(findings: Mapping[NodeName, Finding]) -> tuple[Cause, ...]:
-    """Return one line for each group of nodes."""
-    return tuple(one.as_cause() for one in group_by_nodes(sorted(findings.items())))
+    """Return one line of an answer for each group of nodes with the same finding."""
+    return tuple(group.as_cause() for group in group_by_nodes(sorted(findings.items())))
 
 
 def time_of(moment: datetime) -> str:
-    """Return a time to the minute."""
+    """Format a time like `Dec 24 03:14 UTC`."""
     return f"{moment.astimezone(UTC):%b %d %H:%M} UTC"
 
 

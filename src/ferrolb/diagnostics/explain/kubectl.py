@@ -34,7 +34,7 @@ def own_ref(snapshot: Snapshot, kind: str, name: str) -> ObjectRef:
 
 
 def run(verb: str, ref: ObjectRef, *words: str) -> str:
-    """Return a command about one object. In `KIND/NAME`, no name can be read as a flag."""
+    """Return the command line `kubectl VERB KIND/NAME`; in this form no name is read as a flag."""
     # Calico has a BGPPeer too
     kind = ref.kind.lower() + (".metallb.io" if ref.kind == "BGPPeer" else "")
     where = ("-n", ref.namespace) if ref.namespace else ()
@@ -42,7 +42,7 @@ def run(verb: str, ref: ObjectRef, *words: str) -> str:
 
 
 def edit(ref: ObjectRef, what: str) -> str:
-    """Return advice for a change that only a person can choose."""
+    """Return a shell comment that advises to make a change by `kubectl edit`."""
     return advice(f"{what}: {run('edit', ref)}")
 
 
@@ -65,7 +65,7 @@ def append(ref: ObjectRef, field: str, value: Json) -> str:
 def set_metadata(verb: str, ref: ObjectRef, values: Mapping[str, str | None]) -> str:
     """Return `kubectl label` or `kubectl annotate`; None removes a key."""
     words = (f"{key}-" if value is None else f"{key}={value}" for key, value in values.items())
-    sets_any = any(one is not None for one in values.values())
+    sets_any = any(value is not None for value in values.values())
     return run(verb, ref, *words, *(["--overwrite"] if sets_any else []))
 
 
@@ -87,9 +87,10 @@ def labels_to_add(selectors: Iterable[LabelSelector], labels: Mapping[str, str])
     """Return the labels that make one of the selectors match; empty if there are none."""
     for selector in selectors:
         added = {
-            one.key: next(iter(one.values), "true")
-            for one in selector.requirements
-            if one.operator in {Operator.IN, Operator.EXISTS} and not one.matches(labels)
+            requirement.key: next(iter(requirement.values), "true")
+            for requirement in selector.requirements
+            if requirement.operator in {Operator.IN, Operator.EXISTS}
+            and not requirement.matches(labels)
         }
         if selector.matches({**labels, **added}):
             return added

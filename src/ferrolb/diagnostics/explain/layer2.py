@@ -54,11 +54,11 @@ if TYPE_CHECKING:
 
 
 _MAX_PASSED_OVER: Final = 3
-"""Nodes of which an answer says why they are passed over."""
+"""The most nodes for which an answer says why they would not take over the address."""
 
 
 class Layer2:
-    """One of the `parts_of` a Service whose pool has an L2Advertisement."""
+    """Explains the layer 2 announcement of those addresses of a Service that share a node."""
 
     def __init__(
         self,
@@ -93,17 +93,21 @@ class Layer2:
         node = leader if leader in nodes or not nodes else nodes[0]
         facts = self._decisions.facts.get(node)
         causes = list(segment.questions(facts, self._ips)) if facts else []
-        successors = [one for one in decision.verdict.order if one != node]
+        successors = [successor for successor in decision.verdict.order if successor != node]
         following = name_some(successors) or "no other node"
         if successors[1:] and decision.verdict.placing:
             following = "the node with the fewest addresses"
         causes.append(Cause("next", f"{following}, if {node} fails"))
-        passed_over = (self._unfit(one) for one in successors)
-        causes += [one.as_cause("passed over") for one in passed_over if one][:_MAX_PASSED_OVER]
+        passed_over = (self._unfit(node) for node in successors)
+        causes += [finding.as_cause("passed over") for finding in passed_over if finding][
+            :_MAX_PASSED_OVER
+        ]
         names = self._snapshot.layer2.get(self._service.key, {}).get(node, ())
         if not names and facts:
             names = tuple(
-                one.name for one in segment.interfaces_for(facts, self._ips[0]) if one.can_announce
+                interface.name
+                for interface in segment.interfaces_for(facts, self._ips[0])
+                if interface.can_announce
             )
         where = f" on {name_some(names)}" if names else ""
         return Announcement(
@@ -118,7 +122,7 @@ class Layer2:
         return decide(self._service, self._endpoints, view, node=node, holder=holder)
 
     def _unfit(self, node: NodeName) -> Finding | None:
-        """Return what the speaker of a node reports against announcing this Service there."""
+        """Return a finding if the node's interface for the Service has failed, or it starts."""
         standing = self._decisions.view.standing(self._selecting)
         if failed := failed_interfaces(self._service, self._ips, standing).get(node):
             return segment.failed_interface(node, failed)
@@ -142,7 +146,7 @@ class Layer2:
         if not nodes and not self._has_status(leader):
             nodes = {NodeName(last_announcer(self._snapshot, self._service))}
         return tuple(
-            sorted(one for one in nodes if one and not speaker_problem(self._decisions, one))
+            sorted(node for node in nodes if node and not speaker_problem(self._decisions, node))
         )
 
     def _ruled_out(self, decision: Announce | Withhold) -> Finding:
@@ -155,13 +159,17 @@ class Layer2:
             isinstance(decision, Withhold)
             and decision.reason is WithholdReason.SHARED_IP_WITH_SERVICE_SELECTOR
         ):
-            name = next(one.name for one in self._selecting if one.service_selectors)
+            name = next(
+                advertisement.name
+                for advertisement in self._selecting
+                if advertisement.service_selectors
+            )
             return of_pools.SHARED_WITH_SELECTOR(
                 service=self._service.key,
                 name=name,
                 fix=kubectl.patch_spec(self._ref(name), {"serviceSelectors": None}),
             )
-        excluded = {one.node: self._excluded(one) for one in decision.verdict.excluded}
+        excluded = {verdict.node: self._excluded(verdict) for verdict in decision.verdict.excluded}
         return exclusions.no_node(self._decisions, excluded, self._endpoints.nodes)
 
     def _excluded(self, verdict: NodeVerdict) -> Finding:
@@ -181,7 +189,7 @@ class Layer2:
             yield stopped.after(f"on the elected node {leader}")
         names = decision.interfaces.names
         if facts and names and (not nodes or leader in nodes):
-            lost = {one for one in names if one in facts.lost_interfaces or " " in one}
+            lost = {name for name in names if name in facts.lost_interfaces or " " in name}
             if unusable(self._ips, decision.interfaces, names - lost):
                 ref, fix = self._add_interfaces(facts, self._ips[0])
                 yield of_layer2.NO_INTERFACE(node=leader, names=sorted(names), ref=ref, fix=fix)
@@ -217,13 +225,16 @@ class Layer2:
         if "interfaces" in facts.truncated:
             return None
         inside = segment.interfaces_for(facts, ip)
-        if any(one.can_announce and one.has_carrier and rule.admits(one.name) for one in inside):
+        if any(
+            interface.can_announce and interface.has_carrier and rule.admits(interface.name)
+            for interface in inside
+        ):
             return None
         if not inside:
             return None if asked is None or asked.asked else self._outside(facts, ip)
         name, named = (
             inside[0].name,
-            {one.name for one in facts.interfaces if rule.admits(one.name)},
+            {interface.name for interface in facts.interfaces if rule.admits(interface.name)},
         )
         # the counters may be from before the advertisement named interfaces in other subnets
         is_elsewhere = bool(rule.names) and named.issuperset(rule.names or ()) and name not in named
@@ -238,16 +249,23 @@ class Layer2:
         decisions, pools = self._decisions, self._decisions.pools.pools.pools
         protocol = "ARP" if ip.version == 4 else "NDP"
         causes = [
-            Cause(facts.node, name_some(text for one in facts.interfaces for text in one.subnets))
+            Cause(
+                facts.node,
+                name_some(text for interface in facts.interfaces for text in interface.subnets),
+            )
         ]
         if inside := [
-            node for node, one in decisions.facts.items() if segment.interfaces_for(one, ip)
+            node
+            for node, node_facts in decisions.facts.items()
+            if segment.interfaces_for(node_facts, ip)
         ]:
             ref = self._ref(self._selecting[0].name)
             fixes = [
-                kubectl.set_metadata("annotate", self._ref(one.name), {NODES: "in-subnet"})
-                for one in self._selecting
-                if decisions.view.knows_placement and not one.is_in_subnet
+                kubectl.set_metadata(
+                    "annotate", self._ref(advertisement.name), {NODES: "in-subnet"}
+                )
+                for advertisement in self._selecting
+                if decisions.view.knows_placement and not advertisement.is_in_subnet
             ]
             return of_layer2.OUTSIDE_OWN_SUBNETS(
                 node=facts.node,
@@ -259,14 +277,16 @@ class Layer2:
                 causes=causes,
             )
         entries = pools[self._pool].entries if self._pool in pools else ()
-        own = [one.prefixes for one in entries if any(ip in prefix for prefix in one.prefixes)]
+        own = [
+            entry.prefixes for entry in entries if any(ip in prefix for prefix in entry.prefixes)
+        ]
         if segment.is_range_asked_for(decisions, own[0] if own else [ip_network(ip)]):
             return None
         on_link = (
             name
             for name, pool in pools.items()
             if name != self._pool
-            and any(segment.interfaces_for(facts, one[0]) for one in pool.prefixes)
+            and any(segment.interfaces_for(facts, prefix[0]) for prefix in pool.prefixes)
         )
         fix = first_working(decisions, map(Edit(self._service).without_address().to_pool, on_link))
         return of_layer2.OUTSIDE_SUBNETS(
@@ -275,16 +295,20 @@ class Layer2:
 
     def _add_interfaces(self, elected: NodeFacts, ip: IPAddress) -> tuple[ObjectRef, list[str]]:
         """Return the advertisement, and commands that add the interface of each of its nodes."""
-        advertisement = next(one for one in self._selecting if elected.node in one.nodes)
+        advertisement = next(
+            advertisement
+            for advertisement in self._selecting
+            if elected.node in advertisement.nodes
+        )
         ref, names = self._ref(advertisement.name), set[str]()
         for node, facts in self._decisions.facts.items():
             usable = [
-                one.name
-                for one in segment.interfaces_for(facts, ip) or facts.interfaces
-                if one.can_announce and node in advertisement.nodes
+                interface.name
+                for interface in segment.interfaces_for(facts, ip) or facts.interfaces
+                if interface.can_announce and node in advertisement.nodes
             ]
             if len(usable) > 1:
                 return ref, []
             names.update(usable)
         added = sorted(names - advertisement.interfaces)
-        return ref, [kubectl.append(ref, "interfaces", one) for one in added]
+        return ref, [kubectl.append(ref, "interfaces", name) for name in added]

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def explain_node(examination: Examination, name: NodeName) -> Answer:
-    """Return the state of a node."""
+    """Return the answer of `ferrolb explain node`: whether it may announce, and what it does."""
     decisions = examination.decisions
     snapshot = decisions.snapshot
     if name not in snapshot.nodes:
@@ -31,19 +31,21 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
         absent = segment.standing_in(decisions).get(name)
         going_on = [*([absent.as_cause()] if absent else ()), *_continued(decisions, name)]
         return answer_of(found, snapshot, f"Node {name} announces nothing:", going_on)
-    sessions = [session_state(decisions, name, one) for one in decisions.bgp(name).peers]
+    sessions = [session_state(decisions, name, peer) for peer in decisions.bgp(name).peers]
     problems = [
-        *(one for one in sessions if one.severity is Severity.ERROR),
+        *(finding for finding in sessions if finding.severity is Severity.ERROR),
         *filter(None, _problems(decisions, name)),
     ]
-    lines = [one.as_cause() for one in problems[1:]]
-    lines += [one.as_cause("BGP") for one in sessions if one not in problems]
+    lines = [finding.as_cause() for finding in problems[1:]]
+    lines += [finding.as_cause("BGP") for finding in sessions if finding not in problems]
     lines += examination.remarks({Kind.NODE: [name]}, [*problems, *sessions])
     if facts := decisions.facts.get(name):
         lines.append(Cause("speaker", f"{facts.version}, since {time_of(facts.started)}"))
         lines += _continued(decisions, name)
         lines += [
-            Cause(one.name, name_some(one.subnets)) for one in facts.interfaces if one.can_announce
+            Cause(interface.name, name_some(interface.subnets))
+            for interface in facts.interfaces
+            if interface.can_announce
         ]
     if problems:
         return answer_of(problems[0], snapshot, f"Node {name} may announce, but", lines)
@@ -69,10 +71,12 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
 
 
 def _continued(decisions: Decisions, name: NodeName) -> Iterator[Cause]:
-    """Yield what a node does for addresses that are not its own."""
+    """Yield lines on the nodes that this one answers for, and on its kept connections."""
     if facts := decisions.facts.get(name):
         if facts.stand_ins:
-            yield Cause("stands in", f"for {name_some([one.node for one in facts.stand_ins])}")
+            yield Cause(
+                "stands in", f"for {name_some([stand_in.node for stand_in in facts.stand_ins])}"
+            )
         yield from segment.carried([facts])
 
 
@@ -80,21 +84,26 @@ def _problems(decisions: Decisions, name: NodeName) -> Iterator[Finding | None]:
     yield segment.blocked_gossip(decisions, [name])
     yield speaker_complaint(decisions.snapshot, name)
     listing = [
-        one for some in decisions.view.advertisements.values() for one in some if name in one.nodes
+        advertisement
+        for of_pool in decisions.view.advertisements.values()
+        for advertisement in of_pool
+        if name in advertisement.nodes
     ]
     if listing:
         yield segment.no_strict_arp(decisions, [name])
     bgp = decisions.bgp(name)
-    routed = [one for some in bgp.by_pool.values() for one in some]
+    routed = [advertisement for of_pool in bgp.by_pool.values() for advertisement in of_pool]
     if routed and not (bgp.peers or listing or "BGPPeer" in decisions.snapshot.unread):
         yield no_peer(decisions, name, advertisement=routed[0])
     yield from shortfalls(decisions, name)
     lost = decisions.view.lost_interfaces.get(name, frozenset())
-    for one in listing:
-        if one.interfaces and one.interfaces <= lost:
-            yield of_layer2.INTERFACE_LOST(node=name, names=sorted(one.interfaces), layer2=one.name)
+    for advertisement in listing:
+        if advertisement.interfaces and advertisement.interfaces <= lost:
+            yield of_layer2.INTERFACE_LOST(
+                node=name, names=sorted(advertisement.interfaces), layer2=advertisement.name
+            )
     if listing:
         failed = decisions.view.fitness.failed.get(name, ())
-        yield from (segment.failed_interface(name, one) for one in failed)
+        yield from (segment.failed_interface(name, interface) for interface in failed)
         yield segment.starting(decisions, name)
     yield segment.dropped_echo(decisions, [name])

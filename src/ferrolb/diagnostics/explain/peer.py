@@ -25,7 +25,7 @@ _OPENINGS: Final = {
     Severity.UNKNOWN: "is configured on {}:",
     Severity.WARNING: "is connected, but on {}",
 }
-"""By the state of the sessions that the first line is about, the worst first."""
+"""The opening words of the verdict about a BGPPeer, by its sessions' severity, worst first."""
 
 
 def explain_peer(examination: Examination, name: str) -> Answer:
@@ -38,7 +38,7 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         return answer_of(found, snapshot, "The")
     if snapshot.find(PEER_KIND, name) is None:
         return not_found(
-            PEER_KIND, name, [text_at(one, "metadata", "name") for one in snapshot.own(PEER_KIND)]
+            PEER_KIND, name, [text_at(peer, "metadata", "name") for peer in snapshot.own(PEER_KIND)]
         )
     speakers = snapshot.installation.speakers or snapshot.nodes
     states = {
@@ -53,13 +53,15 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         return answer_of(
             of_bgp.PEER_UNUSED(peer=name, ref=ref), snapshot, f"{subject} has no session:"
         )
-    lacking = {node: one for node in states for one in shortfalls(decisions, node, name)}
-    states |= {node: one for node, one in lacking.items() if states[node].severity is Severity.OK}
+    lacking = {node: finding for node in states for finding in shortfalls(decisions, node, name)}
+    states |= {
+        node: finding for node, finding in lacking.items() if states[node].severity is Severity.OK
+    }
     groups = group_by_nodes(states.items())
     also = examination.remarks({Kind.PEER: [name], Kind.OBJECT: [*names_in(ref)]}, states.values())
     for severity, opening in _OPENINGS.items():
-        if first := next((one for one in groups if one.finding.severity is severity), None):
-            others = [one.as_cause() for one in groups if one is not first]
+        if first := next((group for group in groups if group.finding.severity is severity), None):
+            others = [group.as_cause() for group in groups if group is not first]
             words = opening.format(name_some(first.nodes))
             return answer_of(first.finding, snapshot, f"{subject} {words}", [*others, *also])
     found = of_answers.PEER_CONNECTED(count=count_of(len(states), "node"))

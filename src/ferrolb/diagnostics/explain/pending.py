@@ -63,7 +63,7 @@ if TYPE_CHECKING:
 _MAY_FOLLOW_FROM_IGNORING: Final = frozenset(
     POOL_REASONS[POOL_REASONS.index(Reason.POOL_RETIRED) :]
 ) - {Reason.POOL_INVALID}
-"""Refusals that an ignored request explains better."""
+"""Reasons for refusing an address whose real cause may be an ignored annotation or pool name."""
 
 _SHARING: Final = (Reason.ADDRESS_IN_USE, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
 
@@ -72,17 +72,17 @@ _SHORTAGES: Final = {
     Reason.EXCLUDED: of_pools.ALL_EXCLUDED,
     **dict.fromkeys(_SHARING, of_pools.NOT_SHARED),
 }
-"""For a pool that is open to the Service, where the decision says what rules out its addresses."""
+"""By the reason of a refusal, the entry for a permitted pool that has no usable address."""
 
 
 def needs_all_services(decisions: Decisions, service: Service) -> bool:
-    """Return whether the pools' counters are not enough to explain why a Service waits."""
+    """Return whether all Services must be read to explain this one's allocation."""
     snapshot = decisions.snapshot
     if snapshot.has_all_services:
         return False
     # the counters tell neither a namespace's share nor whether a pool has several addresses free
-    rules = [one.rules for one in decisions.pools.pools.pools.values()]
-    if any(one.max_per_namespace is not None or one.announced_classes for one in rules):
+    rules = [pool.rules for pool in decisions.pools.pools.pools.values()]
+    if any(rules.max_per_namespace is not None or rules.announced_classes for rules in rules):
         return True
     if address_request_of(service, decisions.pools.pools).is_several:
         return True
@@ -109,14 +109,14 @@ def can_decide(snapshot: Snapshot) -> bool:
     return POOL_KIND not in snapshot.unread and not (
         "Namespace" in snapshot.unread
         and any(
-            array_at(one, "spec", "serviceAllocation", "namespaceSelectors")
-            for one in snapshot.own(POOL_KIND)
+            array_at(pool, "spec", "serviceAllocation", "namespaceSelectors")
+            for pool in snapshot.own(POOL_KIND)
         )
     )
 
 
 def why_pending(decisions: Decisions, service: Service) -> Finding:
-    """Return why a LoadBalancer Service of our class waits."""
+    """Return why a LoadBalancer Service of our class has no address."""
     snapshot = decisions.snapshot
     if not can_decide(snapshot):
         return reported_refusal(snapshot, service)
@@ -137,11 +137,11 @@ def why_pending(decisions: Decisions, service: Service) -> Finding:
         return reported_refusal(snapshot, service)
     if ignored and found.code in _MAY_FOLLOW_FROM_IGNORING:
         return replace(ignored[0], severity=Severity.ERROR, causes=found.causes)
-    return replace(found, causes=(*(one.as_cause() for one in ignored), *found.causes))
+    return replace(found, causes=(*(finding.as_cause() for finding in ignored), *found.causes))
 
 
 def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
-    """Return the engine's refusal, in words and with a remedy."""
+    """Return why the allocator refuses a Service an address, as a finding with a remedy."""
     reason = reason_of(outcome.verdict)
     is_named = bool(address_request_of(service, decisions.pools.pools).ips)
     pools = [verdict for verdict in outcome.verdict.pools if verdict.reason in POOL_REASONS]
@@ -169,7 +169,7 @@ def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding
 
 
 def reported_refusal(snapshot: Snapshot, service: Service) -> Finding:
-    """Return the cause in the Service's condition or events."""
+    """Return why a Service has no address, according to its condition or its events."""
     event = newest_event(
         snapshot, service, of_events.ALLOCATION_FAILED, of_events.LOAD_BALANCER_FAILED
     )
@@ -214,7 +214,7 @@ def _no_pools(decisions: Decisions) -> Finding:
         or misplaced(snapshot, POOL_KIND)
         or of_pools.NO_POOLS(
             namespace=snapshot.installation.namespace,
-            causes=[Cause("controller", one) for one in remarks],
+            causes=[Cause("controller", remark) for remark in remarks],
         )
     )
 
@@ -264,7 +264,8 @@ def _no_suitable_pool(
         missing=missing,
         selectors=pool.allocation.service_selectors if pool.allocation else (),
         causes=[
-            Cause(one.pool, _pool_line(decisions, service, one), one.reason) for one in verdicts
+            Cause(verdict.pool, _pool_line(decisions, service, verdict), verdict.reason)
+            for verdict in verdicts
         ],
     )
 

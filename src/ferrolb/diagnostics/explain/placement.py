@@ -1,4 +1,4 @@
-"""A Service on layer 2 whose addresses may be on several nodes."""
+"""Explains the layer 2 announcement of a Service whose addresses may be on several nodes."""
 
 from __future__ import annotations
 
@@ -26,33 +26,39 @@ def examine_layer2(
 ) -> Announcement:
     """Return the node of each address, and the worst problem of any."""
     parts = parts_of(service, decisions.view)
-    each = [
+    announcements = [
         Layer2(decisions, part, pool=pool, endpoints=endpoints, holder=holder).examine()
         for part, holder in zip(parts, _holders(decisions, parts, endpoints), strict=True)
     ]
     places = {
         str(ip): found.nodes
-        for part, found in zip(parts, each, strict=True)
+        for part, found in zip(parts, announcements, strict=True)
         for ip in addresses_of(part)
     }
-    if len(parts) == 1 or all(one.is_ruled_out for one in each):
-        problem = each[0].problem or _not_in_force(decisions, service, pool)
-        return replace(each[0], problem=problem, places=places)
-    names = [" and ".join(map(str, addresses_of(one))) for one in parts]
-    problems = [(name, one.problem) for name, one in zip(names, each, strict=True) if one.problem]
+    if len(parts) == 1 or all(announcement.is_ruled_out for announcement in announcements):
+        problem = announcements[0].problem or _not_in_force(decisions, service, pool)
+        return replace(announcements[0], problem=problem, places=places)
+    names = [" and ".join(map(str, addresses_of(part))) for part in parts]
+    problems = [
+        (name, announcement.problem)
+        for name, announcement in zip(names, announcements, strict=True)
+        if announcement.problem
+    ]
     name, problem = min(
-        problems, key=lambda one: one[1].severity is not Severity.ERROR, default=("", None)
+        problems, key=lambda pair: pair[1].severity is not Severity.ERROR, default=("", None)
     )
-    if problem and [one.problem for one in each] != [problem] * len(each):
+    if problem and [announcement.problem for announcement in announcements] != [problem] * len(
+        announcements
+    ):
         problem = problem.after(f"for {name},")
-    nodes = tuple(sorted({node for one in each for node in one.nodes}))
+    nodes = tuple(sorted({node for announcement in announcements for node in announcement.nodes}))
     return Announcement(
         summary=f"by {name_some(nodes)}" if nodes else "",
         nodes=nodes,
         problem=problem,
         causes=tuple(
-            Cause(name, one.summary or "not announced")
-            for name, one in zip(names, each, strict=True)
+            Cause(name, announcement.summary or "not announced")
+            for name, announcement in zip(names, announcements, strict=True)
         ),
         places=places,
     )
@@ -61,13 +67,19 @@ def examine_layer2(
 def _holders(
     decisions: Decisions, parts: Sequence[Service], endpoints: Endpoints
 ) -> list[NodeName | None]:
-    """Return the node of each part; for one that has none, the node that its siblings leave it."""
-    holders = {addresses_of(one)[0]: decisions.holder_of(one) for one in parts}
+    """Return the announcing node of each part of a Service, or else the node it would get."""
+    holders = {addresses_of(service)[0]: decisions.holder_of(service) for service in parts}
     if len(parts) == 1 or all(holders.values()):
         return list(holders.values())
-    verdicts = (decide(one, endpoints, decisions.view, node=NodeName("")).verdict for one in parts)
+    verdicts = (
+        decide(service, endpoints, decisions.view, node=NodeName("")).verdict for service in parts
+    )
     settled = settle(
-        {ip: (one, holders[ip]) for ip, one in zip(holders, verdicts, strict=True) if one.placing}
+        {
+            ip: (verdicts, holders[ip])
+            for ip, verdicts in zip(holders, verdicts, strict=True)
+            if verdicts.placing
+        }
     )
     return [node or settled.get(ip) for ip, node in holders.items()]
 
@@ -77,12 +89,12 @@ def _not_in_force(decisions: Decisions, service: Service, pool: PoolName) -> Fin
     selecting = view.advertisements_of(pool, service.labels)
     if view.knows_placement:
         is_slow = bool(decisions.facts) and not view.fitness.knows_failback
-        is_wanted = any(one.is_spread for one in selecting)
+        is_wanted = any(advertisement.is_spread for advertisement in selecting)
         return of_layer2.SPREAD_NOT_IN_FORCE(service=service.key) if is_slow and is_wanted else None
     wishes = {
         "a node for each address": len(ips) > len({ip.version for ip in ips}),
-        PLACEMENT: any(one.is_spread for one in selecting),
-        NODES: any(one.is_in_subnet for one in selecting),
+        PLACEMENT: any(advertisement.is_spread for advertisement in selecting),
+        NODES: any(advertisement.is_in_subnet for advertisement in selecting),
     }
     if not any(wishes.values()):
         return None

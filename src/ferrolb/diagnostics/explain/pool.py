@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def explain_pool(examination: Examination, name: PoolName) -> Answer:
-    """Return the state of a pool."""
+    """Return the answer of `ferrolb explain pool`: whether it is valid, free and announced."""
     decisions = examination.decisions
     snapshot, pools = decisions.snapshot, decisions.pools.pools.pools
     if found := misplaced(snapshot, POOL_KIND, name) or invalid_pool(decisions, name):
@@ -46,15 +46,15 @@ def explain_pool(examination: Examination, name: PoolName) -> Answer:
     ref = kubectl.own_ref(snapshot, POOL_KIND, name)
     usage, lines = usage_of(decisions, name), list(_describe(decisions, pools[name]))
     problems = [
-        one
-        for one in (
+        finding
+        for finding in (
             _unannounced(decisions, name),
             controller_problem(decisions),
             webhook,
             routed_inside_subnet(decisions, name),
             reserved_for_missing(snapshot, name),
         )
-        if one
+        if finding
     ]
     if versions := pools[name].excluded_versions:
         problems.append(of_pools.NOTHING_TO_ASSIGN(pool=name, version=versions[0], ref=ref))
@@ -64,7 +64,7 @@ def explain_pool(examination: Examination, name: PoolName) -> Answer:
     if not problems:
         found = of_answers.POOL_VALID(usage=usage)
         return answer_of(found, snapshot, f"Pool {quote(name)} is valid:", [*also, *lines])
-    more = [*(one.as_cause() for one in problems[1:]), *also, Cause("usage", usage), *lines]
+    more = [*(finding.as_cause() for finding in problems[1:]), *also, Cause("usage", usage), *lines]
     return answer_of(problems[0], snapshot, f"Pool {quote(name)} is valid, but", more)
 
 
@@ -75,7 +75,7 @@ def _unannounced(decisions: Decisions, name: PoolName) -> Finding | None:
     layer2 = view.advertisements_of_pool(name)
     standing = view.standing(layer2)
     reach = decisions.review.reach.get(name, ())
-    is_routed = name in view.routed_pools and not (reach and all(one.obstacle for one in reach))
+    is_routed = name in view.routed_pools and not (reach and all(reach.obstacle for reach in reach))
     if standing.candidates or is_routed or "Node" in decisions.snapshot.unread:
         return None
     if not layer2:
@@ -90,11 +90,11 @@ def _unannounced(decisions: Decisions, name: PoolName) -> Finding | None:
 
 
 def _describe(decisions: Decisions, pool: Pool) -> Iterator[Cause]:
-    yield Cause("addresses", name_some(one.text for one in pool.entries))
+    yield Cause("addresses", name_some(entry.text for entry in pool.entries))
     rules = pool.rules
     texts = {
-        name: text_at(one)
-        for name, one in own_annotations(decisions.snapshot.find(POOL_KIND, pool.name)).items()
+        name: text_at(value)
+        for name, value in own_annotations(decisions.snapshot.find(POOL_KIND, pool.name)).items()
     }
     limits = [] if pool.auto_assign else ["that name it (autoAssign: false)"]
     if pin := pool.allocation:
@@ -107,14 +107,17 @@ def _describe(decisions: Decisions, pool: Pool) -> Iterator[Cause]:
     users = f"Services {', '.join(limits)}" if limits else "all Services"
     yield Cause("for", "no new Service: it is retired" if rules.is_retired else users)
     if written := [
-        f"{one.partition('/')[2]}={quote_short(texts[one])}"
-        for one in sorted(rules.written)
-        if one in texts
+        f"{rule.partition('/')[2]}={quote_short(texts[rule])}"
+        for rule in sorted(rules.written)
+        if rule in texts
     ]:
         yield Cause("rules", ", ".join(written))
     if layer2 := decisions.view.advertisements_of_pool(pool.name):
-        yield Cause("layer 2", f"L2Advertisement {quote_some([one.name for one in layer2])}")
+        yield Cause(
+            "layer 2",
+            f"L2Advertisement {quote_some([advertisement.name for advertisement in layer2])}",
+        )
     if reach := decisions.review.reach.get(pool.name):
         yield Cause(
-            "BGP", f"BGPAdvertisement {quote_some([one.advertisement.name for one in reach])}"
+            "BGP", f"BGPAdvertisement {quote_some([reach.advertisement.name for reach in reach])}"
         )

@@ -30,17 +30,17 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
     if not decisions.facts and not snapshot.objects.get("ConfigMap"):
         del results["strictARP"]
         unseen += ("the mode of kube-proxy",)
-    if results.get("Pod Security") == [] and (doubt := unknown_pod_security(snapshot)):
+    if results.get("Pod Security") == [] and (uncertainty := unknown_pod_security(snapshot)):
         del results["Pod Security"]
-        unseen += (doubt,)
-    every = [one for some in results.values() for one in some]
-    shown = ranked(every, ignore)
-    findings = [one for one in shown if not one.entry.is_doubt]
-    passed = [name for name, some in results.items() if not some]
+        unseen += (uncertainty,)
+    all_findings = [finding for findings in results.values() for finding in findings]
+    shown = ranked(all_findings, ignore)
+    findings = [finding for finding in shown if not finding.entry.is_doubt]
+    passed = [name for name, findings in results.items() if not findings]
     tally = f"{count_of(len(passed), 'check')} passed"
-    if ignored := len(every) - len(shown):
+    if ignored := len(all_findings) - len(shown):
         tally += f", {count_of(ignored, 'finding')} ignored"
-    problems = sum(one.severity is Severity.ERROR for one in findings)
+    problems = sum(finding.severity is Severity.ERROR for finding in findings)
     if not problems and (why := unread(snapshot)):
         severity, code, verdict = (
             Severity.UNKNOWN,
@@ -56,7 +56,7 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
         severity=severity,
         code=code,
         verdict=verdict,
-        causes=as_causes([*findings, *(one for one in shown if one.entry.is_doubt)]),
+        causes=as_causes([*findings, *(finding for finding in shown if finding.entry.is_doubt)]),
         unknown=unseen,
         details={"installed": snapshot.installation.is_found, "passed": [*passed]},
     )

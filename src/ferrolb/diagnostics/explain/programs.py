@@ -34,7 +34,7 @@ _COMPLAINTS: Final = (
 """Reasons of a speaker's conditions that keep it from announcing what is configured."""
 
 _KNOWN_OTHERWISE: Final = {*_COMPLAINTS, ConditionReason.MISSING_RIGHTS, ConditionReason.REMARKS}
-"""Other findings say the same as these conditions, and name the object that it is about."""
+"""Reasons of conditions that are not quoted, because more specific findings cover them."""
 
 
 def controller_problem(decisions: Decisions) -> Finding | None:
@@ -56,22 +56,22 @@ def controller_problem(decisions: Decisions) -> Finding | None:
 
 
 def class_differs(decisions: Decisions, service: Service | None = None) -> Finding | None:
-    """Return that no speaker serves the controller's classes, or that of one of its Services."""
+    """Return a finding if no speaker serves the controller's classes, or that of `service`."""
     installation = decisions.snapshot.installation
-    flags = {one.lb_class for one in decisions.facts.values()} or {
+    flags = {facts.lb_class for facts in decisions.facts.values()} or {
         pod.flags.get("lb-class", "") for pod in installation.speakers.values() if pod.flags
     }
     classes = set(served_classes(installation.lb_class))
     if service is not None:
         classes &= {service.load_balancer_class or ""}
-    if not flags or any(classes.issubset(served_classes(one)) for one in flags):
+    if not flags or any(classes.issubset(served_classes(flag)) for flag in flags):
         return None
     ours, theirs = (
         " and ".join(
             f"the class {quote(name)}" if name else "Services without a class"
-            for name in served_classes(one)
+            for name in served_classes(flag)
         )
-        for one in (installation.lb_class, min(flags))
+        for flag in (installation.lb_class, min(flags))
     )
     return of_programs.CLASS_DIFFERS(ours=ours, theirs=theirs)
 
@@ -133,7 +133,7 @@ def program_remarks(decisions: Decisions) -> Iterator[Finding]:
     )
     yield from filter(
         None,
-        (_restarted(one, of_programs.CONTROLLER_RESTARTED) for one in installation.controllers),
+        (_restarted(pod, of_programs.CONTROLLER_RESTARTED) for pod in installation.controllers),
     )
     yield from on_nodes(
         (node, _restarted(pod, of_programs.RESTARTED))
@@ -142,9 +142,9 @@ def program_remarks(decisions: Decisions) -> Iterator[Finding]:
 
 
 def _other_conditions(snapshot: Snapshot, state: str) -> Iterator[tuple[str, str]]:
-    for one in read_conditions(snapshot.state(state)):
-        if not one.is_true and one.reason not in _KNOWN_OTHERWISE:
-            yield one.reason, "; ".join(one.message.splitlines())
+    for condition in read_conditions(snapshot.state(state)):
+        if not condition.is_true and condition.reason not in _KNOWN_OTHERWISE:
+            yield condition.reason, "; ".join(condition.message.splitlines())
 
 
 def _speaker_remark(
@@ -153,7 +153,7 @@ def _speaker_remark(
     if reason not in {ConditionReason.NATIVE_BGP, ConditionReason.FRR_K8S}:
         return of_programs.SPEAKER_REMARK(node=node, message=message)
     facts = decisions.facts.get(node)
-    if facts and any(one.bfd_fault or one.lacks_restart for one in facts.sessions):
+    if facts and any(session.bfd_fault or session.lacks_restart for session in facts.sessions):
         return None  # the findings of those sessions say it, each for its own BGPPeer
     return of_programs.BGP_REMARK(node=node, message=message)
 
@@ -198,22 +198,22 @@ def reported(snapshot: Snapshot, state: str, reason: ConditionReason) -> list[st
     """Return the lines of a ConfigurationState's false conditions with this reason."""
     return [
         line
-        for one in read_conditions(snapshot.state(state))
-        if not one.is_true and one.reason == reason
-        for line in one.message.splitlines()
+        for condition in read_conditions(snapshot.state(state))
+        if not condition.is_true and condition.reason == reason
+        for line in condition.message.splitlines()
     ]
 
 
 def lease_holder(snapshot: Snapshot) -> str | None:
     """Return the leading controller; empty if the Lease is free or expired, None without one."""
     leases = [
-        object_at(one, "spec")
-        for one in snapshot.own("Lease")
-        if text_at(one, "metadata", "name").startswith("ferrolb-controller")
+        object_at(lease, "spec")
+        for lease in snapshot.own("Lease")
+        if text_at(lease, "metadata", "name").startswith("ferrolb-controller")
     ]
     if not leases or snapshot.installation.is_metallb:
         return None
-    holders = (text_at(one, "holderIdentity") for one in leases if _is_held(snapshot, one))
+    holders = (text_at(lease, "holderIdentity") for lease in leases if _is_held(snapshot, lease))
     return next(holders, "").rsplit("_", 1)[0]
 
 
@@ -225,10 +225,10 @@ def list_pods(snapshot: Snapshot) -> str:
 def _stopped_controller(snapshot: Snapshot) -> Finding | None:
     if pods := snapshot.installation.controllers:
         return _of_pod(snapshot, pods[0], of_programs.CONTROLLER_STOPPED)
-    for one in snapshot.own("Deployment"):
-        if _is_controller(object_at(one, "spec", "template")):
-            ref = kubectl.own_ref(snapshot, "Deployment", text_at(one, "metadata", "name"))
-            if object_at(one, "spec").get("replicas") == 0:
+    for deployment in snapshot.own("Deployment"):
+        if _is_controller(object_at(deployment, "spec", "template")):
+            ref = kubectl.own_ref(snapshot, "Deployment", text_at(deployment, "metadata", "name"))
+            if object_at(deployment, "spec").get("replicas") == 0:
                 return of_programs.CONTROLLER_SCALED_DOWN(
                     fix=kubectl.patch_spec(ref, {"replicas": 1})
                 )
@@ -243,7 +243,7 @@ def _stopped_controller(snapshot: Snapshot) -> Finding | None:
 
 
 def _of_pod(snapshot: Snapshot, pod: ProgramPod, entry: Entry) -> Finding:
-    """Return the entry with what the kubelet has recorded of a Pod, and what its program logged."""
+    """Return a finding about a Pod, with the kubelet's messages and the last logged error."""
     ref = ObjectRef("Pod", pod.namespace, pod.name)
     fix = kubectl.run("describe", ref)
     if pod.problem == "CrashLoopBackOff":
@@ -262,7 +262,7 @@ def _of_pod(snapshot: Snapshot, pod: ProgramPod, entry: Entry) -> Finding:
 
 
 def _rejection(snapshot: Snapshot, owner: str) -> str:
-    """Return `: ` and why the newest Pod of a DaemonSet or ReplicaSet was refused; or nothing."""
+    """Return ": REASON" if a DaemonSet or ReplicaSet failed to create its Pod; else ""."""
     message = last_warning(snapshot, owner, reason="FailedCreate")
     return f": {message}" if message else ""
 
@@ -282,7 +282,7 @@ def _is_held(snapshot: Snapshot, lease: JsonObject) -> bool:
 
 
 def _grant_status(snapshot: Snapshot) -> tuple[str, ...]:
-    pod = next((one for one in snapshot.installation.controllers if one.account), None)
+    pod = next((pod for pod in snapshot.installation.controllers if pod.account), None)
     if pod is None:
         return ()
     name = f"ferrolb:{pod.namespace}:service-status"

@@ -60,7 +60,7 @@ def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Fin
     text = service.annotation(Annotation.LOAD_BALANCER_IPS) or service.load_balancer_ip
     fix: tuple[str, ...] = ()
     if meant := intended_prefixes(text.partition("/")[0]):
-        ips = ",".join(str(one[0]) for one in meant)
+        ips = ",".join(str(prefix[0]) for prefix in meant)
         edit = Edit(service).annotated(Annotation.LOAD_BALANCER_IPS, ips).without_field()
         is_kept = service.load_balancer_ip in {"", text}
         fix = first_working(decisions, [edit if is_kept else edit.costing(GIVES_UP_ADDRESS)])
@@ -87,7 +87,7 @@ def not_in_pool(decisions: Decisions, service: Service, outcome: Outcome) -> Fin
         why=verdict.explanation,
         fix=remedy(decisions, service),
         causes=[
-            Cause(name, quote_some([one.text for one in pool.entries]), Reason.NOT_IN_POOL)
+            Cause(name, quote_some([entry.text for entry in pool.entries]), Reason.NOT_IN_POOL)
             for name, pool in pools.pools.items()
         ],
     )
@@ -101,15 +101,15 @@ def taken(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
     )
     why, fix = outcome.verdict.cause or outcome.verdict.explanation, remedy(decisions, service)
     holders = [
-        one
-        for one in decisions.snapshot.services.values()
-        if one.key != service.key
-        and decisions.view.handles(one)
-        and not ips.isdisjoint(one.addresses_in_status)
+        holder
+        for holder in decisions.snapshot.services.values()
+        if holder.key != service.key
+        and decisions.view.handles(holder)
+        and not ips.isdisjoint(holder.addresses_in_status)
     ]
-    if not holders or any(one.is_being_deleted for one in holders):
+    if not holders or any(holder.is_being_deleted for holder in holders):
         return _TAKEN[reason](service=service.key, why=why, fix=fix)
-    other = max(holders, key=lambda one: len(set(one.ports) & set(service.ports)))
+    other = max(holders, key=lambda holder: len(set(holder.ports) & set(service.ports)))
     own, others = claim_of(service).terms, claim_of(other).terms
     if common := sorted(set(own.ports) & set(others.ports)):
         entry = of_services.PORT_IN_COMMON
@@ -125,7 +125,7 @@ def taken(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
             fix = _share(service, other) or fix
     return entry.under(_TAKEN[reason])(
         service=service.key,
-        ip=next(one for one in other.addresses_in_status if one in ips),
+        ip=next(ip for ip in other.addresses_in_status if ip in ips),
         holder=other.key,
         port=min(common, default=None),
         fix=fix,
@@ -137,16 +137,16 @@ def _share(service: Service, other: Service) -> tuple[str, ...]:
     own, others = claim_of(service).terms, claim_of(other).terms
     key = others.sharing or own.sharing or other.key.name
     mine, theirs = (
-        Edit(one).annotated(Annotation.ALLOW_SHARED_IP, key) for one in (service, other)
+        Edit(sharer).annotated(Annotation.ALLOW_SHARED_IP, key) for sharer in (service, other)
     )
     edit = Edit(service, (*mine.do, *theirs.do))
     if theirs.do:
         edit = edit.costing(f"makes {other.key} share its address")
     if own.backend != others.backend:
         to_cluster = (
-            kubectl.patch_spec(kubectl.ref_of(one), {"externalTrafficPolicy": "Cluster"})
-            for one in (service, other)
-            if one.is_local
+            kubectl.patch_spec(kubectl.ref_of(sharer), {"externalTrafficPolicy": "Cluster"})
+            for sharer in (service, other)
+            if sharer.is_local
         )
         edit = replace(edit, do=(*edit.do, *to_cluster))
         edit = edit.costing("lets Pods no longer see client addresses")
@@ -164,13 +164,13 @@ def _missing_pool(decisions: Decisions, service: Service) -> Finding:
 
 def _correct_annotations(decisions: Decisions, service: Service) -> str:
     changes: dict[str, str | None] = {}
-    for one in Annotation:
-        if service.annotations.get(one.legacy) not in {None, service.annotation(one)}:
-            changes[one.legacy] = None
-        if not service.annotation(one):
+    for annotation in Annotation:
+        if service.annotations.get(annotation.legacy) not in {None, service.annotation(annotation)}:
+            changes[annotation.legacy] = None
+        if not service.annotation(annotation):
             changes |= {
                 key: service.labels[key]
-                for key in (one.stable, one.legacy)
+                for key in (annotation.stable, annotation.legacy)
                 if key in service.labels
             }
     # only the whole object has the values of unknown annotations

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 
 
 class Routing:
-    """One Service whose pool has a BGPAdvertisement."""
+    """Explains how a Service is announced over BGP, or why it is not."""
 
     def __init__(
         self, decisions: Decisions, service: Service, *, pool: PoolName, endpoints: Endpoints
@@ -87,33 +87,33 @@ class Routing:
         has_status = "ServiceBGPStatus" not in {*snapshot.unread, *snapshot.undefined}
         nodes = tuple(
             node
-            for node, some in states.items()
+            for node, findings in states.items()
             if any(
-                one.severity is not Severity.ERROR
+                finding.severity is not Severity.ERROR
                 if node in listed
-                else one.severity is Severity.OK and not has_status
-                for one in some
+                else finding.severity is Severity.OK and not has_status
+                for finding in findings
             )
         )
         lines = excluded | {
-            node: max(some, key=lambda one: one.severity is Severity.ERROR)
-            for node, some in states.items()
+            node: max(findings, key=lambda finding: finding.severity is Severity.ERROR)
+            for node, findings in states.items()
         }
         # with policy Local, the Pods on a node without a BGPPeer get no traffic
         failed = [
             node
-            for node, one in lines.items()
+            for node, finding in lines.items()
             if (
-                one.severity is Severity.ERROR
+                finding.severity is Severity.ERROR
                 if node in states
-                else one.code == WithholdReason.NO_PEER and self._service.is_local
+                else finding.code == WithholdReason.NO_PEER and self._service.is_local
             )
         ]
         problem: Finding | None
         if failed:
             first = group_by_nodes((node, lines[node]) for node in failed)[0]
             problem = first.as_finding().rated(Severity.WARNING if nodes else Severity.ERROR)
-            lines = {node: one for node, one in lines.items() if node not in first.nodes}
+            lines = {node: finding for node, finding in lines.items() if node not in first.nodes}
         elif not nodes and has_status:
             problem = (
                 newest_event(snapshot, self._service, of_events.NOT_ANNOUNCED)
@@ -124,7 +124,7 @@ class Routing:
             problem = of_answers.ROUTES_UNKNOWN(node=list(states))
         else:
             problem = self._shortfall({node: listed.get(node, ("",)) for node in nodes})
-        is_up = any(one.severity is Severity.OK for node in nodes for one in states[node])
+        is_up = any(finding.severity is Severity.OK for node in nodes for finding in states[node])
         caveat = "" if is_up else " if the sessions are up, which is not known"
         return Announcement(
             summary=f"over BGP by {name_some(nodes)}{caveat}" if nodes else "",
@@ -134,12 +134,12 @@ class Routing:
         )
 
     def _shortfall(self, peers: Mapping[NodeName, Collection[str]]) -> Finding | None:
-        """Return what the sessions lack that carry the routes."""
+        """Return a finding if these sessions flap, or lack BFD or graceful restart."""
         worst = {
-            node: one
+            node: finding
             for node, names in peers.items()
             for name in names
-            for one in shortfalls(self._decisions, node, name)
+            for finding in shortfalls(self._decisions, node, name)
         }
         return next(iter(on_nodes(worst.items())), None)
 
@@ -152,7 +152,7 @@ class Routing:
             is_missing = session and route.prefix.version in session.missing_families
             return Obstacle("not negotiated", is_family=True) if is_missing else None
 
-        peers = {one.name: one for one in self._decisions.bgp(node).peers}
+        peers = {peer.name: peer for peer in self._decisions.bgp(node).peers}
         delivery = deliver(decision, peers, not_negotiated)
         found = [
             session_state(self._decisions, node, peers[name]) for name in sorted(delivery.peers)
@@ -161,20 +161,20 @@ class Routing:
         on_layer2 = self._decisions.view.advertisements_of(self._pool, self._service.labels)
         # where a BGPPeer is configured for the family, the others are not the problem
         for ip, name, obstacle in sorted(
-            delivery.missing, key=lambda one: not peers[one[1]].carries(one[0].version)
+            delivery.missing, key=lambda missing: not peers[missing[1]].carries(missing[0].version)
         ):
             peer = peers[name]
             if peer.carries(ip.version):
                 router = peer.address or peer.interface
-                one = of_bgp.FAMILY_NOT_NEGOTIATED(node=node, peer=name, ip=ip, router=router)
+                finding = of_bgp.FAMILY_NOT_NEGOTIATED(node=node, peer=name, ip=ip, router=router)
             else:
                 fix = kubectl.patch_spec(
                     self._ref(PEER_KIND, name), {"dualStackAddressFamily": True}
                 )
-                one = of_bgp.FAMILY_NOT_CONFIGURED(
+                finding = of_bgp.FAMILY_NOT_CONFIGURED(
                     node=node, peer=name, why=obstacle.reason, fix=fix
                 )
-            found.append(one.rated(Severity.UNKNOWN) if on_layer2 else one)
+            found.append(finding.rated(Severity.UNKNOWN) if on_layer2 else finding)
         return found
 
     def _excluded(self, node: NodeName, reason: WithholdReason) -> Finding:
@@ -188,7 +188,7 @@ class Routing:
                 meant = advertisements_for(decisions, self._pool)
                 errors = (*config.errors, *decisions.review.errors)
                 found = invalid(
-                    (one for one in errors if one.object in meant), kind
+                    (error for error in errors if error.object in meant), kind
                 ) or of_nodes.NO_BGP_ADVERTISEMENT(node=node)
             case WithholdReason.NO_MATCHING_ADVERTISEMENT:
                 found = exclusions.service_not_selected(
@@ -197,11 +197,15 @@ class Routing:
             case WithholdReason.CONFLICTING_ADVERTISEMENTS:
                 found = of_bgp.CONFLICTING(
                     service=self._service.key,
-                    names=[one.name for one in own],
+                    names=[advertisement.name for advertisement in own],
                     ref=self._ref(kind, own[0].name),
                 )
             case WithholdReason.NO_PEER:
-                first = next(one for one in own if one.selects(self._service.labels))
+                first = next(
+                    advertisement
+                    for advertisement in own
+                    if advertisement.selects(self._service.labels)
+                )
                 found = no_peer(decisions, node, advertisement=first)
             case WithholdReason.NODE_STARTING:
                 found = starting(decisions, node) or of_nodes.STARTING(node=node)
@@ -217,27 +221,27 @@ class Routing:
 def no_peer(decisions: Decisions, node: NodeName, *, advertisement: BgpAdvertisement) -> Finding:
     """Return why an advertisement has no BGPPeer on a node."""
     snapshot, config, named = decisions.snapshot, decisions.bgp(node), sorted(advertisement.peers)
-    errors = [one for one in config.errors if advertisement.allows(one.object.name)]
-    if any(one.object.kind == PEER_KIND for one in errors):
+    errors = [error for error in config.errors if advertisement.allows(error.object.name)]
+    if any(error.object.kind == PEER_KIND for error in errors):
         profiles = {
-            text_at(snapshot.find(PEER_KIND, one.object.name), "spec", "bfdProfile")
-            for one in errors
+            text_at(snapshot.find(PEER_KIND, error.object.name), "spec", "bfdProfile")
+            for error in errors
         }
-        errors[:0] = [one for one in config.errors if one.object.name in profiles]
+        errors[:0] = [error for error in config.errors if error.object.name in profiles]
     strays = (misplaced(snapshot, PEER_KIND, name) for name in named or [""])
     if found := invalid(errors, BFD_PROFILE_KIND, PEER_KIND) or next(filter(None, strays), None):
         return found
-    if others := [one for one in config.other_peers if advertisement.allows(one.name)]:
+    if others := [peer for peer in config.other_peers if advertisement.allows(peer.name)]:
         ref = kubectl.own_ref(snapshot, PEER_KIND, others[0].name)
         return exclusions.not_selected(decisions, [node], ref, of_bgp.PEER_NOT_SELECTING)
     if not config.peers:
         return of_bgp.NO_PEER(node=node, namespace=snapshot.installation.namespace)
-    every = [one.name for one in (*config.peers, *config.other_peers)]
-    meant = sorted({one for name in named if (one := nearest_name(name, every))})
+    all_peers = [peer.name for peer in (*config.peers, *config.other_peers)]
+    meant = sorted({nearest for name in named if (nearest := nearest_name(name, all_peers))})
     ref = kubectl.own_ref(snapshot, BGP_ADVERTISEMENT_KIND, advertisement.name)
     return (of_bgp.PEER_MISSPELT if meant else of_bgp.PEER_NOT_NAMED)(
         node=node,
         names=named,
         name=advertisement.name,
-        fix=[kubectl.append(ref, "peers", one) for one in meant or every[:1]],
+        fix=[kubectl.append(ref, "peers", peer) for peer in meant or all_peers[:1]],
     )

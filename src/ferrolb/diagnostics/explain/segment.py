@@ -32,7 +32,7 @@ KUBE_PROXY: Final = ObjectRef("ConfigMap", "kube-system", "kube-proxy")
 
 
 def failed_interface(node: NodeName, failed: FailedInterface) -> Finding:
-    """Return that an interface which served addresses has failed."""
+    """Return the finding that an interface which served addresses has failed."""
     return of_layer2.INTERFACE_FAILED(node=node, name=failed.name, networks=failed.networks)
 
 
@@ -49,13 +49,13 @@ def starting(decisions: Decisions, node: NodeName) -> Finding | None:
 
 
 def other_host(decisions: Decisions, ips: Sequence[IPAddress]) -> Finding | None:
-    """Return another host, or a node's kernel, that answers for one of the addresses."""
+    """Return a finding if another host, or a node's kernel, answers for one of the addresses."""
     for node, facts in decisions.facts.items():
-        for one in facts.claimants:
-            if one.address in map(str, ips):
-                seen = Cause("the other", f"seen by {node} since {time_of(one.since)}")
-                return (of_layer2.OCCUPIED if one.is_withheld else of_layer2.CLAIMED)(
-                    mac=one.mac, ip=one.address, causes=[seen]
+        for claimant in facts.claimants:
+            if claimant.address in map(str, ips):
+                seen = Cause("the other", f"seen by {node} since {time_of(claimant.since)}")
+                return (of_layer2.OCCUPIED if claimant.is_withheld else of_layer2.CLAIMED)(
+                    mac=claimant.mac, ip=claimant.address, causes=[seen]
                 )
     for node, facts in decisions.facts.items():
         for kept in facts.kept:
@@ -65,18 +65,18 @@ def other_host(decisions: Decisions, ips: Sequence[IPAddress]) -> Finding | None
 
 
 def is_range_asked_for(decisions: Decisions, prefixes: Sequence[IPNetwork]) -> bool:
-    """Return whether a host has asked any node for an address of a range: it is routed here."""
-    asked = (one.address for facts in decisions.facts.values() for one in facts.questions)
+    """Return whether a node got an ARP or NDP request for these prefixes: clients reach them."""
+    asked = (question.address for facts in decisions.facts.values() for question in facts.questions)
     return any(
-        one.version == prefix.version and one.overlaps(prefix)
+        host.version == prefix.version and host.overlaps(prefix)
         for text in asked
-        for one in _prefixes(f"{text}-{text}")
+        for host in _prefixes(f"{text}-{text}")
         for prefix in prefixes
     )
 
 
 def blocked_gossip(decisions: Decisions, nodes: Collection[str]) -> Finding | None:
-    """Return that one of these nodes and another speaker do not reach each other."""
+    """Return a finding if one of these nodes and another speaker cannot exchange gossip."""
     pairs = [pair for pair in decisions.gaps.blocked if pair[0] in nodes or pair[1] in nodes]
     if not pairs:
         return None
@@ -98,7 +98,7 @@ def blocked_gossip(decisions: Decisions, nodes: Collection[str]) -> Finding | No
 
 
 def dropped_echo(decisions: Decisions, nodes: Collection[str]) -> Finding | None:
-    """Return that some of these nodes answer no ICMP echo of the speakers that watch them."""
+    """Return a finding if some of these nodes answer no ICMP echo from their watchers."""
     pairs = [
         (watcher, node)
         for watcher, facts in decisions.facts.items()
@@ -124,7 +124,7 @@ def _keys_differ(decisions: Decisions, first: str, second: str) -> bool:
 
 
 def no_strict_arp(decisions: Decisions, nodes: Collection[NodeName]) -> Finding | None:
-    """Return that kube-proxy makes some of these nodes answer for every address."""
+    """Return a finding if IPVS without strictARP makes these nodes answer for every address."""
     found = [
         node for node, facts in decisions.facts.items() if facts.lacks_strict_arp and node in nodes
     ]
@@ -136,27 +136,27 @@ def no_strict_arp(decisions: Decisions, nodes: Collection[NodeName]) -> Finding 
 def interfaces_for(facts: NodeFacts, ip: IPAddress) -> list[InterfaceFacts]:
     """Return the interfaces that have the address in one of their subnets."""
     return [
-        one
-        for one in facts.interfaces
-        if any(ip in prefix for text in one.subnets for prefix in _prefixes(text))
+        interface
+        for interface in facts.interfaces
+        if any(ip in prefix for text in interface.subnets for prefix in _prefixes(text))
     ]
 
 
 def subnet_of_pool(decisions: Decisions, name: PoolName, ips: Sequence[IPAddress] = ()) -> str:
-    """Return a subnet of the nodes that has addresses of a pool, or one of these; else ""."""
+    """Return a subnet of the nodes that overlaps the pool, or `ips` if given; else ""."""
     pool = decisions.view.pools.pools.get(name)
     wanted = [ip_network(ip) for ip in ips] or (pool.prefixes if pool else ())
     subnets = {
         text
         for facts in decisions.facts.values()
-        for one in facts.interfaces
-        for text in (one.subnets if one.can_announce else ())
+        for interface in facts.interfaces
+        for text in (interface.subnets if interface.can_announce else ())
     }
     found = (
         text
         for text in sorted(subnets)
         for prefix in _prefixes(text)
-        if any(one.version == prefix.version and one.overlaps(prefix) for one in wanted)
+        if any(network.version == prefix.version and network.overlaps(prefix) for network in wanted)
     )
     return next(found, "")
 
@@ -164,15 +164,15 @@ def subnet_of_pool(decisions: Decisions, name: PoolName, ips: Sequence[IPAddress
 def unannounced_external_ip(
     decisions: Decisions, service: Service, ip: IPAddress
 ) -> Finding | None:
-    """Return that an address in `externalIPs` looks like a request, which it is not.
+    """Return a finding if an address in `externalIPs` seems meant to be announced, and is not.
 
     Elsewhere than in a pool or the nodes' subnets, a router may well lead it to the nodes.
     """
     snapshot = decisions.snapshot
     is_in_pool = decisions.view.index.pool_of([ip]) is not None
     is_on_link = any(interfaces_for(facts, ip) for facts in decisions.facts.values())
-    is_nodes = any(ip in some for some in snapshot.node_addresses.values())
-    is_held = any(ip in one.addresses_in_status for one in snapshot.services.values())
+    is_nodes = any(ip in addresses for addresses in snapshot.node_addresses.values())
+    is_held = any(ip in other.addresses_in_status for other in snapshot.services.values())
     is_requested = (
         service.is_load_balancer and ip in address_request_of(service, decisions.pools.pools).ips
     )
@@ -185,7 +185,7 @@ def unannounced_external_ip(
 
 
 def questions(facts: NodeFacts, ips: Sequence[IPAddress]) -> Iterator[Cause]:
-    """Yield how often the node was asked for each address."""
+    """Yield a line for each address on how many ARP or NDP requests the node got for it."""
     for ip in ips:
         protocol, since = "ARP" if ip.version == 4 else "NDP", time_of(facts.started)
         if (found := facts.questions_for(ip)) is None:
@@ -213,8 +213,8 @@ def stand_ins(decisions: Decisions) -> dict[NodeName, dict[NodeName, int]]:
     """Return for each absent speaker's node who answers in its name, and for how many Services."""
     found: dict[NodeName, dict[NodeName, int]] = {}
     for by, facts in sorted(decisions.facts.items()):
-        for one in facts.stand_ins:
-            found.setdefault(NodeName(one.node), {})[by] = one.services
+        for stand_in in facts.stand_ins:
+            found.setdefault(NodeName(stand_in.node), {})[by] = stand_in.services
     return found
 
 
@@ -231,9 +231,9 @@ def standing_in(decisions: Decisions) -> dict[NodeName, Finding]:
 def carried_by_node(facts: Iterable[NodeFacts]) -> dict[str, int]:
     """Return the nodes that still serve connections to former addresses, and how many."""
     return {
-        one.node: one.connections.carried
-        for one in facts
-        if one.connections and one.connections.carried
+        node_facts.node: node_facts.connections.carried
+        for node_facts in facts
+        if node_facts.connections and node_facts.connections.carried
     }
 
 

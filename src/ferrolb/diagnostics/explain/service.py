@@ -70,15 +70,15 @@ if TYPE_CHECKING:
 _ORDER: Final = (Severity.ERROR, Severity.WARNING, Severity.UNKNOWN, Severity.OK)
 
 _HARMLESS_BESIDE_OTHER_PROTOCOL: Final = frozenset(
-    one.code
-    for one in (of_layer2.OUTSIDE_SUBNETS, of_answers.NOT_READABLE, of_nodes.NOT_ANNOUNCED_YET)
+    entry.code
+    for entry in (of_layer2.OUTSIDE_SUBNETS, of_answers.NOT_READABLE, of_nodes.NOT_ANNOUNCED_YET)
 )
 
 _SETTLED_BY_CONNECTION: Final = (of_layer2.OUTSIDE_SUBNETS.code, of_programs.ONLY_ASSIGNING.code)
 
 _REMARKS: Final = {
-    one.code: one
-    for one in (
+    entry.code: entry
+    for entry in (
         of_events.ADDRESS_IN_USE,
         of_events.LINK_LOCAL,
         of_events.STALE_ANNOTATION,
@@ -86,7 +86,7 @@ _REMARKS: Final = {
         of_events.ADDRESSES_MISSING,
     )
 }
-"""The controller's other events about a Service that has an address."""
+"""By reason, the entries for the controller's events about a Service that has an address."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,27 +95,29 @@ class Diagnosis:
 
     service: Service
     findings: Sequence[Finding]
-    """The worst first. An ERROR is not served; a WARNING is, but not as asked; OK is a remark."""
+    """The findings, the worst first. ERROR: not served; WARNING: not as asked; OK: a remark."""
     ways: Sequence[Announcement]
 
     @property
     def problem(self) -> Finding | None:
-        """The first broken link."""
-        return next((one for one in self.findings if one.severity is not Severity.OK), None)
+        """The worst finding that is more than a remark, if any."""
+        return next(
+            (finding for finding in self.findings if finding.severity is not Severity.OK), None
+        )
 
     @property
     def addresses(self) -> list[str]:
-        """What its status shows."""
-        return [str(one.ip or one.hostname) for one in self.service.ingress]
+        """The addresses or host names in the Service's status."""
+        return [str(ingress.ip or ingress.hostname) for ingress in self.service.ingress]
 
     @property
     def nodes(self) -> list[NodeName]:
         """The nodes that announce it."""
-        return sorted({node for one in self.ways for node in one.nodes})
+        return sorted({node for announcement in self.ways for node in announcement.nodes})
 
     @property
     def opening(self) -> str:
-        """The words before a problem's clause."""
+        """The start of a verdict about a problem, such as "shop/web has no address:"."""
         shown = _listed(self.addresses)
         return f"{self.service.key} has {f'{shown}, but' if shown else 'no address:'}"
 
@@ -123,7 +125,7 @@ class Diagnosis:
 def diagnose(
     examination: Examination, service: Service, connections: Sequence[Connection] = ()
 ) -> Diagnosis:
-    """Follow the Service's own path, then add what the cluster's checks have found on that path."""
+    """Return all findings about a Service: its address, announcement, Pods and dependencies."""
     decisions = examination.decisions
     if found := _not_ours(decisions, service):
         return Diagnosis(service, [found], ())
@@ -139,38 +141,51 @@ def diagnose(
     else:
         own = [why_pending(decisions, service)]
     if contested := contested_status(decisions.snapshot, service):
-        is_served = any(one.nodes for one in ways)
+        is_served = any(announcement.nodes for announcement in ways)
         own.insert(0, contested.rated(Severity.WARNING) if is_served else contested)
-    codes = {one.code for one in own}
-    own += [one for one in only_in_events(decisions, service) if one.code not in codes]
-    is_proven = bool(connections) and not any(one.error for one in connections)
-    for one in examination.on_path(_path(decisions, service, ways)):
-        # whether a doubt applies to this address was decided above
-        if one.code not in codes and not one.entry.is_doubt:
+    codes = {finding.code for finding in own}
+    own += [finding for finding in only_in_events(decisions, service) if finding.code not in codes]
+    is_proven = bool(connections) and not any(connection.error for connection in connections)
+    for finding in examination.on_path(_path(decisions, service, ways)):
+        # whether an uncertain finding applies to this address was decided above
+        if finding.code not in codes and not finding.entry.is_doubt:
             own.append(
-                one.rated(Severity.WARNING if one.entry.impairs and not is_proven else Severity.OK)
+                finding.rated(
+                    Severity.WARNING if finding.entry.impairs and not is_proven else Severity.OK
+                )
             )
     if connections and not is_proven:
-        own = [one.rated(Severity.WARNING) if one.entry.is_suspect else one for one in own]
-    own.sort(key=lambda one: (_ORDER.index(one.severity), one.entry is of_services.NOT_CONNECTED))
+        own = [
+            finding.rated(Severity.WARNING) if finding.entry.is_suspect else finding
+            for finding in own
+        ]
+    own.sort(
+        key=lambda finding: (
+            _ORDER.index(finding.severity),
+            finding.entry is of_services.NOT_CONNECTED,
+        )
+    )
     return Diagnosis(service, own, ways)
 
 
 def explain_service(
     examination: Examination, key: ServiceKey, *, connections: Sequence[Connection] = ()
 ) -> Answer:
-    """Return the first broken link, and everything else that is known about the Service."""
+    """Return the answer of `ferrolb explain service`: its main problem, then all other facts."""
     snapshot = examination.decisions.snapshot
     if key not in snapshot.services:
         return not_found("Service", str(key))
     service = snapshot.services[key]
     found = diagnose(examination, service, connections)
-    problem, summary = found.problem, " and ".join(one.summary for one in found.ways if one.summary)
-    causes = [one.as_cause() for one in found.findings if one is not problem]
+    problem, summary = (
+        found.problem,
+        " and ".join(announcement.summary for announcement in found.ways if announcement.summary),
+    )
+    causes = [finding.as_cause() for finding in found.findings if finding is not problem]
     if summary and problem:
         causes.append(Cause("announced", summary))
-    causes += [Cause("from here", one.describe()) for one in connections]
-    causes += [cause for one in found.ways for cause in one.causes]
+    causes += [Cause("from here", connection.describe()) for connection in connections]
+    causes += [cause for announcement in found.ways for cause in announcement.causes]
     if found.ways:
         causes += _background(snapshot, service)
     if problem:
@@ -187,8 +202,10 @@ def explain_service(
         "service": str(key),
         "addresses": [*found.addresses],
         "nodes": [*found.nodes],
-        "layer2": {ip: [*nodes] for one in found.ways for ip, nodes in one.places.items()},
-        "findings": [one.as_json() for one in found.findings],
+        "layer2": {
+            ip: [*nodes] for announcement in found.ways for ip, nodes in announcement.places.items()
+        },
+        "findings": [finding.as_json() for finding in found.findings],
     }
     return replace(answer, details=details)
 
@@ -209,15 +226,23 @@ def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) 
         return path
     refs = advertisements_for(decisions, pool) | {kubectl.own_ref(snapshot, POOL_KIND, pool)}
     routed = [
-        snapshot.find(one.kind, one.name) for one in refs if one.kind == BGP_ADVERTISEMENT_KIND
+        snapshot.find(ref.kind, ref.name) for ref in refs if ref.kind == BGP_ADVERTISEMENT_KIND
     ]
-    every = [text_at(one, "metadata", "name") for one in snapshot.own(PEER_KIND)]
-    peers = {text_at(name) for one in routed for name in array_at(one, "spec", "peers") or every}
-    refs |= {kubectl.own_ref(snapshot, PEER_KIND, one) for one in peers}
+    all_peers = [text_at(peer, "metadata", "name") for peer in snapshot.own(PEER_KIND)]
+    peers = {
+        text_at(name)
+        for advertisement in routed
+        for name in array_at(advertisement, "spec", "peers") or all_peers
+    }
+    refs |= {kubectl.own_ref(snapshot, PEER_KIND, name) for name in peers}
     path |= {Kind.POOL: [pool], Kind.PEER: peers, Kind.OBJECT: set(names_in(refs))}
     if ways:
-        path[Kind.NODE] = {node for one in ways for node in one.nodes} or snapshot.nodes.keys()
-        path[Kind.LAYER2] = [one.name for one in view.advertisements_of(pool, service.labels)]
+        path[Kind.NODE] = {
+            node for announcement in ways for node in announcement.nodes
+        } or snapshot.nodes.keys()
+        path[Kind.LAYER2] = [
+            advertisement.name for advertisement in view.advertisements_of(pool, service.labels)
+        ]
     return path
 
 
@@ -249,7 +274,9 @@ def _not_ours(decisions: Decisions, service: Service) -> Finding | None:
         service=key,
         has=has,
         namespace=installation.namespace,
-        served=" and ".join(quote(one) if one else "Services without one" for one in classes),
+        served=" and ".join(
+            quote(lb_class) if lb_class else "Services without one" for lb_class in classes
+        ),
         fix=[
             kubectl.patch_spec(ref, {"type": "NodePort", "loadBalancerClass": None}),
             kubectl.patch_spec(ref, back),
@@ -258,7 +285,7 @@ def _not_ours(decisions: Decisions, service: Service) -> Finding | None:
 
 
 def _about_address(decisions: Decisions, service: Service) -> Iterator[Finding]:
-    """Yield what the controller's rules have against the addresses in the status."""
+    """Yield findings on where the controller's rules disagree with the assigned addresses."""
     if not can_decide(decisions.snapshot) or not decisions.view.handles(service):
         return
     outcome = decisions.assigner.decide(service)
@@ -281,7 +308,7 @@ def _about_address(decisions: Decisions, service: Service) -> Iterator[Finding]:
 
 
 def _not_written(decisions: Decisions, service: Service, outcome: Outcome) -> Finding | None:
-    """Return that the controller has yet to replace an address, or to add or remove some."""
+    """Return a finding if the controller has yet to replace, add or remove an address."""
     held, wanted = {*service.addresses_in_status}, {*outcome.addresses}
     has_several = any(
         len(ips) > len({ip.version for ip in ips})
@@ -338,14 +365,16 @@ def _announcements(decisions: Decisions, service: Service) -> list[Announcement]
 
 
 def _as_reported(decisions: Decisions, service: Service) -> Announcement:
-    """Return what the speakers report, where the input of their rules may not be read."""
+    """Return the announcement from statuses and events, when the configuration is unreadable."""
     snapshot = decisions.snapshot
     # a ServiceBGPStatus also lists peers whose session is down
     routing = [
         node
         for node, peers in snapshot.bgp.get(service.key, {}).items()
         if node in decisions.facts
-        and any(one.is_up and one.peer in peers for one in decisions.facts[node].sessions)
+        and any(
+            session.is_up and session.peer in peers for session in decisions.facts[node].sessions
+        )
     ]
     layer2, ips = snapshot.layer2.get(service.key, {}), addresses_of(service)
     # a speaker that crashes leaves its status objects behind
@@ -382,8 +411,8 @@ def _as_reported(decisions: Decisions, service: Service) -> Announcement:
 def _about_ways(
     ways: Sequence[Announcement], connections: Sequence[Connection]
 ) -> Iterator[Finding]:
-    is_proven = bool(connections) and not any(one.error for one in connections)
-    for way in sorted(ways, key=lambda one: one.is_ruled_out):
+    is_proven = bool(connections) and not any(connection.error for connection in connections)
+    for way in sorted(ways, key=lambda announcement: announcement.is_ruled_out):
         found = way.problem
         if found is None or (is_proven and found.code in _SETTLED_BY_CONNECTION):
             continue
@@ -405,7 +434,7 @@ def _background(snapshot: Snapshot, service: Service) -> Iterator[Cause]:
 def _how_to_test(service: Service, *, is_connected: bool) -> str:
     ip = addresses_of(service)[0]
     host = ip if ip.version == 4 else f"[{ip}]"
-    port = next((one.port for one in service.ports if one.protocol == "TCP"), None)
+    port = next((port.port for port in service.ports if port.protocol == "TCP"), None)
     if port is None:
         return "Not checked: whether its ports answer. Only they do at this address."
     text = "Only the Service's ports answer at this address."

@@ -34,21 +34,27 @@ _FAILURES: Final = {
 
 
 def shortfalls(decisions: Decisions, node: NodeName, peer: str = "") -> Iterator[Finding]:
-    """Yield what a node's established sessions lack, the worst last; of one BGPPeer, or of all."""
+    """Yield findings for a node's BGP sessions that flap, or lack BFD or graceful restart.
+
+    Only established sessions count, of `peer` or of all. The worst finding of each comes last.
+    """
     facts = decisions.facts.get(node)
-    for one in facts.sessions if facts else ():
-        if not one.is_up or peer not in {"", one.peer}:
+    for session in facts.sessions if facts else ():
+        if not session.is_up or peer not in {"", session.peer}:
             continue
-        if one.lacks_restart:
+        if session.lacks_restart:
             yield of_bgp.NO_GRACEFUL_RESTART(
-                node=node, peer=one.peer, router=one.address, why=WITHOUT_RESTART
+                node=node, peer=session.peer, router=session.address, why=WITHOUT_RESTART
             )
-        if one.bfd_fault:
+        if session.bfd_fault:
             yield of_bgp.BFD_DOWN(
-                node=node, peer=one.peer, router=one.address, why=without_bfd(one.bfd_fault)
+                node=node,
+                peer=session.peer,
+                router=session.address,
+                why=without_bfd(session.bfd_fault),
             )
-        if one.flapping:
-            yield _flapping(node, one)
+        if session.flapping:
+            yield _flapping(node, session)
 
 
 def _flapping(node: NodeName, session: SessionFacts) -> Finding:
@@ -82,7 +88,9 @@ def _source(decisions: Decisions, node: NodeName, session: SessionFacts) -> Iter
 def session_of(decisions: Decisions, node: NodeName, peer: str) -> SessionFacts | None:
     """Return what a node's speaker publishes about its session with a BGPPeer."""
     facts = decisions.facts.get(node)
-    return next((one for one in (facts.sessions if facts else ()) if one.peer == peer), None)
+    return next(
+        (session for session in (facts.sessions if facts else ()) if session.peer == peer), None
+    )
 
 
 def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Finding:

@@ -62,9 +62,11 @@ def cluster_status(
     `connections` has the results of `--connect`.
     """
     census = census or Census(decisions)
-    every = [*current_findings(census), *_failed_connections(decisions, connections or {})]
-    findings = ranked(every, ignore)
-    doubts = (one for one in census.examination.findings(NETWORK) if one.entry.is_doubt)
+    all_findings = [*current_findings(census), *_failed_connections(decisions, connections or {})]
+    findings = ranked(all_findings, ignore)
+    uncertain = (
+        finding for finding in census.examination.findings(NETWORK) if finding.entry.is_doubt
+    )
     programs = {"controller": _controllers(decisions), "speakers": _speakers(decisions)}
     services_line, services = _services(decisions, census)
     traffic_line, traffic = _traffic(census, connections or {})
@@ -76,30 +78,30 @@ def cluster_status(
     ]
     pools = sorted(decisions.view.pools.pools, key=lambda name: -fill_of(decisions, name))
     others = [
-        Cause(_LABELS[one.severity], one.text, one.code, severity=one.severity)
-        for one in findings[1:]
+        Cause(_LABELS[finding.severity], finding.text, finding.code, severity=finding.severity)
+        for finding in findings[1:]
     ]
     first = next(iter(findings), None) or (
         of_answers.CONNECTED if connections else of_answers.NO_FAULT
     )(
         connected=traffic["connected"],
         services=count_of(len(census.states), "Service"),
-        ignored=f"; {count_of(len(every), 'finding')} ignored" if every else "",
+        ignored=f"; {count_of(len(all_findings), 'finding')} ignored" if all_findings else "",
     )
     return Answer(
         severity=first.severity,
         code=first.code,
         verdict=as_sentence(first),
         causes=(
-            *(one for one in others if one.severity is not Severity.WARNING),
+            *(cause for cause in others if cause.severity is not Severity.WARNING),
             *overview,
-            *(one for one in others if one.severity is Severity.WARNING),
+            *(cause for cause in others if cause.severity is Severity.WARNING),
             *(Cause(name, usage_of(decisions, name)) for name in pools),
         ),
         do=first.do,
-        unknown=(*unknown(decisions), *(one.text for one in ranked(doubts, ignore))),
+        unknown=(*unknown(decisions), *(finding.text for finding in ranked(uncertain, ignore))),
         details={
-            "findings": [one.as_json() for one in findings],
+            "findings": [finding.as_json() for finding in findings],
             **{name: values for name, (_, values) in programs.items()},
             "services": services,
             "traffic": traffic,
@@ -119,17 +121,17 @@ def current_findings(census: Census) -> list[Finding]:
         return ranked(
             [of_programs.NOT_INSTALLED(namespace=snapshot.installation.namespace, fix=fix), *found]
         )
-    impairing = [one for one in examination.findings(NETWORK) if one.entry.impairs]
-    known = {one.code for one in found if one.severity is not Severity.WARNING}
-    known.update(one.code for one in impairing)
-    effects = (one for one in census.examine() if one.code not in known)
+    impairing = [finding for finding in examination.findings(NETWORK) if finding.entry.impairs]
+    known = {finding.code for finding in found if finding.severity is not Severity.WARNING}
+    known.update(finding.code for finding in impairing)
+    effects = (finding for finding in census.examine() if finding.code not in known)
     return ranked([*found, *impairing, *effects, *examination.findings([POOL_USAGE, SPREAD])])
 
 
 def _failed_connections(
     decisions: Decisions, connections: Mapping[ServiceKey, Connection]
 ) -> Iterator[Finding]:
-    """Yield a finding for each cause. It is an error unless the Service shuts this machine out."""
+    """Yield a finding per cause of failed connections: an error, unless source ranges apply."""
     groups: dict[object, dict[ServiceKey, Finding]] = {}
     for key, connection in connections.items():
         if connection.error:
@@ -170,13 +172,15 @@ def _pool(decisions: Decisions, name: PoolName) -> JsonObject:
 def _services(decisions: Decisions, census: Census) -> tuple[str, JsonObject]:
     counts, moved = census.counts(), recent_moves(decisions)
     always = (State.SERVED, State.WAITING, State.SILENT)
-    line = ", ".join(f"{counts[one]} {one}" for one in State if counts[one] or one in always)
+    line = ", ".join(
+        f"{counts[state]} {state}" for state in State if counts[state] or state in always
+    )
     if census.other_class:
         line += f", {census.other_class} of another class"
     if "Event" not in decisions.snapshot.unread:
         line += f"; {count_of(len(moved), 'move')} seen in the last hour"
     return line, {
-        **{one.value: counts[one] for one in State},
+        **{state.value: counts[state] for state in State},
         "moved": [str(key) for key in moved],
         "codes": {str(key): code for key, code in census.codes.items()},
     }
@@ -184,14 +188,14 @@ def _services(decisions: Decisions, census: Census) -> tuple[str, JsonObject]:
 
 def _controllers(decisions: Decisions) -> tuple[str, JsonObject]:
     pods, leader = decisions.snapshot.installation.controllers, lease_holder(decisions.snapshot)
-    line, values = _programs(decisions, [one.is_ready for one in pods], map(_tag, pods))
+    line, values = _programs(decisions, [pod.is_ready for pod in pods], map(_tag, pods))
     return f"{line}; leader {leader}" if leader else line, values | {"leader": leader or None}
 
 
 def _speakers(decisions: Decisions) -> tuple[str, JsonObject]:
     pods = decisions.snapshot.installation.speakers
     versions = {node: _tag(pod) for node, pod in pods.items()} | {
-        node: one.version for node, one in decisions.facts.items()
+        node: facts.version for node, facts in decisions.facts.items()
     }
     ready = [pod.is_ready and node not in decisions.gaps.silent for node, pod in pods.items()]
     line, values = _programs(decisions, ready, versions.values())

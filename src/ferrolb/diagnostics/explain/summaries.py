@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 
 def depends_on_summary(decisions: Decisions, service: Service) -> bool:
-    """Return whether `misleading_summary` needs the other Services and their endpoints."""
+    """Return whether a router reaches a Service with policy Local only by an aggregate route."""
     return any(_summarized(decisions, service))
 
 
 def misleading_summary(decisions: Decisions, service: Service) -> Finding | None:
-    """Return the first route by which a node draws requests that it has no Pod for."""
+    """Return a finding if an aggregate route leads a Local Service to a node without its Pods."""
     for ip, own in _summarized(decisions, service):
         idle = {
             node

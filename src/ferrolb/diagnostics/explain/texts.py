@@ -1,4 +1,4 @@
-"""Readers for the few texts of other programs that say something in no other form.
+"""Parses the few messages of other programs whose facts are in no structured field.
 
 Nothing else in this package looks into a message; it is quoted whole. If a wording changes, a
 reader finds nothing, and the answer is less specific.

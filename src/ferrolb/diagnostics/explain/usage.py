@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 def usage_of(decisions: Decisions, pool: PoolName) -> str:
-    """Return how many addresses are assigned."""
+    """Return a pool's usage in words, such as `3 of 10 IPv4 addresses assigned`."""
     counters = decisions.assigner.counters.get(pool, {})
     parts = [
         f"{used} of {used + free if free < 2**32 else 'billions of'} IPv{version}"
@@ -21,6 +21,6 @@ def usage_of(decisions: Decisions, pool: PoolName) -> str:
 
 
 def fill_of(decisions: Decisions, pool: PoolName) -> float:
-    """Return the assigned share of the fuller IP family."""
+    """Return the fraction of a pool's addresses that is assigned, for its fuller IP family."""
     counters = decisions.assigner.counters.get(pool, {}).values()
     return max((used / (used + max(free, 0)) for used, free in counters if used > 0), default=0.0)

@@ -24,7 +24,7 @@ from ferrolb.diagnostics.explain.catalogue.entry import Entry, Finding, Kind, Pa
 from ferrolb.diagnostics.report import Severity
 
 CATALOGUE: Final = {
-    title: {name: one for name, one in vars(table).items() if isinstance(one, Entry)}
+    title: {name: entry for name, entry in vars(table).items() if isinstance(entry, Entry)}
     for title, table in {
         "Services": of_services,
         "Pools and advertisements": of_pools,
@@ -41,12 +41,13 @@ CATALOGUE: Final = {
 """The entries by their section of the manual, and by name."""
 
 REPORTED: Final = {
-    one.code: one.variant("the controller reports: {message}", concerns=(Kind.SERVICE,))
+    entry.code: entry.variant("the controller reports: {message}", concerns=(Kind.SERVICE,))
     for table in (of_services, of_pools)
-    for one in vars(table).values()
-    if isinstance(one, Entry) and one.severity is Severity.ERROR
+    for entry in vars(table).values()
+    if isinstance(entry, Entry) and entry.severity is Severity.ERROR
 }
-"""By the reason in a Service's condition: what a reader gets who may not repeat the decision."""
+"""By the reason in a Service's condition, an entry that quotes the controller. It is for users who
+may not read enough to recompute the decision."""
 
 DECIDED: Final = {
     entry.code: entry
@@ -54,6 +55,6 @@ DECIDED: Final = {
     for entry in vars(table).values()
     if isinstance(entry, Entry) and entry.text == "{why}"
 }
-"""By the reason of a refusal: the entries that print the decision's own words."""
+"""By the reason for refusing an address, the entry that prints the allocator's explanation."""
 
 __all__ = ["CATALOGUE", "DECIDED", "REPORTED", "Entry", "Finding", "Kind", "Path"]

@@ -57,7 +57,7 @@ class Run:
 
 
 Step: TypeAlias = str | ByHand | Run
-"""A string is advice. In it, `{or}` stands for "or " if another step came before."""
+"""A step of a remedy. A string is advice, in which `{or}` is "or " unless it is the first step."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -69,24 +69,24 @@ class Entry:
     """
 
     code: str
-    """Stable, for scripts."""
+    """The identifier of this kind of finding; it is stable, so scripts can rely on it."""
     severity: Severity
     concerns: tuple[Kind, ...]
-    """Empty for the whole cluster."""
+    """The kinds of objects that the finding is about; empty for the whole cluster."""
     text: str
     """A clause that names the cause."""
     do: tuple[Step, ...] = ()
     meaning: str = field(kw_only=True)
-    """For the manual, like `remedy`."""
+    """The description of the code in docs/codes.md, where `remedy` is printed too."""
     remedy: str = field(kw_only=True, default="")
     impairs: bool = field(kw_only=True, default=False)
-    """A check of the cluster finds it, and it is a warning for each Service whose path has it."""
+    """Whether this finding of a cluster check is a warning for each Service that it affects."""
     is_doubt: bool = field(kw_only=True, default=False)
-    """It may be no fault, so `status` and `preflight` list it as not known and still pass."""
+    """Whether it may be no fault: `status` and `preflight` list it as not known, and pass."""
     is_suspect: bool = field(kw_only=True, default=False)
-    """It may be intended, so it is a remark. If `--connect` fails, it is the likely cause."""
+    """Whether it is only a remark until `--connect` fails, and then the likely cause."""
     wants_logs: bool = field(kw_only=True, default=False)
-    """The log of the concerned program may say more."""
+    """Whether to read the log of the concerned program, which may name the cause."""
 
     def variant(
         self,
@@ -109,15 +109,15 @@ class Entry:
         )
 
     def under(self, other: Entry) -> Entry:
-        """Return this entry with another's code, where the controller's reason decides the code."""
+        """Return a copy of this entry with the code, meaning and remedy of `other`."""
         return replace(self, code=other.code, meaning=other.meaning, remedy=other.remedy)
 
     def __call__(self, *, causes: Collection[Cause] = (), **values: object) -> Finding:
-        """Return the finding about the objects among the values."""
+        """Return a finding of this kind; `values` fill its templates and name its objects."""
         return self.with_values(values, causes)
 
     def with_values(self, values: Mapping[str, object], causes: Collection[Cause] = ()) -> Finding:
-        """Return the finding for values that are at hand, such as those of another finding."""
+        """Return a finding of this kind, with its templates filled from a mapping."""
         lines: list[str] = []
         for step in self.do:
             lines += _lines(step, {**values, "or": "or " if lines else ""})
@@ -137,7 +137,7 @@ class Entry:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """An entry of the catalogue that applies to some objects."""
+    """A detected problem or remark: a catalogue entry, filled in for specific objects."""
 
     entry: Entry
     text: str
@@ -147,7 +147,7 @@ class Finding:
     objects: frozenset[tuple[Kind, str]]
     values: Mapping[str, object]
     begins_with_name: bool
-    """Its first letter must not become a capital."""
+    """Whether the text begins with a name, which must not be capitalized."""
 
     @property
     def code(self) -> str:
@@ -156,25 +156,28 @@ class Finding:
 
     def names(self, kind: Kind) -> list[str]:
         """Return the concerned objects of one kind."""
-        return sorted(name for each, name in self.objects if each is kind)
+        return sorted(name for object_kind, name in self.objects if object_kind is kind)
 
     def lies_on(self, path: Path) -> bool:
-        """Return whether the path has a concerned object of each kind; any, if none is named."""
+        """Return whether the finding affects a Service that depends on the objects in `path`.
+
+        The path needs a concerned object of each kind; any will do if the finding names none.
+        """
         return all(
-            path.get(kind) and any(one in path[kind] for one in self.names(kind) or path[kind])
+            path.get(kind) and any(name in path[kind] for name in self.names(kind) or path[kind])
             for kind in self.entry.concerns
         )
 
     def rated(self, severity: Severity) -> Finding:
-        """Return it with the severity that it has for the object that was asked about."""
+        """Return a copy of the finding with another severity."""
         return replace(self, severity=severity)
 
     def after(self, opening: str, *, is_name: bool = False) -> Finding:
-        """Return it with words before its clause."""
+        """Return a copy of the finding whose text begins with `opening`."""
         return replace(self, text=f"{opening} {self.text}", begins_with_name=is_name)
 
     def as_cause(self, subject: str = "also") -> Cause:
-        """Return it as a line below another verdict."""
+        """Return the finding as a secondary line of an answer."""
         return Cause(subject, self.text, self.code)
 
     def as_json(self) -> JsonObject:
@@ -194,8 +197,8 @@ class Finding:
 def names_in(value: object) -> Iterator[str]:
     """Yield the names of one object, or of a list or set of objects."""
     if isinstance(value, list | set | frozenset):
-        for one in value:
-            yield from names_in(one)
+        for item in value:
+            yield from names_in(item)
     elif isinstance(value, ObjectRef):
         yield f"{value.kind}/{value.name}"
     elif value:

@@ -1,4 +1,4 @@
-"""Answers that name no fault."""
+"""Catalogue entries for answers that name no fault: all is well, or something is unknown."""
 
 from __future__ import annotations
 

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 
 def _announced_twice(decisions: Decisions) -> Iterator[Finding]:
-    """Two speakers must report an address, because the facts of a dead one stay for a while."""
+    """Yield findings for addresses that several nodes keep announcing at the same time.
+
+    Two speakers must report an address, because the facts of a dead one stay for a while.
+    """
     reporters: dict[str, list[NodeName]] = defaultdict(list)
     for node, facts in sorted(decisions.facts.items()):
         for address in facts.contested:

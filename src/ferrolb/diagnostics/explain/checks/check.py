@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """One question about the cluster."""
+    """A named function that looks for one kind of problem in the cluster, and what it needs."""
 
     name: str
     run: Callable[[Decisions], Iterable[Finding | None]]
     kinds: tuple[str, ...] = ()
-    """It is skipped if one of these could not be read."""
+    """The kinds of objects that the check needs; it is skipped if one could not be read."""
     needs_installation: bool = False
     needs_facts: bool = False
 
@@ -31,13 +31,13 @@ def ranked(findings: Iterable[Finding], ignore: Collection[str] = ()) -> list[Fi
     """Return the findings that are not ignored, the worst first."""
     codes = {code.strip().lower() for text in ignore for code in text.split(",")}
     order = (Severity.ERROR, Severity.UNKNOWN, Severity.WARNING, Severity.OK)
-    kept = (one for one in findings if one.code.lower() not in codes)
-    return sorted(kept, key=lambda one: order.index(one.severity))
+    kept = (finding for finding in findings if finding.code.lower() not in codes)
+    return sorted(kept, key=lambda finding: order.index(finding.severity))
 
 
 def counted(findings: Collection[Finding]) -> str:
-    """Return `2 problems and 1 remark`; "" if there is no finding."""
-    problems = sum(one.severity is Severity.ERROR for one in findings)
+    """Return a count such as `2 problems and 1 remark`; "" if there is no finding."""
+    problems = sum(finding.severity is Severity.ERROR for finding in findings)
     counts = {"problem": problems, "remark": len(findings) - problems}
     return " and ".join(count_of(number, noun) for noun, number in counts.items() if number)
 
@@ -46,13 +46,19 @@ def as_causes(findings: Iterable[Finding]) -> tuple[Cause, ...]:
     """Return a line for each finding, with its own remedy."""
     labels = {Severity.ERROR: "problem", Severity.UNKNOWN: "not known"}
     return tuple(
-        Cause(labels.get(one.severity, "remark"), one.text, one.code, one.do, one.severity)
-        for one in findings
+        Cause(
+            labels.get(finding.severity, "remark"),
+            finding.text,
+            finding.code,
+            finding.do,
+            finding.severity,
+        )
+        for finding in findings
     )
 
 
 def unread(snapshot: Snapshot) -> str:
-    """Return why a kind could not be read without which "no fault found" would be a guess."""
+    """Return why a kind that is essential to the checks could not be read, or ""."""
     kinds = ["Node", "Pod"]
     if snapshot.installation.is_found:
         kinds += (
@@ -62,7 +68,7 @@ def unread(snapshot: Snapshot) -> str:
 
 
 def unknown(decisions: Decisions) -> tuple[str, ...]:
-    """Return what the checks could not see."""
+    """Return phrases for what could not be checked, because it is unreadable or unpublished."""
     snapshot, installation = decisions.snapshot, decisions.snapshot.installation
     lines = sorted(set(snapshot.unread.values()))
     about = "interfaces, gossip and BGP sessions"
@@ -74,7 +80,7 @@ def unknown(decisions: Decisions) -> tuple[str, ...]:
         lines.append(f"{about} of {name_some(nodes)}")
     elif not decisions.facts:
         lines.append(f"{about}, which running speakers publish")
-    elif any(one.is_frr_k8s for one in decisions.facts.values()) and snapshot.own("BGPPeer"):
+    elif any(facts.is_frr_k8s for facts in decisions.facts.values()) and snapshot.own("BGPPeer"):
         lines.append("the BGP sessions of frr-k8s")
     return tuple(lines)
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 _ENFORCE: Final = "pod-security.kubernetes.io/enforce"
 
 _SPEAKER_PORTS: Final = (7946, 9120, 17472)
-"""Gossip, metrics and probes in FerroLB's manifest."""
+"""The speakers' host ports in FerroLB's manifest: gossip, metrics and probes."""
 
 _IPVS: Final = re.compile(r"""\bmode["']?:\s*["']?ipvs\b""")
 _STRICT_ARP: Final = re.compile(r"""\bstrictARP["']?:\s*(?i:true|yes|on)\b""")
@@ -33,45 +33,57 @@ _COMMENT: Final = re.compile(r"#.*")
 
 
 def _strict_arp(decisions: Decisions) -> Iterator[Finding]:
-    """Yield IPVS without strictARP, as speakers observe it or as kube-proxy is configured."""
+    """Yield a finding if speakers or kube-proxy's ConfigMap show IPVS without strictARP."""
     if not may_use_layer2(decisions):
         return
     if found := segment.no_strict_arp(decisions, decisions.facts):
         yield found.rated(Severity.ERROR)
-    if any(one.has_ipvs for one in decisions.facts.values()):
+    if any(facts.has_ipvs for facts in decisions.facts.values()):
         return
     maps = decisions.snapshot.objects.get("ConfigMap", ())
-    files = (text_at(value) for one in maps for value in object_at(one, "data").values())
+    files = (
+        text_at(value) for config_map in maps for value in object_at(config_map, "data").values()
+    )
     text = _COMMENT.sub("", "\n".join(files))
     if _IPVS.search(text) and not _STRICT_ARP.search(text):
         yield of_layer2.NO_STRICT_ARP_CONFIGURED(ref=segment.KUBE_PROXY)
 
 
 def _nodes(decisions: Decisions) -> Iterator[Finding]:
-    """The exclude label on some nodes is normal: kubeadm sets it on the control plane."""
+    """Yield findings for nodes without a network, or if all nodes are excluded.
+
+    The exclude label on some nodes is normal: kubeadm sets it on the control plane.
+    """
     faults = (NodeRule.NETWORK_UNAVAILABLE, NodeRule.EXCLUDED_BY_LABEL)
     rules = {node: decisions.view.excluding_rule(node) for node in sorted(decisions.snapshot.nodes)}
     if all(rule in faults for rule in rules.values()):
-        for nodes, one in group_by_nodes((node, node_obstacle(decisions, node)) for node in rules):
-            is_label = one.entry is of_nodes.EXCLUDED and len(nodes) == len(rules)
-            found = excluded_by_label(decisions, nodes, of_nodes.ALL_EXCLUDED) if is_label else one
+        for nodes, finding in group_by_nodes(
+            (node, node_obstacle(decisions, node)) for node in rules
+        ):
+            is_label = finding.entry is of_nodes.EXCLUDED and len(nodes) == len(rules)
+            found = (
+                excluded_by_label(decisions, nodes, of_nodes.ALL_EXCLUDED) if is_label else finding
+            )
             yield found.after(f"no node may announce: on {name_some(nodes)}")
         return
     cut_off = (node for node, rule in rules.items() if rule is NodeRule.NETWORK_UNAVAILABLE)
-    for one in on_nodes((node, node_obstacle(decisions, node)) for node in cut_off):
-        yield one.rated(Severity.WARNING)
+    for finding in on_nodes((node, node_obstacle(decisions, node)) for node in cut_off):
+        yield finding.rated(Severity.WARNING)
 
 
 def _pod_security(decisions: Decisions) -> Iterator[Finding]:
-    """Without a label the API server's default applies, which shows only in a rejected Pod."""
+    """Yield a finding if the namespace's Pod Security level rejects the speakers.
+
+    Without a label the API server's default applies, which shows only in a rejected Pod.
+    """
     snapshot = decisions.snapshot
     name = snapshot.installation.namespace
     level = _enforced_level(snapshot)
     if not level and not snapshot.installation.speakers:
         messages = (
-            text_at(one, "message")
-            for one in snapshot.own("Event")
-            if text_at(one, "involvedObject", "name").endswith("speaker")
+            text_at(event, "message")
+            for event in snapshot.own("Event")
+            if text_at(event, "involvedObject", "name").endswith("speaker")
         )
         level = next(filter(None, map(texts.violated_level_in, messages)), "")
     if level not in {"", "privileged"}:
@@ -85,7 +97,7 @@ def _pod_security(decisions: Decisions) -> Iterator[Finding]:
 
 
 def unknown_pod_security(snapshot: Snapshot) -> str:
-    """Return what cannot be known of Pod Security; "" if a label or a speaker's Pod tells."""
+    """Return a note that the Pod Security level is unknown; "" if a label or Pod shows it."""
     if _enforced_level(snapshot) or snapshot.installation.speakers:
         return ""
     return (
@@ -101,11 +113,11 @@ def _enforced_level(snapshot: Snapshot) -> str:
 
 def _host_ports(decisions: Decisions) -> Iterator[Finding]:
     speakers = decisions.snapshot.installation.speakers.values()
-    if speakers and all(one.is_ready for one in speakers):
+    if speakers and all(pod.is_ready for pod in speakers):
         return
     for name, pod, container in _daemons(decisions):
         field = "containerPort" if object_at(pod).get("hostNetwork") else "hostPort"
-        used = [object_at(one).get(field) for one in array_at(container, "ports")]
+        used = [object_at(port).get(field) for port in array_at(container, "ports")]
         if ports := [port for port in _SPEAKER_PORTS if port in used]:
             yield of_cluster.HOST_PORT_IN_USE(name=name, ports=ports)
 
@@ -116,7 +128,8 @@ def _other_load_balancer(decisions: Decisions) -> Iterator[Finding]:
     for name, _, container in _daemons(decisions):
         image = text_at(container, "image")
         variables = {
-            text_at(one, "name"): text_at(one, "value") for one in array_at(container, "env")
+            text_at(variable, "name"): text_at(variable, "value")
+            for variable in array_at(container, "env")
         }
         serves_all = (
             variables.get("svc_enable") == "true" and variables.get("lb_class_only") != "true"
@@ -129,24 +142,24 @@ def _other_load_balancer(decisions: Decisions) -> Iterator[Finding]:
             return
     foreign = [
         key
-        for key, one in decisions.snapshot.services.items()
-        if one.ingress
-        and one.is_load_balancer
-        and decisions.view.handles(one)
-        and not (one.allocated_from or one.legacy_pool_mark)
-        and not ((ips := addresses_of(one)) and decisions.view.index.pool_of(ips))
+        for key, service in decisions.snapshot.services.items()
+        if service.ingress
+        and service.is_load_balancer
+        and decisions.view.handles(service)
+        and not (service.allocated_from or service.legacy_pool_mark)
+        and not ((ips := addresses_of(service)) and decisions.view.index.pool_of(ips))
     ]
     if foreign:
         yield of_cluster.FOREIGN_ADDRESSES(service=sorted(foreign))
 
 
 def _other_bgp_program(decisions: Decisions) -> Iterator[Finding]:
-    """Yield suspects. Where sessions are known to be up, another BGP program does no harm."""
+    """Yield a finding if another BGP program may be the reason why sessions are not up."""
     nodes = [
         node
         for node, facts in decisions.facts.items()
         if facts.has_other_bgp_listener
-        and any(one.failure and not one.has_rival for one in facts.sessions)
+        and any(session.failure and not session.has_rival for session in facts.sessions)
     ]
     suspects = [f"a program on {node}" for node in nodes]
     if not decisions.facts and decisions.snapshot.own(PEER_KIND):
@@ -162,11 +175,11 @@ def _other_bgp_program(decisions: Decisions) -> Iterator[Finding]:
 
 def _daemons(decisions: Decisions) -> Iterator[tuple[str, Json, Json]]:
     """Yield name, Pod spec and container for the DaemonSets of other products."""
-    for one in decisions.snapshot.objects.get("DaemonSet", ()):
-        template = object_at(one, "spec", "template")
+    for obj in decisions.snapshot.objects.get("DaemonSet", ()):
+        template = object_at(obj, "spec", "template")
         own = read_program_pod(template, is_running=False)
         if own is None or own.component != "speaker":
-            name = f"{text_at(one, 'metadata', 'namespace')}/{text_at(one, 'metadata', 'name')}"
+            name = f"{text_at(obj, 'metadata', 'namespace')}/{text_at(obj, 'metadata', 'name')}"
             for container in array_at(template, "spec", "containers"):
                 yield name, template["spec"], container
 

@@ -1,4 +1,4 @@
-"""One examination of a cluster, from which every command and the page select."""
+"""Lists the checks of each command, runs them, and caches their findings."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ if TYPE_CHECKING:
 
 PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK)
 STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP)
-"""`status` adds the Services, `POOL_USAGE`, `SPREAD`, and the others' findings that impair."""
+"""The checks of `status`. It adds the Services' problems, `POOL_USAGE`, `SPREAD`, and the findings
+of `NETWORK` that impair Services."""
 
 _EVERY: Final = (
     *PREFLIGHT,
@@ -51,33 +52,33 @@ class Examination:
         """Return the findings by check, without the checks whose input could not be read."""
         decisions, snapshot = self.decisions, self.decisions.snapshot
         possible = [
-            one
-            for one in checks
-            if snapshot.unread.keys().isdisjoint(one.kinds)
-            and (snapshot.installation.is_found or not one.needs_installation)
-            and (decisions.facts or not one.needs_facts)
+            check
+            for check in checks
+            if snapshot.unread.keys().isdisjoint(check.kinds)
+            and (snapshot.installation.is_found or not check.needs_installation)
+            and (decisions.facts or not check.needs_facts)
         ]
-        for one in possible:
-            if one not in self._results:
-                self._results[one] = list(filter(None, one.run(decisions)))
-        return {one.name: self._results[one] for one in possible}
+        for check in possible:
+            if check not in self._results:
+                self._results[check] = list(filter(None, check.run(decisions)))
+        return {check.name: self._results[check] for check in possible}
 
     def findings(self, checks: Iterable[Check] = _EVERY) -> list[Finding]:
         """Return the findings of these checks."""
-        return [one for some in self.results(checks).values() for one in some]
+        return [finding for findings in self.results(checks).values() for finding in findings]
 
     def on_path(self, path: Path) -> list[Finding]:
         """Return the findings about the objects on which a Service depends."""
-        return [one for one in self._all if one.lies_on(path)]
+        return [finding for finding in self._all if finding.lies_on(path)]
 
     def remarks(self, about: Path, known: Iterable[Finding]) -> list[Cause]:
         """Return a line for each finding that names one of these objects, unless it is known."""
-        codes = {one.code for one in known}
+        codes = {finding.code for finding in known}
         return [
-            one.as_cause()
-            for one in self._all
-            if one.code not in codes
-            and any(name in about.get(kind, ()) for kind, name in one.objects)
+            finding.as_cause()
+            for finding in self._all
+            if finding.code not in codes
+            and any(name in about.get(kind, ()) for kind, name in finding.objects)
         ]
 
     @cached_property

@@ -53,7 +53,10 @@ def _controller(decisions: Decisions) -> Iterator[Finding | None]:
 
 
 def _speakers(decisions: Decisions) -> list[Finding]:
-    """A node without a speaker may be intended, as long as there is any speaker or no need."""
+    """Return findings for speakers that do not run, or report a problem.
+
+    A node without a speaker may be intended, as long as there is any speaker or no need.
+    """
     if decisions.only_assigns:
         return []
     snapshot = decisions.snapshot
@@ -74,7 +77,7 @@ def _speaker(decisions: Decisions, node: NodeName) -> Finding | None:
 
 def _configuration(decisions: Decisions) -> Iterator[Finding | None]:
     errors = (*decisions.pools.errors, *decisions.review.errors)
-    for ref in dict.fromkeys(one.object for one in errors):
+    for ref in dict.fromkeys(error.object for error in errors):
         is_pool = ref.kind == POOL_KIND
         yield (
             invalid_pool(decisions, ref.name)
@@ -94,7 +97,7 @@ def _sessions(decisions: Decisions) -> list[Finding]:
     return on_nodes(
         (node, session_state(decisions, node, peer))
         for node, facts in decisions.facts.items()
-        if (down := {one.peer for one in facts.sessions if one.failure})
+        if (down := {session.peer for session in facts.sessions if session.failure})
         and node in decisions.snapshot.nodes
         and not speaker_problem(decisions, node)
         for peer in decisions.bgp(node).peers
@@ -103,7 +106,9 @@ def _sessions(decisions: Decisions) -> list[Finding]:
 
 
 def _session_options(decisions: Decisions) -> list[Finding]:
-    return on_nodes((node, one) for node in decisions.facts for one in shortfalls(decisions, node))
+    return on_nodes(
+        (node, finding) for node in decisions.facts for finding in shortfalls(decisions, node)
+    )
 
 
 def _connections(decisions: Decisions) -> list[Finding]:
@@ -143,7 +148,7 @@ def _settings(decisions: Decisions) -> Iterator[Finding | None]:
 def _leader(decisions: Decisions) -> Iterator[Finding]:
     snapshot = decisions.snapshot
     pods = snapshot.installation.controllers
-    if lease_holder(snapshot) == "" and any(one.is_ready for one in pods):
+    if lease_holder(snapshot) == "" and any(pod.is_ready for pod in pods):
         yield of_programs.NO_LEADER(fix=list_pods(snapshot))
 
 
@@ -171,10 +176,14 @@ POOL_USAGE: Final = Check("pool usage", _full_pools)
 HEALTH: Final = (
     Check("controller", _controller, needs_installation=True),
     Check("speakers", _speakers, ("Pod",), needs_installation=True),
-    Check("webhook", lambda one: [unreached_webhook(one)], ("ValidatingWebhookConfiguration",)),
+    Check(
+        "webhook",
+        lambda decisions: [unreached_webhook(decisions)],
+        ("ValidatingWebhookConfiguration",),
+    ),
     Check("configuration", _configuration, (POOL_KIND,), needs_installation=True),
     Check("gossip port", _gossip, needs_facts=True),
-    Check("stand-ins", lambda one: segment.standing_in(one).values(), needs_facts=True),
+    Check("stand-ins", lambda decisions: segment.standing_in(decisions).values(), needs_facts=True),
     Check("BGP sessions", _sessions, ("Node", PEER_KIND), needs_facts=True),
     Check("BFD and graceful restart", _session_options, needs_facts=True),
     Check("kept connections", _connections, needs_facts=True),

@@ -35,8 +35,10 @@ def recent_moves(decisions: Decisions) -> list[ServiceKey]:
         ):
             continue
         own = _announcements(snapshot, key)
-        recent = {_node(one) for one in own if _is_recent(snapshot, one, "lastTimestamp")}
-        earlier = {_node(one) for one in own if not _is_recent(snapshot, one, "firstTimestamp")}
+        recent = {_node(event) for event in own if _is_recent(snapshot, event, "lastTimestamp")}
+        earlier = {
+            _node(event) for event in own if not _is_recent(snapshot, event, "firstTimestamp")
+        }
         if len(recent) > 1 or (earlier and recent - earlier):
             moved.append(key)
     return sorted(moved)
@@ -47,9 +49,9 @@ def last_move(snapshot: Snapshot, key: ServiceKey) -> tuple[str, str, str]:
     current = snapshot.layer2.get(key, {})
     *earlier, new = sorted(
         _announcements(snapshot, key),
-        key=lambda one: (text_at(one, "lastTimestamp"), _node(one) in current),
+        key=lambda event: (text_at(event, "lastTimestamp"), _node(event) in current),
     )
-    former = next(one for one in reversed(earlier) if _node(one) != _node(new))
+    former = next(event for event in reversed(earlier) if _node(event) != _node(new))
     # an event that began before the former node's was repeated when the address came back
     is_back = text_at(new, "firstTimestamp") < text_at(former, "lastTimestamp")
     return text_at(new, "lastTimestamp" if is_back else "firstTimestamp"), _node(former), _node(new)
@@ -57,11 +59,11 @@ def last_move(snapshot: Snapshot, key: ServiceKey) -> tuple[str, str, str]:
 
 def _announcements(snapshot: Snapshot, key: ServiceKey) -> list[JsonObject]:
     return [
-        one
-        for one in snapshot.events[key]
-        if text_at(one, "reason") == "nodeAssigned"
-        and text_at(one, "involvedObject", "uid") in {"", snapshot.services[key].uid}
-        and texts.announcer_in(text_at(one, "message"))[1] != "bgp"
+        event
+        for event in snapshot.events[key]
+        if text_at(event, "reason") == "nodeAssigned"
+        and text_at(event, "involvedObject", "uid") in {"", snapshot.services[key].uid}
+        and texts.announcer_in(text_at(event, "message"))[1] != "bgp"
     ]
 
 

@@ -31,7 +31,7 @@ _RULES: Final = (POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND, "Node
 
 
 class _Node:
-    """A node with facts, and the pools that it may announce on layer 2."""
+    """The network checks for one node, from its speaker's report and its layer 2 pools."""
 
     def __init__(self, decisions: Decisions, name: NodeName, facts: NodeFacts) -> None:
         view = decisions.view
@@ -41,50 +41,61 @@ class _Node:
         self._addresses = decisions.snapshot.node_addresses.get(name, ())
         self._has_no_protocol = not (view.routed_pools or any(view.advertisements.values()))
         self._served = [
-            (pool, one)
+            (pool, advertisement)
             for pool in view.pools.pools.values()
-            for one in view.advertisements_of_pool(pool.name)
-            if name in one.nodes
+            for advertisement in view.advertisements_of_pool(pool.name)
+            if name in advertisement.nodes
         ]
 
     def wireless(self) -> Iterator[Finding]:
         # without a pool in any subnet, assume the interface with the Node's address
-        used = [one for one, _ in self._used()] or filter(self._is_main, self._facts.interfaces)
-        working = [one for one in used if one.can_announce]
+        used = [interface for interface, _ in self._used()] or filter(
+            self._is_main, self._facts.interfaces
+        )
+        working = [interface for interface in used if interface.can_announce]
         if (
             working
-            and all(one.is_wireless for one in working)
+            and all(interface.is_wireless for interface in working)
             and (self._served or self._has_no_protocol)
         ):
             yield of_layer2.WIRELESS(node=self._facts.node)
 
     def carrier(self) -> Iterator[Finding]:
-        down = {one.name: pools for one, pools in self._used() if not one.has_carrier}
+        down = {
+            interface.name: pools for interface, pools in self._used() if not interface.has_carrier
+        }
         for name, pools in sorted(down.items()):
             yield of_layer2.NO_CARRIER(node=self._facts.node, pool=pools, name=name)
         lost = set(self._facts.lost_interfaces) - down.keys()
-        for _, one in self._served:
-            if one.interfaces and one.interfaces <= lost:
-                names = sorted(one.interfaces)
-                yield of_layer2.INTERFACE_LOST(node=self._facts.node, layer2=one.name, names=names)
+        for _, advertisement in self._served:
+            if advertisement.interfaces and advertisement.interfaces <= lost:
+                names = sorted(advertisement.interfaces)
+                yield of_layer2.INTERFACE_LOST(
+                    node=self._facts.node, layer2=advertisement.name, names=names
+                )
 
     def rp_filter(self) -> Iterator[Finding]:
-        """The default route is assumed to use the interface with the Node's address."""
+        """Yield findings for interfaces on which `rp_filter` drops clients' requests.
+
+        The default route is assumed to use the interface with the Node's address.
+        """
         for name, pools in self._filtered(is_certain=True).items():
             yield of_layer2.RP_FILTER_WITHOUT_ADDRESS(node=self._facts.node, pool=pools, name=name)
         if not any(map(self._is_main, self._facts.interfaces)):
             return
-        for one, pools in self._used():
-            if one.rp_filter == 1 and not self._is_main(one):
-                yield of_layer2.STRICT_RP_FILTER(node=self._facts.node, pool=pools, name=one.name)
-        for one, peer in self._towards_routers():
-            if one.rp_filter == 1 and not self._is_main(one):
+        for interface, pools in self._used():
+            if interface.rp_filter == 1 and not self._is_main(interface):
+                yield of_layer2.STRICT_RP_FILTER(
+                    node=self._facts.node, pool=pools, name=interface.name
+                )
+        for interface, peer in self._towards_routers():
+            if interface.rp_filter == 1 and not self._is_main(interface):
                 yield of_layer2.STRICT_RP_FILTER_TO_ROUTER(
-                    node=self._facts.node, peer=peer, name=one.name
+                    node=self._facts.node, peer=peer, name=interface.name
                 )
 
     def possible_rp_filter(self) -> Iterator[Finding]:
-        """Yield the interfaces without an IPv4 address on which requests may or may not be lost."""
+        """Yield findings for interfaces without IPv4 whose `rp_filter` may drop requests."""
         node, filtering = self._name, self._facts.filtering_interfaces
         for name, pools in self._filtered(is_certain=False).items():
             yield of_layer2.MAYBE_RP_FILTER_WITHOUT_ADDRESS(node=node, pool=pools, name=name)
@@ -96,7 +107,7 @@ class _Node:
                 )
 
     def _filtered(self, *, is_certain: bool) -> dict[str, set[str]]:
-        """Return by filtering interface the IPv4 pools that it serves and no subnet accounts for.
+        """Return the IPv4 pools served by each interface that has `rp_filter` but no address.
 
         It `is_certain` that requests arrive there if the advertisement admits no other interface.
         """
@@ -120,21 +131,26 @@ class _Node:
     def forwarding(self) -> Iterator[Finding]:
         node = self._facts.node
         ipv4 = {
-            pool.name for pool, _ in self._served if any(one.version == 4 for one in pool.prefixes)
+            pool.name
+            for pool, _ in self._served
+            if any(prefix.version == 4 for prefix in pool.prefixes)
         }
-        for one, pools in self._used():
-            if not one.forwards and pools & ipv4:
-                yield of_layer2.NO_FORWARDING(node=node, pool=pools & ipv4, name=one.name)
-        for one, peer in self._towards_routers():
-            if not one.forwards:
-                yield of_layer2.NO_FORWARDING_FROM_ROUTER(node=node, peer=peer, name=one.name)
+        for interface, pools in self._used():
+            if not interface.forwards and pools & ipv4:
+                yield of_layer2.NO_FORWARDING(node=node, pool=pools & ipv4, name=interface.name)
+        for interface, peer in self._towards_routers():
+            if not interface.forwards:
+                yield of_layer2.NO_FORWARDING_FROM_ROUTER(node=node, peer=peer, name=interface.name)
 
     def _towards_routers(self) -> Iterator[tuple[InterfaceFacts, str]]:
         """Yield the interfaces that have a router in an IPv4 subnet, each with that BGPPeer."""
         for session in self._facts.sessions:
             ip = parse_address(session.address)
             if isinstance(ip, IPv4Address):
-                yield from ((one, session.peer) for one in segment.interfaces_for(self._facts, ip))
+                yield from (
+                    (interface, session.peer)
+                    for interface in segment.interfaces_for(self._facts, ip)
+                )
 
     def _used(self) -> Iterator[tuple[InterfaceFacts, set[str]]]:
         """Yield the interfaces with the pools that lie in their subnets or are bound to them."""
@@ -142,10 +158,10 @@ class _Node:
             subnets = _networks(interface.subnets)
             pools: set[str] = {
                 pool.name
-                for pool, one in self._served
-                if one.interfaces == {interface.name}
+                for pool, advertisement in self._served
+                if advertisement.interfaces == {interface.name}
                 or (
-                    (not one.interfaces or interface.name in one.interfaces)
+                    (not advertisement.interfaces or interface.name in advertisement.interfaces)
                     and _overlap(pool.prefixes, subnets)
                 )
             }
@@ -169,20 +185,25 @@ def _of_each_node(name: str, check: Callable[[_Node], Iterable[Finding]]) -> Che
 
 
 def _subnets(decisions: Decisions) -> Iterator[Finding]:
-    view, every = decisions.view, decisions.facts.values()
-    if any({"interfaces", "questions"}.intersection(one.truncated) for one in every):
+    view, all_facts = decisions.view, decisions.facts.values()
+    if any({"interfaces", "questions"}.intersection(facts.truncated) for facts in all_facts):
         return
     subnets = _networks(
-        {text for facts in every for one in facts.interfaces for text in one.subnets}
+        {
+            text
+            for facts in all_facts
+            for interface in facts.interfaces
+            for text in interface.subnets
+        }
     )
     for name, pool in view.pools.pools.items():
         if not view.advertisements_of_pool(name) or name in view.routed_pools:
             continue
         if outside := [
-            one.text
-            for one in pool.entries
-            if not _overlap(one.prefixes, subnets)
-            and not segment.is_range_asked_for(decisions, one.prefixes)
+            entry.text
+            for entry in pool.entries
+            if not _overlap(entry.prefixes, subnets)
+            and not segment.is_range_asked_for(decisions, entry.prefixes)
         ]:
             yield of_layer2.RANGE_OUTSIDE_SUBNETS(pool=name, ranges=outside)
 
@@ -215,15 +236,15 @@ def _advertisements(decisions: Decisions) -> Iterator[Finding]:
 
 
 def _gossip_settings(decisions: Decisions) -> Iterator[Finding]:
-    every = sorted(decisions.facts.items())
-    if len(every) > 1 and may_use_layer2(decisions):
+    all_facts = sorted(decisions.facts.items())
+    if len(all_facts) > 1 and may_use_layer2(decisions):
         yield from on_nodes(
-            (node, of_layer2.NO_GOSSIP(node=node)) for node, one in every if not one.gossip
+            (node, of_layer2.NO_GOSSIP(node=node)) for node, facts in all_facts if not facts.gossip
         )
     yield from on_nodes(
         (node, of_layer2.GOSSIP_NOT_ENCRYPTED(node=node))
-        for node, one in every
-        if one.gossip and not one.gossip.is_encrypted
+        for node, facts in all_facts
+        if facts.gossip and not facts.gossip.is_encrypted
     )
 
 
@@ -239,14 +260,17 @@ def _networks(texts: Iterable[str]) -> list[IPNetwork]:
     return found
 
 
-def _overlap(some: Iterable[IPNetwork], others: list[IPNetwork]) -> bool:
+def _overlap(prefixes: Iterable[IPNetwork], others: list[IPNetwork]) -> bool:
     return any(
-        one.version == other.version and one.overlaps(other) for one in some for other in others
+        prefix.version == other.version and prefix.overlaps(other)
+        for prefix in prefixes
+        for other in others
     )
 
 
 POSSIBLE_RP_FILTER: Final = _of_each_node("possible rp_filter", _Node.possible_rp_filter)
-"""Only `explain` shows it: most nodes with a spare card have no fault."""
+"""The check for an `rp_filter` that may or may not drop requests. Only `explain` shows it: most
+nodes with a spare card have no fault."""
 
 NETWORK: Final = (
     Check("advertisements", _advertisements, _RULES, needs_installation=True),

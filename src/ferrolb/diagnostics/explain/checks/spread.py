@@ -27,7 +27,11 @@ class _Held(NamedTuple):
 
 
 def _uneven_spreads(decisions: Decisions) -> Iterator[Finding]:
-    if not any(each.is_spread for some in decisions.view.advertisements.values() for each in some):
+    if not any(
+        advertisement.is_spread
+        for of_pool in decisions.view.advertisements.values()
+        for advertisement in of_pool
+    ):
         return
     for name, addresses in sorted(_by_advertisement(decisions).items()):
         loads = Counter(held.node for held in addresses.values())
@@ -48,7 +52,10 @@ def _uneven_spreads(decisions: Decisions) -> Iterator[Finding]:
 
 
 def _by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddress, _Held]]:
-    """Return the spread addresses. A shared address counts once, as does a dual-stack pair."""
+    """Return by L2Advertisement with `spread` its addresses, each with its node.
+
+    A shared address counts once, as does a dual-stack pair.
+    """
     snapshot, view = decisions.snapshot, decisions.view
     found: dict[str, dict[IPAddress, _Held]] = defaultdict(dict)
     for key in sorted(snapshot.layer2.keys() & snapshot.services.keys()):
@@ -64,7 +71,7 @@ def _by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddress, _Held]]
 
 
 def _moves(addresses: Collection[_Held]) -> set[tuple[NodeName, NodeName]]:
-    """Return from where to where an address could go, unless the speakers will see to that."""
+    """Return the possible moves, as (old node, new node), that the speakers will not make."""
     siblings = Counter((placing.eldest, node) for node, placing in addresses)
     return {
         (old, new)

@@ -48,21 +48,23 @@ class Workload:
 
     @property
     def container(self) -> Json:
-        """The container of the program itself."""
-        return min(self.containers, key=lambda one: text_at(one, "name") != self.pod.component)
+        """The container that runs the controller or the speaker."""
+        return min(
+            self.containers, key=lambda container: text_at(container, "name") != self.pod.component
+        )
 
     @property
     def variables(self) -> dict[str, str]:
         """The program's variables that have a literal value."""
         return {
-            text_at(one, "name"): text_at(one, "value")
-            for one in array_at(self.container, "env")
-            if not object_at(one, "valueFrom")
+            text_at(variable, "name"): text_at(variable, "value")
+            for variable in array_at(self.container, "env")
+            if not object_at(variable, "valueFrom")
         }
 
     @property
     def marks(self) -> JsonObject:
-        """Labels and annotations."""
+        """The workload's labels and annotations, in one mapping."""
         meta = object_at(self.content, "metadata")
         return object_at(meta, "labels") | object_at(meta, "annotations")
 
@@ -74,16 +76,16 @@ class Workload:
 
     @property
     def gossips_during_rollout(self) -> bool:
-        """Whether old and new speakers must agree on a key that they read from a file."""
+        """Whether old and new speakers run side by side, and gossip with a key from a file."""
         has_key_file = bool(self.variables.get("METALLB_ML_SECRET_KEY_PATH"))
         return has_key_file and not self.is_replaced_at_once
 
     @property
     def owner(self) -> ObjectRef | None:
-        """The MetalLB object from which the operator makes it."""
-        for one in array_at(self.content, "metadata", "ownerReferences"):
-            if text_at(one, "kind") == "MetalLB":
-                return ObjectRef("MetalLB", self.ref.namespace, text_at(one, "name"))
+        """The MetalLB resource from which the operator creates this workload, if any."""
+        for owner in array_at(self.content, "metadata", "ownerReferences"):
+            if text_at(owner, "kind") == "MetalLB":
+                return ObjectRef("MetalLB", self.ref.namespace, text_at(owner, "name"))
         return None
 
 
@@ -93,7 +95,7 @@ class Migration:
     def __init__(self, snapshot: Snapshot, *, image: str, parse: FlagParser) -> None:
         found, running = _workloads(snapshot), snapshot.installation
         installation = find_installation(
-            [one.pod for one in found],
+            [workload.pod for workload in found],
             {},
             namespace=running.namespace if running.is_found or not found else "",
         )
@@ -105,9 +107,15 @@ class Migration:
         )
         self.snapshot = replace(snapshot, installation=installation)
         self.decisions = Decisions(self.snapshot)
-        self.workloads = [one for one in found if one.ref.namespace == installation.namespace]
-        self.controllers = [one for one in self.workloads if one.pod.component == "controller"]
-        self.speakers = [one for one in self.workloads if one.pod.component == "speaker"]
+        self.workloads = [
+            workload for workload in found if workload.ref.namespace == installation.namespace
+        ]
+        self.controllers = [
+            workload for workload in self.workloads if workload.pod.component == "controller"
+        ]
+        self.speakers = [
+            workload for workload in self.workloads if workload.pod.component == "speaker"
+        ]
         self.parse = parse
         self._image = image
 
@@ -118,44 +126,52 @@ class Migration:
 
     @cached_property
     def version(self) -> tuple[int, int] | None:
-        """MetalLB 0.14.9 as (14, 9); None if neither tag nor label names a release."""
-        for one in (*self.speakers, *self.controllers):
-            found = version_of(one.pod.image, label=text_at(one.marks, "app.kubernetes.io/version"))
-            if found and not is_ferrolb(one.pod.image):
+        """The installed MetalLB release, such as (14, 9) for 0.14.9; None if it is unknown."""
+        for workload in (*self.speakers, *self.controllers):
+            found = version_of(
+                workload.pod.image, label=text_at(workload.marks, "app.kubernetes.io/version")
+            )
+            if found and not is_ferrolb(workload.pod.image):
                 return found
         return None
 
     @cached_property
     def operator(self) -> JsonObject | None:
         """The Deployment of MetalLB's operator."""
-        for one in self.snapshot.own("Deployment"):
-            for container in array_at(one, "spec", "template", "spec", "containers"):
+        for deployment in self.snapshot.own("Deployment"):
+            for container in array_at(deployment, "spec", "template", "spec", "containers"):
                 if "SPEAKER_IMAGE" in (text_at(env, "name") for env in array_at(container, "env")):
-                    return one
+                    return deployment
         return None
 
     @property
     def has_operator(self) -> bool:
         """Whether an operator makes the workloads, or will make them."""
-        return any(one.owner for one in self.workloads) if self.workloads else bool(self.operator)
+        return (
+            any(workload.owner for workload in self.workloads)
+            if self.workloads
+            else bool(self.operator)
+        )
 
 
 def _workloads(snapshot: Snapshot) -> list[Workload]:
     found = []
     for kind, program in (("Deployment", "controller"), ("DaemonSet", "speaker")):
-        for one in snapshot.objects.get(kind, ()):
-            pod = read_program_pod(object_at(one, "spec", "template"), is_running=True)
+        for obj in snapshot.objects.get(kind, ()):
+            pod = read_program_pod(object_at(obj, "spec", "template"), is_running=True)
             if pod and pod.component == program and pod.image:
-                ref = ref_to(kind, one)
+                ref = ref_to(kind, obj)
                 pod = replace(pod, namespace=ref.namespace, node=NodeName(ref.name))
-                found.append(Workload(ref, one, pod))
+                found.append(Workload(ref, obj, pod))
     return list(filter(_is_load_balancer, found))
 
 
 def _is_load_balancer(workload: Workload) -> bool:
-    """Return False for another product's controller that only mentions MetalLB."""
-    names = (text_at(one, "name") for one in array_at(workload.container, "env"))
+    """Return whether a workload runs MetalLB or FerroLB, and does not merely mention them."""
+    names = (text_at(variable, "name") for variable in array_at(workload.container, "env"))
     image = workload.pod.image
     return (
-        "metallb" in image or is_ferrolb(image) or any(one.startswith("METALLB_") for one in names)
+        "metallb" in image
+        or is_ferrolb(image)
+        or any(name.startswith("METALLB_") for name in names)
     )

@@ -30,17 +30,20 @@ if TYPE_CHECKING:
 _OURS: Final = "ferrolb.io/"
 _ANNOTATED: Final = (POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND, PEER_KIND)
 KINDS: Final = ("Service", "Node", *_ANNOTATED)
-"""What must be readable for the list to be complete."""
+"""The kinds that must be readable for the result of `losses` to be complete."""
 
 
 def losses(decisions: Decisions) -> Iterator[Finding]:
     """Yield the Services that would lose something, and the settings that MetalLB ignores."""
     snapshot, view = decisions.snapshot, decisions.view
-    services = [one for _, one in sorted(snapshot.services.items()) if one.is_load_balancer]
+    services = [
+        service for _, service in sorted(snapshot.services.items()) if service.is_load_balancer
+    ]
     if several := [
-        one.key
-        for one in services
-        if view.handles(one) and len(ips := addresses_of(one)) > len({ip.version for ip in ips})
+        service.key
+        for service in services
+        if view.handles(service)
+        and len(ips := addresses_of(service)) > len({ip.version for ip in ips})
     ]:
         yield of_migration.SEVERAL_ADDRESSES(service=several, annotation=ADDRESS_COUNT_ANNOTATION)
     classes = served_classes(snapshot.installation.lb_class)
@@ -54,12 +57,12 @@ def _annotated(snapshot: Snapshot) -> dict[str, list[str]]:
     """Return the objects that have each of FerroLB's own annotations."""
     found = defaultdict(list)
     for kind in _ANNOTATED:
-        for one in snapshot.own(kind):
-            for name in own_annotations(one):
-                found[name].append(f"{kind}/{text_at(one, 'metadata', 'name')}")
+        for obj in snapshot.own(kind):
+            for name in own_annotations(obj):
+                found[name].append(f"{kind}/{text_at(obj, 'metadata', 'name')}")
     for key, service in sorted(snapshot.services.items()):
         for name in service.annotations:
             found[name].append(str(key))
-    for node in sorted(name for name, one in snapshot.nodes.items() if one.is_in_maintenance):
+    for node in sorted(name for name, node in snapshot.nodes.items() if node.is_in_maintenance):
         found[MAINTENANCE_ANNOTATION].append(f"Node/{node}")
     return {name: objects for name, objects in found.items() if name.startswith(_OURS)}

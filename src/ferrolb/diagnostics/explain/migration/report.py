@@ -55,29 +55,35 @@ _NEEDED: Final = (
     PEER_KIND,
     L2_ADVERTISEMENT_KIND,
 )
-"""Without these, "no obstacle" in a cluster would be a guess."""
+"""The kinds that must be readable before a live cluster is declared ready for the switch."""
 
 
 def check_migration(migration: Migration, *, ignore: Collection[str], is_live: bool) -> Answer:
-    """Return the obstacles; if none is a problem, also the commands that switch."""
+    """Return the obstacles to replacing MetalLB, and the commands for it if none is an error."""
     unread = migration.snapshot.unread
     refused = [unread[kind] for kind in _NEEDED if is_live and kind in unread]
     if refused:
         return _not_known(of_answers.NOT_READABLE.code, f"The answer is not known: {refused[0]}.")
     if not migration.workloads and not migration.has_operator:
         return _not_found(migration)
-    if migration.workloads and all(is_ferrolb(one.pod.image) for one in migration.workloads):
+    if migration.workloads and all(
+        is_ferrolb(workload.pod.image) for workload in migration.workloads
+    ):
         return _as_answer(of_migration.SWITCHED(namespace=_namespace(migration)))
-    every = [
-        one
+    all_findings = [
+        finding
         for check, kinds in _CHECKS
         if unread.keys().isdisjoint(kinds)
-        for one in check(migration)
+        for finding in check(migration)
     ]
-    findings = ranked(every, ignore)
+    findings = ranked(all_findings, ignore)
     severity = findings[0].severity if findings else Severity.OK
     name = "MetalLB 0.{}.{}".format(*migration.version) if migration.version else "MetalLB"
-    ignored = f"; {len(every) - len(findings)} ignored" if len(every) > len(findings) else ""
+    ignored = (
+        f"; {len(all_findings) - len(findings)} ignored"
+        if len(all_findings) > len(findings)
+        else ""
+    )
     return Answer(
         severity=severity,
         code=findings[0].code if findings else of_answers.WORKS.code,
@@ -87,12 +93,14 @@ def check_migration(migration: Migration, *, ignore: Collection[str], is_live: b
         causes=as_causes(findings),
         do=() if severity is Severity.ERROR else tuple(switch_commands(migration)),
         unknown=_unknown(migration),
-        details={"images": {one.ref.name: one.pod.image for one in migration.workloads}},
+        details={
+            "images": {workload.ref.name: workload.pod.image for workload in migration.workloads}
+        },
     )
 
 
 def check_way_back(migration: Migration, *, ignore: Collection[str] = ()) -> Answer:
-    """Return what would stop working; if nothing forbids it, also the commands that go back."""
+    """Return what a return to MetalLB would break, and the commands for it unless blocked."""
     unread = migration.snapshot.unread
     for kind in (*_WORKLOADS, "ReplicaSet", "ControllerRevision"):
         if kind in unread:
@@ -101,13 +109,15 @@ def check_way_back(migration: Migration, *, ignore: Collection[str] = ()) -> Ans
             )
     if not migration.workloads:
         return _not_found(migration)
-    ours = [one for one in migration.workloads if is_ferrolb(one.pod.image)]
+    ours = [workload for workload in migration.workloads if is_ferrolb(workload.pod.image)]
     if not ours:
         verdict = f"The images in {_namespace(migration)} are already MetalLB's."
         return Answer(severity=Severity.OK, code=of_answers.WORKS.code, verdict=verdict)
-    former = [(one, last) for one in ours if (last := last_metallb(migration, one))]
+    former = [(workload, last) for workload in ours if (last := last_metallb(migration, workload))]
     # FerroLB's manifest and chart have one image for both programs
-    has_our_roles = len({one.pod.image for one in ours}) < len(ours) and not migration.has_operator
+    has_our_roles = (
+        len({workload.pod.image for workload in ours}) < len(ours) and not migration.has_operator
+    )
     findings = ranked(losses.losses(migration.decisions), ignore)
     unknown = sorted({unread[kind] for kind in losses.KINDS if kind in unread})
     if has_our_roles or len(former) < len(ours):
@@ -122,7 +132,10 @@ def check_way_back(migration: Migration, *, ignore: Collection[str] = ()) -> Ans
         code=findings[0].code if findings else of_answers.WORKS.code,
         verdict=f"MetalLB {can} be restored in {_namespace(migration)}"
         + (f": {counted(findings)}." if findings else "."),
-        causes=(*as_causes(findings), *(Cause(one.ref.name, image) for one, (_, image) in former)),
+        causes=(
+            *as_causes(findings),
+            *(Cause(workload.ref.name, image) for workload, (_, image) in former),
+        ),
         unknown=("whether MetalLB accepts what was configured since the switch", *unknown),
         do=() if is_blocked else tuple(back_commands(migration, former)),
     )

@@ -1,4 +1,4 @@
-"""Obstacles in BGP."""
+"""Finds BGP and BFD settings that hinder a switch from MetalLB to FerroLB."""
 
 from __future__ import annotations
 
@@ -34,19 +34,26 @@ def frr_mode(migration: Migration) -> Iterator[Finding]:
     extras = snapshot.find("ConfigMap", "bgpextras")
     if text_at(extras, "data", "extras").strip():
         yield of_migration.BGP_EXTRAS()
-    has_bfd = any(text_at(one, "spec", "bfdProfile") for one in snapshot.own(PEER_KIND))
-    for one in migration.speakers:
-        if has_bfd and any(text_at(each, "name") == "frr" for each in one.containers):
+    has_bfd = any(text_at(peer, "spec", "bfdProfile") for peer in snapshot.own(PEER_KIND))
+    for workload in migration.speakers:
+        if has_bfd and any(
+            text_at(container, "name") == "frr" for container in workload.containers
+        ):
             entry = (
-                of_migration.OPERATOR_BFD_PORTS_TAKEN if one.owner else of_migration.BFD_PORTS_TAKEN
+                of_migration.OPERATOR_BFD_PORTS_TAKEN
+                if workload.owner
+                else of_migration.BFD_PORTS_TAKEN
             )
-            yield entry(fix=_without_frr(migration, one))
+            yield entry(fix=_without_frr(migration, workload))
         else:
             yield of_migration.FRR_UNUSED()
 
 
 def _without_frr(migration: Migration, speaker: Workload) -> str:
-    """Return one patch for containers and image: MetalLB has no BGP without those containers."""
+    """Return the command that removes FRR's containers and switches the speakers' image.
+
+    Both happen in one patch, because MetalLB has no BGP without those containers.
+    """
     if speaker.owner:
         return kubectl.patch_spec(speaker.owner, {"bgpBackend": "frr-k8s"})
     containers: list[Json] = [{"name": name, "$patch": "delete"} for name in _FRR_CONTAINERS]
@@ -56,11 +63,11 @@ def _without_frr(migration: Migration, speaker: Workload) -> str:
 
 
 def peer_fields(migration: Migration) -> Iterator[Finding]:
-    """Yield the fields that only FerroLB passes on to frr-k8s."""
+    """Yield findings for BGPPeer fields that FerroLB passes to frr-k8s, and MetalLB does not."""
     if migration.snapshot.installation.bgp_type != "frr-k8s":
         return
-    for one in migration.snapshot.own(PEER_KIND):
-        ref, spec = ref_to(PEER_KIND, one), object_at(one, "spec")
+    for peer in migration.snapshot.own(PEER_KIND):
+        ref, spec = ref_to(PEER_KIND, peer), object_at(peer, "spec")
         if fields := [name for name in ("sourceAddress", "localASN") if spec.get(name)]:
             yield of_migration.PEER_FIELD_APPLIES(
                 peer=ref.name,
@@ -70,35 +77,37 @@ def peer_fields(migration: Migration) -> Iterator[Finding]:
 
 
 def minimum_ttl(migration: Migration) -> Iterator[Finding]:
-    """Yield each `minimumTtl` that FRR overrides for BGP's sessions, and the speakers enforce."""
+    """Yield a finding for each BFD `minimumTtl` that FRR ignores, and FerroLB would enforce."""
     snapshot = migration.snapshot
     if not snapshot.installation.bgp_type.startswith("frr"):
         return
-    peers = [read_peer(one)[0] for one in snapshot.own(PEER_KIND)]
-    multihop = [one for one in peers if one.address and (one.is_ebgp_multihop or one.is_internal)]
-    for one in snapshot.own(BFD_PROFILE_KIND):
-        profile = read_bfd_profile(one)[0]
+    peers = [read_peer(peer)[0] for peer in snapshot.own(PEER_KIND)]
+    multihop = [
+        peer for peer in peers if peer.address and (peer.is_ebgp_multihop or peer.is_internal)
+    ]
+    for obj in snapshot.own(BFD_PROFILE_KIND):
+        profile = read_bfd_profile(obj)[0]
         names = sorted(peer.name for peer in multihop if peer.bfd_profile == profile.name)
         if names and (profile.minimum_ttl or 1) > 1:
             yield of_migration.BFD_MINIMUM_TTL(
                 peer=names,
                 name=profile.name,
                 ttl=profile.minimum_ttl,
-                fix=kubectl.patch_spec(ref_to(BFD_PROFILE_KIND, one), {"minimumTtl": None}),
+                fix=kubectl.patch_spec(ref_to(BFD_PROFILE_KIND, obj), {"minimumTtl": None}),
             )
 
 
 def same_routers(migration: Migration) -> Iterator[Finding]:
-    """Yield FRRConfigurations, other than those in use by the speakers, for a BGPPeer's router."""
+    """Yield findings for other FRRConfigurations that also configure a BGPPeer's router."""
     snapshot = migration.snapshot
-    peers = {_endpoint(object_at(one, "spec")) for one in snapshot.own(PEER_KIND)}
+    peers = {_endpoint(object_at(peer, "spec")) for peer in snapshot.own(PEER_KIND)}
     has_frr_k8s = snapshot.installation.bgp_type == "frr-k8s"
-    for one in snapshot.objects.get("FRRConfiguration", ()):
-        routers = sorted(address for address, _, _ in frr_endpoints([one]) & peers)
+    for obj in snapshot.objects.get("FRRConfiguration", ()):
+        routers = sorted(address for address, _, _ in frr_endpoints([obj]) & peers)
         if not routers:
             continue
-        ref = ref_to("FRRConfiguration", one)
-        host = text_at(one, "spec", "nodeSelector", "matchLabels", "kubernetes.io/hostname")
+        ref = ref_to("FRRConfiguration", obj)
+        host = text_at(obj, "spec", "nodeSelector", "matchLabels", "kubernetes.io/hostname")
         if ref.name == f"metallb-{host}":
             if not has_frr_k8s:
                 yield of_migration.OUTDATED_FRR_ROUTES(
@@ -117,21 +126,21 @@ def _endpoint(spec: JsonObject) -> tuple[str, int, str]:
 
 
 def definition(migration: Migration) -> Iterator[Finding]:
-    """Yield AS numbers that are declared as int32, where BGP is in use."""
+    """Yield a finding if BGP is in use, and the BGPPeer CRD declares AS numbers as int32."""
     snapshot, kind = migration.snapshot, "CustomResourceDefinition"
     if not (snapshot.own(PEER_KIND) or snapshot.installation.bgp_type.startswith("frr")):
         return
     path = ("schema", "openAPIV3Schema", "properties", "spec", "properties")
-    for one in snapshot.objects.get(kind, ()):
+    for crd in snapshot.objects.get(kind, ()):
         steps: list[Json] = [
             {
                 "op": "replace",
                 "path": f"/spec/versions/{index}/{'/'.join(path)}/{name}/format",
                 "value": "int64",
             }
-            for index, version in enumerate(array_at(one, "spec", "versions"))
+            for index, version in enumerate(array_at(crd, "spec", "versions"))
             for name in ("myASN", "peerASN")
             if text_at(version, *path, name, "format") == "int32"
         ]
         if steps:
-            yield of_migration.OLD_DEFINITION(fix=patch(ref_to(kind, one), steps))
+            yield of_migration.OLD_DEFINITION(fix=patch(ref_to(kind, crd), steps))

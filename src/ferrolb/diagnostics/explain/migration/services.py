@@ -35,7 +35,7 @@ _NEW_PREFIX: Final = (14, 9)
 def configuration(migration: Migration) -> Iterator[Finding]:
     """Yield invalid objects. A running MetalLB may still use their last valid form."""
     errors = (*migration.decisions.pools.errors, *migration.decisions.review.errors)
-    for ref in dict.fromkeys(one.object for one in errors):
+    for ref in dict.fromkeys(error.object for error in errors):
         if found := invalid(errors, ref.kind, name=ref.name):
             yield found.after("FerroLB would start without an object:")
 
@@ -43,58 +43,59 @@ def configuration(migration: Migration) -> Iterator[Finding]:
 def addresses(migration: Migration) -> Iterator[Finding]:
     """Yield each Service whose address a starting controller would change."""
     if "Namespace" in migration.snapshot.unread and any(
-        array_at(one, "spec", "serviceAllocation", "namespaceSelectors")
-        for one in migration.snapshot.own(POOL_KIND)
+        array_at(pool, "spec", "serviceAllocation", "namespaceSelectors")
+        for pool in migration.snapshot.own(POOL_KIND)
     ):
         return
     engine, pools = migration.decisions.engine(), migration.decisions.pools.pools.pools
-    for one in sorted(_served(migration), key=lambda one: not one.ingress):
-        outcome, held = engine.converge(one), one.addresses_in_status
+    for service in sorted(_served(migration), key=lambda service: not service.ingress):
+        outcome, held = engine.converge(service), service.addresses_in_status
         if not outcome.is_changed:
             continue
-        ref, then = kubectl.ref_of(one), name_some(outcome.addresses) or "no address"
-        wanted = one.annotation(Annotation.ADDRESS_POOL)
+        ref, then = kubectl.ref_of(service), name_some(outcome.addresses) or "no address"
+        wanted = service.annotation(Annotation.ADDRESS_POOL)
         if not set(held) <= set(outcome.addresses):
             why = next((f": {note.message}" for note in outcome.events), "")
             yield of_migration.ADDRESS_CHANGES(
-                service=one.key, ref=ref, held=held, then=then, why=why
+                service=service.key, ref=ref, held=held, then=then, why=why
             )
         elif 0 < len(held) < len(outcome.addresses):
-            yield of_migration.GETS_SECOND_ADDRESS(service=one.key, ref=ref, then=then)
+            yield of_migration.GETS_SECOND_ADDRESS(service=service.key, ref=ref, then=then)
         elif outcome.addresses and not held and wanted and wanted not in pools:
-            yield of_migration.GETS_ADDRESS(service=one.key, ref=ref, name=wanted, then=then)
+            yield of_migration.GETS_ADDRESS(service=service.key, ref=ref, name=wanted, then=then)
 
 
 def old_annotations(migration: Migration) -> Iterator[Finding]:
-    """Yield deprecated annotations, unless the way back needs them."""
+    """Yield findings for deprecated annotations, unless the installed MetalLB needs them."""
     if migration.version is None or migration.version < _NEW_PREFIX:
         return
-    for one in _served(migration):
+    for service in _served(migration):
         renamed: dict[str, str | None] = {}
         for name in _REQUESTS:
-            if name.legacy in one.annotations:
-                renamed |= {name.stable: one.annotation(name), name.legacy: None}
+            if name.legacy in service.annotations:
+                renamed |= {name.stable: service.annotation(name), name.legacy: None}
         if renamed:
             yield of_migration.OLD_ANNOTATION(
-                service=one.key, fix=kubectl.set_metadata("annotate", kubectl.ref_of(one), renamed)
+                service=service.key,
+                fix=kubectl.set_metadata("annotate", kubectl.ref_of(service), renamed),
             )
 
 
 def nodes(migration: Migration) -> Iterator[Finding]:
-    """Yield nodes that only one of the two products lets announce."""
-    decisions, every = migration.decisions, migration.snapshot.nodes
+    """Yield findings for nodes that may announce under only one of MetalLB and FerroLB."""
+    decisions, all_nodes = migration.decisions, migration.snapshot.nodes
     if migration.version is not None and migration.version < (14, 0):
         rule = decisions.view.excluding_rule
-        excluded = [node for node in sorted(every) if rule(node) is NodeRule.EXCLUDED_BY_LABEL]
-        severity = Severity.ERROR if len(excluded) == len(every) else Severity.WARNING
+        excluded = [node for node in sorted(all_nodes) if rule(node) is NodeRule.EXCLUDED_BY_LABEL]
+        severity = Severity.ERROR if len(excluded) == len(all_nodes) else Severity.WARNING
         for node in excluded:
             # that release ignores the label, so removing it costs nothing
             found = excluded_by_label(decisions, [node], of_nodes.ALL_EXCLUDED)
             yield found.after(f"{node} would stop announcing:", is_name=True).rated(severity)
     cordoned = sorted(
-        text_at(one, "metadata", "name")
-        for one in migration.snapshot.objects.get("Node", ())
-        if object_at(one, "spec").get("unschedulable")
+        text_at(node, "metadata", "name")
+        for node in migration.snapshot.objects.get("Node", ())
+        if object_at(node, "spec").get("unschedulable")
     )
     if cordoned and migration.version == (14, 9) and may_use_layer2(decisions):
         yield of_migration.CORDONED(
@@ -105,8 +106,8 @@ def nodes(migration: Migration) -> Iterator[Finding]:
 def has_newer_selectors(snapshot: Snapshot) -> bool:
     """Return whether an L2Advertisement has selectors whose rules changed after MetalLB 0.16.1."""
     return any(
-        array_at(one, "spec", field)
-        for one in snapshot.objects.get(L2_ADVERTISEMENT_KIND, ())
+        array_at(advertisement, "spec", field)
+        for advertisement in snapshot.objects.get(L2_ADVERTISEMENT_KIND, ())
         for field in ("serviceSelectors", "preferredNodeSelectors")
     )
 
@@ -118,15 +119,15 @@ def announcers(migration: Migration) -> Iterator[Finding]:
         return
     views = [replace(migration.decisions.view, is_mixed=is_mixed) for is_mixed in (True, False)]
     moved, silent = [], []
-    for one in _served(migration):
-        if endpoints := snapshot.endpoints.get(one.key):
+    for service in _served(migration):
+        if endpoints := snapshot.endpoints.get(service.key):
             now, then = (
-                decide(one, endpoints, view, node=NodeName("")).verdict.leader for view in views
+                decide(service, endpoints, view, node=NodeName("")).verdict.leader for view in views
             )
             if now and not then:
-                silent.append(one.key)
+                silent.append(service.key)
             elif now != then:
-                moved.append(one.key)
+                moved.append(service.key)
     edit = command("kubectl", "edit", "-n", snapshot.installation.namespace, "l2advertisements")
     if silent:
         yield of_migration.ANNOUNCEMENT_ENDS(service=silent, command=edit)
@@ -137,5 +138,7 @@ def announcers(migration: Migration) -> Iterator[Finding]:
 def _served(migration: Migration) -> list[Service]:
     services, view = migration.snapshot.services, migration.decisions.view
     return [
-        one for _, one in sorted(services.items()) if one.is_load_balancer and view.handles(one)
+        service
+        for _, service in sorted(services.items())
+        if service.is_load_balancer and view.handles(service)
     ]

@@ -1,4 +1,4 @@
-"""Obstacles in roles, webhooks and alerts, which the switch leaves as they are."""
+"""Finds RBAC roles, webhooks and alerts that hinder a switch from MetalLB to FerroLB."""
 
 from __future__ import annotations
 
@@ -28,20 +28,20 @@ _GONE: Final = re.compile(
     r"""\s*\{[^{}]{0,500}?(?<!!)=~?\s*["'][^"']{0,100}metallb"""
     r"|\b(metallb_b(?:gp|fd)_\w+)\s*\{[^{}]{0,500}frr-?metrics"
 )
-"""MetalLB's series that come from Go's libraries, or from the container frr-metrics."""
+"""Matches queries for metrics that FerroLB lacks: those of Go's libraries and of frr-metrics."""
 
 
 def rights(migration: Migration) -> Iterator[Finding]:
     """Yield the missing rights without which a program does not start its work."""
-    for one in migration.workloads:
-        program = one.pod.component
-        everywhere = _granted(migration, one, "ClusterRoleBinding")
-        here = everywhere + _granted(migration, one, "RoleBinding")
+    for workload in migration.workloads:
+        program = workload.pod.component
+        everywhere = _granted(migration, workload, "ClusterRoleBinding")
+        here = everywhere + _granted(migration, workload, "RoleBinding")
         for rule in RULES:
             granted = here if rule.is_namespaced else everywhere
             if rule.program == program and rule.is_essential and not _allows(granted, rule):
                 yield of_programs.WOULD_LACK_RIGHT(
-                    program=program, resource=rule.resource, fix=_grant(one, rule)
+                    program=program, resource=rule.resource, fix=_grant(workload, rule)
                 )
 
 
@@ -53,7 +53,7 @@ def _granted(migration: Migration, workload: Workload, binding_kind: str) -> lis
     return [
         rule
         for binding in objects(binding_kind)
-        if any(_includes(one, workload) for one in array_at(binding, "subjects"))
+        if any(_includes(subject, workload) for subject in array_at(binding, "subjects"))
         for role in objects(text_at(binding, "roleRef", "kind"))
         if text_at(role, "metadata", "name") == text_at(binding, "roleRef", "name")
         for rule in array_at(role, "rules")
@@ -73,17 +73,19 @@ def _includes(bound: Json, workload: Workload) -> bool:
 
 
 def _allows(granted: list[Json], rule: Rule) -> bool:
-    def has(one: Json, field: str, value: str) -> bool:
-        return any(each in ("*", value) for each in array_at(one, field))
+    def has(policy_rule: Json, field: str, value: str) -> bool:
+        return any(allowed in ("*", value) for allowed in array_at(policy_rule, field))
 
     matching = [
-        one
-        for one in granted
-        if has(one, "apiGroups", rule.group)
-        and has(one, "resources", rule.resource)
-        and not array_at(one, "resourceNames")
+        policy_rule
+        for policy_rule in granted
+        if has(policy_rule, "apiGroups", rule.group)
+        and has(policy_rule, "resources", rule.resource)
+        and not array_at(policy_rule, "resourceNames")
     ]
-    return all(any(has(one, "verbs", verb) for one in matching) for verb in rule.verbs)
+    return all(
+        any(has(policy_rule, "verbs", verb) for policy_rule in matching) for verb in rule.verbs
+    )
 
 
 def _grant(workload: Workload, rule: Rule) -> tuple[str, str]:
@@ -104,12 +106,12 @@ def webhooks(migration: Migration) -> Iterator[Finding]:
     if found := unreached_webhook(migration.decisions):
         yield found
     kind = "ValidatingWebhookConfiguration"
-    for one in migration.snapshot.objects.get(kind, ()):
-        ref = ref_to(kind, one)
+    for registration in migration.snapshot.objects.get(kind, ()):
+        ref = ref_to(kind, registration)
         # the operator answers them in a Deployment that keeps MetalLB's image
         if ref.name != "metallb-webhook-configuration" or migration.has_operator:
             continue
-        for webhook in array_at(one, "webhooks"):
+        for webhook in array_at(registration, "webhooks"):
             name, path = (
                 text_at(webhook, "name"),
                 text_at(webhook, "clientConfig", "service", "path"),
@@ -127,14 +129,14 @@ def webhooks(migration: Migration) -> Iterator[Finding]:
 
 def alerts(migration: Migration) -> Iterator[Finding]:
     """Yield PrometheusRules that query series which FerroLB does not have."""
-    for one in migration.snapshot.objects.get("PrometheusRule", ()):
+    for prometheus_rule in migration.snapshot.objects.get("PrometheusRule", ()):
         gone = {
             found[1] or f"{found[2]} of frr-metrics"
-            for group in array_at(one, "spec", "groups")
+            for group in array_at(prometheus_rule, "spec", "groups")
             for rule in array_at(group, "rules")
             for found in _GONE.finditer(text_at(rule, "expr"))
             if found[1] or migration.snapshot.installation.bgp_type == "frr"
         }
         if gone:
-            ref = ref_to("PrometheusRule", one)
+            ref = ref_to("PrometheusRule", prometheus_rule)
             yield of_migration.ALERT_WITHOUT_METRIC(ref=ref, metrics=sorted(gone))

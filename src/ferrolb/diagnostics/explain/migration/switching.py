@@ -28,18 +28,18 @@ def set_on(what: str, ref: ObjectRef, *words: str) -> str:
 
 
 def patch(ref: ObjectRef, content: Json) -> str:
-    """Return a JSON patch for a list, and a strategic merge patch for an object."""
+    """Return a `kubectl patch`: a JSON patch for a list, a strategic merge for an object."""
     kind = ("--type=json",) if isinstance(content, list) else ()
     return kubectl.run("patch", ref, *kind, "-p", json.dumps(content, separators=(",", ":")))
 
 
 def change(workload: Workload, line: str) -> str:
-    """Return a command that changes a workload; advice if the operator would undo it."""
+    """Return the command `line`; if an operator owns the workload, advice to edit it there."""
     return kubectl.edit(workload.owner, "change it for the operator") if workload.owner else line
 
 
 def to_one_replica(controller: Workload) -> str:
-    """Return the command that leaves one controller; "" if there are no more."""
+    """Return the command that scales the controller down to one replica; "" if not needed."""
     replicas = object_at(controller.content, "spec").get("replicas")
     has_more = isinstance(replicas, int) and replicas > 1
     return kubectl.run("scale", controller.ref, "--replicas=1") if has_more else ""
@@ -54,17 +54,27 @@ def all_at_once(speaker: Workload) -> str:
 def switch_commands(migration: Migration) -> list[str]:
     """Return the commands that replace MetalLB's images."""
     if migration.has_operator:
-        images = {one: migration.image_of(one) for one in ("controller", "speaker")}
+        images = {program: migration.image_of(program) for program in ("controller", "speaker")}
         return [_set_in_operator(migration, images)]
     lines = []
-    for one in migration.workloads:
+    for workload in migration.workloads:
         # in the mode frr, init containers copy files out of the speaker's image
-        same = (each for each in one.containers if text_at(each, "image") == one.pod.image)
-        image = migration.image_of(one.pod.component)
-        if not is_ferrolb(one.pod.image):
-            if one.is_replaced_at_once:
+        same = (
+            container
+            for container in workload.containers
+            if text_at(container, "image") == workload.pod.image
+        )
+        image = migration.image_of(workload.pod.component)
+        if not is_ferrolb(workload.pod.image):
+            if workload.is_replaced_at_once:
                 lines.append(advice(f"all speakers stop at once: first pull {image} on every node"))
-            lines.append(set_on("image", one.ref, *(f"{text_at(c, 'name')}={image}" for c in same)))
+            lines.append(
+                set_on(
+                    "image",
+                    workload.ref,
+                    *(f"{text_at(container, 'name')}={image}" for container in same),
+                )
+            )
     return lines + _helm_advice(migration)
 
 
@@ -72,13 +82,13 @@ def last_metallb(migration: Migration, workload: Workload) -> tuple[int, str] | 
     """Return the newest revision with MetalLB and its image, if Kubernetes still has one."""
     is_deployment = workload.ref.kind == "Deployment"
     found = []
-    for one in migration.snapshot.own("ReplicaSet" if is_deployment else "ControllerRevision"):
-        meta = object_at(one, "metadata")
+    for revision in migration.snapshot.own("ReplicaSet" if is_deployment else "ControllerRevision"):
+        meta = object_at(revision, "metadata")
         if is_deployment:
             number = text_at(meta, "annotations", "deployment.kubernetes.io/revision")
         else:
-            number = str(one.get("revision"))
-        template = object_at(one.get("data", one), "spec", "template")
+            number = str(revision.get("revision"))
+        template = object_at(revision.get("data", revision), "spec", "template")
         pod = read_program_pod(template, is_running=True)
         owners = [text_at(owner, "name") for owner in array_at(meta, "ownerReferences")]
         if workload.ref.name in owners and pod and not is_ferrolb(pod.image) and number.isdecimal():
@@ -92,22 +102,26 @@ def back_commands(
     """Return the commands that restore these revisions."""
     if migration.has_operator:
         return [
-            _set_in_operator(migration, {one.pod.component: image for one, (_, image) in former})
+            _set_in_operator(
+                migration, {workload.pod.component: image for workload, (_, image) in former}
+            )
         ]
     lines = list(filter(None, map(to_one_replica, migration.controllers)))
-    for one, (number, image) in former:
+    for workload, (number, image) in former:
         version = version_of(image)
         is_old = version is not None and version < (14, 0)
-        if is_old and one.gossips_during_rollout and may_use_layer2(migration.decisions):
+        if is_old and workload.gossips_during_rollout and may_use_layer2(migration.decisions):
             why = "MetalLB 0.13 has another gossip key: replace all speakers, with a short outage"
-            lines += [advice(why), all_at_once(one)]
-        target = ("-n", one.ref.namespace, f"{one.ref.kind.lower()}/{one.ref.name}")
+            lines += [advice(why), all_at_once(workload)]
+        target = ("-n", workload.ref.namespace, f"{workload.ref.kind.lower()}/{workload.ref.name}")
         lines.append(command("kubectl", "rollout", "undo", *target, f"--to-revision={number}"))
     return lines + _helm_advice(migration)
 
 
 def _helm_advice(migration: Migration) -> list[str]:
-    releases = {text_at(one.marks, "meta.helm.sh/release-name") for one in migration.workloads}
+    releases = {
+        text_at(workload.marks, "meta.helm.sh/release-name") for workload in migration.workloads
+    }
     return [
         advice(f"before upgrading the Helm release {name}, set the same images in its values")
         for name in sorted(releases - {""})

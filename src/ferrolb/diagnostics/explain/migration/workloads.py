@@ -1,4 +1,4 @@
-"""Obstacles in the controller's Deployment and the speakers' DaemonSet."""
+"""Finds settings of MetalLB's Deployment and DaemonSet that hinder a switch to FerroLB."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 _BASE_MIB: Final = 80
 _SERVICES_PER_MIB: Final = 150
-"""A program's memory as in docs/benchmarks.md, with a margin."""
+"""Services per MiB of a program's memory above `_BASE_MIB`: as benchmarked, with a margin."""
 
 _QUANTITY: Final = re.compile(r"([0-9]+(?:\.[0-9]+)?)(?:([kKMGT])(i?))?")
 _REFERENCE: Final = re.compile(r"\$\((\w+)\)")
@@ -36,30 +36,30 @@ _GITOPS: Final = {
 
 
 def version(migration: Migration) -> Iterator[Finding]:
-    """Yield a release that FerroLB cannot replace node by node."""
+    """Yield a finding if the installed MetalLB is too old to be replaced node by node."""
     if migration.version is None or migration.version >= (14, 0):
         return
     if migration.version < (13, 0):
         yield of_migration.TOO_OLD()
         return
-    for one in migration.speakers if may_use_layer2(migration.decisions) else ():
-        if one.gossips_during_rollout:
+    for workload in migration.speakers if may_use_layer2(migration.decisions) else ():
+        if workload.gossips_during_rollout:
             yield (
                 of_migration.OPERATOR_GOSSIP_KEY_DIFFERS
-                if one.owner
+                if workload.owner
                 else of_migration.GOSSIP_KEY_DIFFERS
-            )(fix=all_at_once(one))
+            )(fix=all_at_once(workload))
 
 
 def flags(migration: Migration) -> Iterator[Finding]:
-    """Yield what FerroLB's own parsers reject or ignore."""
-    for one in migration.workloads:
-        program, edited = one.pod.component, one.owner or one.ref
-        start, *arguments = _words(one)
+    """Yield findings for the commands and flags that FerroLB would reject or ignore."""
+    for workload in migration.workloads:
+        program, edited = workload.pod.component, workload.owner or workload.ref
+        start, *arguments = _words(workload)
         if start != f"/{program}":
             yield of_migration.OTHER_COMMAND(program=program, command=start, ref=edited)
             continue
-        error, ignored = migration.parse(program, arguments, one.variables)
+        error, ignored = migration.parse(program, arguments, workload.variables)
         if error:
             yield of_migration.FLAG_REJECTED(program=program, why=error, ref=edited)
         if ignored:
@@ -71,8 +71,8 @@ def _words(workload: Workload) -> list[str]:
     container, variables = workload.container, workload.variables
     start, *rest = array_at(container, "command") or [f"/{workload.pod.component}"]
     words: list[str] = []
-    for one in (*rest, *array_at(container, "args")):
-        word = _REFERENCE.sub(lambda found: variables.get(found[1], found[0]), str(one))
+    for argument in (*rest, *array_at(container, "args")):
+        word = _REFERENCE.sub(lambda found: variables.get(found[1], found[0]), str(argument))
         if not _REFERENCE.search(word):
             words.append(word)
         elif words and not word.startswith("-") and "=" not in words[-1]:
@@ -82,36 +82,36 @@ def _words(workload: Workload) -> list[str]:
 
 def rollout(migration: Migration) -> Iterator[Finding]:
     """Yield what would make the rollout unsafe, or stop it."""
-    for one in migration.controllers:
-        if scale := to_one_replica(one):
+    for workload in migration.controllers:
+        if scale := to_one_replica(workload):
             yield of_migration.SEVERAL_CONTROLLERS(fix=scale)
-    for one in migration.speakers:
-        if text_at(one.content, "spec", "updateStrategy", "type") == "OnDelete":
+    for workload in migration.speakers:
+        if text_at(workload.content, "spec", "updateStrategy", "type") == "OnDelete":
             yield of_migration.NO_ROLLOUT(
-                fix=patch(one.ref, {"spec": {"updateStrategy": {"type": "RollingUpdate"}}})
+                fix=patch(workload.ref, {"spec": {"updateStrategy": {"type": "RollingUpdate"}}})
             )
 
 
 def memory(migration: Migration) -> Iterator[Finding]:
     """Yield memory limits below what FerroLB needs."""
     needed = _BASE_MIB + len(migration.snapshot.services) // _SERVICES_PER_MIB
-    for one in migration.workloads:
-        limit = str(object_at(one.container, "resources", "limits").get("memory"))
+    for workload in migration.workloads:
+        limit = str(object_at(workload.container, "resources", "limits").get("memory"))
         if 0 < _bytes(limit) < needed * 2**20:
             words = (
-                f"-c={text_at(one.container, 'name')}",
+                f"-c={text_at(workload.container, 'name')}",
                 f"--limits=memory={max(512, needed)}Mi",
             )
             yield of_migration.MEMORY_LIMIT(
-                program=one.pod.component,
+                program=workload.pod.component,
                 limit=limit,
                 needed=needed,
-                fix=change(one, set_on("resources", one.ref, *words)),
+                fix=change(workload, set_on("resources", workload.ref, *words)),
             )
 
 
 def _bytes(quantity: str) -> float:
-    """Return 0 for other forms than those that are usual for memory."""
+    """Return a Kubernetes memory quantity such as `128Mi` in bytes; 0 for unusual forms."""
     found = _QUANTITY.fullmatch(quantity)
     if found is None:
         return 0
@@ -120,9 +120,11 @@ def _bytes(quantity: str) -> float:
 
 
 def managers(migration: Migration) -> Iterator[Finding]:
-    """Yield the programs that would undo the switch."""
+    """Yield findings for an operator or a GitOps tool that would restore MetalLB's images."""
     if migration.has_operator:
         yield of_migration.MANAGED_BY_OPERATOR()
-    tools = {_GITOPS[key] for one in migration.workloads for key in one.marks if key in _GITOPS}
+    tools = {
+        _GITOPS[key] for workload in migration.workloads for key in workload.marks if key in _GITOPS
+    }
     for tool in sorted(tools):
         yield of_migration.MANAGED_BY_GITOPS(tool=tool)

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 _NO_SUCCESSOR: Final = ", and no other node was eligible"
 
 _BEFORE_QUOTE: Final = "of this: "
-"""Between "because" and a recorded text that may be no clause."""
+"""The words put between "because" and a quoted text that may not fit the sentence."""
 
 _BACK: Final = "the speaker on {} was back"
 _NODE_FACTS: Final = {
@@ -64,7 +64,8 @@ _NODE_FACTS: Final = {
         "{} had a ready endpoint",
     ),
 }
-"""For each word about a node, by precedence: the code, its beginning, and its end."""
+"""By recorded state of a node, in order of precedence: the code of the cause, the phrase for
+entering that state, and the phrase for leaving it."""
 
 _ROUTE_FACTS: Final = {
     "nodeNetworkUnavailable": "networkUnavailable",
@@ -98,19 +99,19 @@ FAILURES: Final = frozenset(
 
 
 def node_cause(fact: str, node: str) -> tuple[str, str]:
-    """Return the cause for a word about a node."""
+    """Return code and phrase for a node's recorded state, such as `crashed`."""
     code, text, _ = _NODE_FACTS[fact]
     return code, text.format(node)
 
 
 def crash_cause(record: Record) -> tuple[str, str]:
-    """Return the cause of a change whose silent speaker is known to have crashed."""
+    """Return code and phrase for a move whose old node's speaker is known to have crashed."""
     code, text = node_cause("crashed", record.source)
     return code, text if record.target else text + _NO_SUCCESSOR
 
 
 def layer2_cause(record: Record, earlier: Record | None) -> tuple[str, str]:
-    """Return why the node has changed; `earlier` is the Service's previous change."""
+    """Return code and phrase for why the announcing node changed, given the `earlier` change."""
     if not record.target:
         return _unanswered_cause(record)
     if fact := _first_fact(record, record.source):
@@ -181,4 +182,4 @@ def _plain_cause(record: Record, lead: str = _BEFORE_QUOTE) -> tuple[str, str]:
 
 def _first_fact(record: Record, node: str) -> str:
     facts = record.inputs.facts(node)
-    return next((one for one in _NODE_FACTS if one in facts), "")
+    return next((fact for fact in _NODE_FACTS if fact in facts), "")

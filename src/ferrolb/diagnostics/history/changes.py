@@ -1,4 +1,4 @@
-"""One thing that happened, in the words of the answers."""
+"""The type for one event in the history of a cluster."""
 
 from __future__ import annotations
 
@@ -13,11 +13,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Change:
-    """It reads "SERVICE WHAT on NODE, because WHY"; all parts but `what` may be empty."""
+    """One event in a cluster's history, such as the move of an address.
+
+    It reads "SERVICE WHAT on NODE, because WHY"; all parts but `what` may be empty.
+    """
 
     at: datetime
     code: str
-    """The cause; stable, for scripts."""
+    """The identifier of the cause; it is stable, so scripts can rely on it."""
     what: str = ""
     why: str = ""
     service: str = ""
@@ -25,13 +28,13 @@ class Change:
     node: str = ""
     source: str = ""
     target: str = ""
-    """With `source`, the nodes that announced on layer 2 before and after; empty: none."""
+    """The node that announced on layer 2 afterwards, as `source` did before; empty: none."""
     outage_s: float | None = None
-    """The time without an answer that this change ended; None: not known."""
+    """How long the address was unanswered before this change; None: not known."""
     peers: tuple[str, ...] = ()
     is_fault: bool = False
     is_lasting: bool = False
-    """The fault continues until `ended`."""
+    """Whether this is a fault that persists until `ended`, and not a momentary one."""
     ended: datetime | None = None
     record: Record = field(default=Record(kind=""), compare=False, repr=False)
 

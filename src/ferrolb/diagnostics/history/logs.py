@@ -13,10 +13,10 @@ import msgspec
 from ferrolb.diagnostics.history.records import VERSION, Record
 
 MAX_RECORDS: Final = 200_000
-"""Of one log, the newest: at least two weeks of a program that uses its whole budget."""
+"""How many of a log's newest records are kept: two weeks or more at the highest logging rate."""
 
 _MAX_LINE: Final = 65_536
-"""Of a line that is joined from parts; records are shorter."""
+"""The length limit for a log line that the container runtime has split; records are shorter."""
 
 _CRI: Final = re.compile(r"\d{4}-\S+ (stdout|stderr) ([PF]) ?")
 _STAMP: Final = re.compile(r'"ts": ?"(2\d{3}-[^"]{15,35})"')
@@ -25,7 +25,7 @@ _PROGRAM: Final = re.compile(r'"caller": ?"\w+\.(py|go):')
 
 
 class Entry(NamedTuple):
-    """A record, and when it happened."""
+    """A decision record from a log, with the time of the decision."""
 
     at: datetime
     record: Record
@@ -45,7 +45,7 @@ class _DockerLine(msgspec.Struct):
 
 
 class Log:
-    """One program's output. Other lines than records show only which time it covers."""
+    """The decision records in one program's log, and the time span that the log covers."""
 
     def __init__(self, name: str, *, limit: int = MAX_RECORDS) -> None:
         self.name: Final = name
@@ -53,7 +53,7 @@ class Log:
         self.first: datetime | None = None
         self.last: datetime | None = None
         self.has_start = False
-        """Whether it has the first line of a process, so that nothing was rotated away."""
+        """Whether the log has the first line of a process, so that nothing was rotated away."""
         self._parts: dict[str, str] = {}
         self._damaged = self._newer = 0
         self._is_metallb = self._has_info = self._has_gap = False
@@ -83,7 +83,7 @@ class Log:
         return False
 
     def problems(self) -> list[str]:
-        """Return what is missing, each to follow "the log of NAME"."""
+        """Return why the log is incomplete, as phrases to follow "the log of NAME"."""
         found = {
             "has damaged records": self._damaged,
             "has records of a newer FerroLB: update this command": self._newer,
@@ -106,7 +106,7 @@ class Log:
             self.first = min(self.first or at, at)
 
     def _unwrap(self, line: str) -> str:
-        """Return the program's own line; nothing until its last part has come."""
+        """Strip CRI or Docker framing from a line; return "" while a split one is unfinished."""
         if found := _CRI.match(line):
             stream, text, is_whole = found[1], line[found.end() :], found[2] == "F"
         elif line.startswith('{"log":'):

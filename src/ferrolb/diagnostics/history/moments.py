@@ -1,4 +1,4 @@
-"""Times as people type them."""
+"""Parses the times that users give to `--at`, such as `03:14` or `10m ago`."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _OTHER_DAYS: Final = tuple(
         r"(?P<month>\d\d)-(?P<day>\d\d)(?= \d\d?:)",
     )
 )
-"""As the web page, `date`, `kubectl describe` and the answers of `--at` print them."""
+"""Patterns for dates as the web page, `date`, `kubectl describe` and `--at` print them."""
 
 _DAY_LAST: Final = re.compile(r"(.+) (today|yesterday)$", re.IGNORECASE)
 _OFFSET: Final = re.compile(r"(?:utc|gmt|z)?(?:([+-])(\d\d?):?([0-5]\d)?)?", re.IGNORECASE)
@@ -41,13 +41,13 @@ _AMOUNT: Final = re.compile(
 _UNIT_S: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
 
 _SKEW: Final = timedelta(minutes=1)
-"""A node's clock may be so far ahead of the user's."""
+"""How far a node's clock may be ahead of the user's."""
 
 _EXAMPLES: Final = 'write 03:14, "2026-12-24 03:14:07", "03:14 UTC" or "10m ago"'
 
 
 class MomentError(ValueError):
-    """The text is not a past time: show the message."""
+    """A typed time cannot be parsed, or is in the future: show the message to the user."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,10 +58,10 @@ class Moment:
     start: datetime
     end: datetime
     zone: tzinfo | None
-    """For the answer; None is the local zone."""
+    """The time zone in which the answer prints times; None is the local zone."""
 
     def full(self, at: datetime) -> str:
-        """Return date, time and zone."""
+        """Format a time with its date and zone."""
         return f"{at.astimezone(self.zone):%Y-%m-%d %H:%M:%S %Z}"
 
     def short(self, at: datetime) -> str:
@@ -78,7 +78,7 @@ def parse_moment(
     find_zone: Callable[[str], tzinfo | None],
     saved: tuple[datetime, datetime] | None = None,
 ) -> Moment:
-    """Return the moment; without a date the latest one, or that nearest to the `saved` logs.
+    """Parse a typed time. Without a date, take the latest, or the nearest to the `saved` logs.
 
     Raises:
         MomentError: it cannot be understood, or is in the future.
@@ -127,8 +127,11 @@ def _absolute(
     else:
         first, last = saved or (now, now)
         days = (last.astimezone(zone).date() - timedelta(days=back) for back in (-1, 0, 1, 2))
-        past = [one for one in map(on, days) if one <= max(now, last) + _SKEW]
-        at = min(past, key=lambda one: max(first - one, one - last - _SKEW, timedelta()))
+        past = [candidate for candidate in map(on, days) if candidate <= max(now, last) + _SKEW]
+        at = min(
+            past,
+            key=lambda candidate: max(first - candidate, candidate - last - _SKEW, timedelta()),
+        )
     if found["second"]:
         return Moment(at, at - timedelta(seconds=1), at + timedelta(seconds=2), zone)
     unit = "m" if found["minute"] else "h" if found["hour"] else "d"
@@ -138,7 +141,7 @@ def _absolute(
 def _with_usual_day(words: str, latest: datetime) -> str:
     """Return the words with the day first and in digits; a missing year is the most recent."""
     words = _DAY_LAST.sub(r"\2 \1", words.replace(" at ", " "))
-    found = next(filter(None, (one.fullmatch(words) for one in _OTHER_DAYS)), None)
+    found = next(filter(None, (pattern.fullmatch(words) for pattern in _OTHER_DAYS)), None)
     if found is None:
         return words
     name, day = found["month"].lower(), int(found["day"])
@@ -151,7 +154,7 @@ def _with_usual_day(words: str, latest: datetime) -> str:
 def _day(text: str, today: date) -> date:
     if text.isalpha():
         return today - timedelta(days=text == "yesterday")
-    numbers = [int(one) for one in re.split(r"\D", text)]
+    numbers = [int(digits) for digits in re.split(r"\D", text)]
     return date(*(reversed(numbers) if "." in text else numbers))
 
 

@@ -30,7 +30,7 @@ _WIDE_LINES: Final = 200
 
 
 class Subject(NamedTuple):
-    """What is asked about. Without a kind it is searched; without a name it is the cluster."""
+    """The object whose history is asked for. No kind: any kind; no name: the whole cluster."""
 
     kind: str = ""
     name: str = ""
@@ -38,7 +38,7 @@ class Subject(NamedTuple):
 
     @property
     def label(self) -> str:
-        """Its name in a sentence."""
+        """The words for the object in a sentence, such as "pool main" or "the cluster"."""
         if self.kind == "service":
             return f"{self.namespace}/{self.name}"
         return f"{self.kind} {self.name}".strip() or "the cluster"
@@ -55,19 +55,19 @@ def explain_past(
 ) -> Answer:
     """Return what happened to the subject at that moment, or last before it."""
     entries, unknown = merge(logs), (*unknown, *problems_of(logs))
-    firsts = ((one.name, one.first) for one in logs if one.first)
+    firsts = ((log.name, log.first) for log in logs if log.first)
     starts = dict(sorted(firsts, reverse=True))  # the earliest of each name
     if not entries:
         why = "; ".join(unknown) or "there is no log of a controller or speaker"
         return _unknown("noRecords", f"The past is not known: {why}.")
     kinds = ("service", "pool", "node", "peer") if subject.name and not subject.kind else ()
     choices = [subject._replace(kind=kind) for kind in kinds] or [subject]
-    found = {one: changes for one in choices if (changes := _about(one, entries))}
+    found = {choice: changes for choice in choices if (changes := _about(choice, entries))}
     if len(found) > 1:
-        text = f"The name may mean {' or '.join(one.label for one in found)}: add the kind."
+        text = f"The name may mean {' or '.join(choice.label for choice in found)}: add the kind."
         return _unknown("ambiguous", text)
     subject, changes = next(iter(found.items()), (subject, []))
-    groups = _grouped(one for one in changes if one.code not in ignore)
+    groups = _grouped(change for change in changes if change.code not in ignore)
     main, since = _choose(groups, subject, moment), min(starts.values())
     if moment.end < since:
         answer = _unknown("beforeLogs", f"The logs do not go back to {moment.full(moment.at)}.")
@@ -83,13 +83,13 @@ def explain_past(
     if fault := _open_fault(groups, moment.end):  # the record of its end may have been omitted
         known = min(known, fault[0].at)
     # what a starting speaker takes over is also in the log of the previous node
-    relevant = [one for one in entries if main is None or one.record.reason != "start"]
+    relevant = [entry for entry in entries if main is None or entry.record.reason != "start"]
     if gaps := _omissions(relevant, subject, moment, since=known):
         unknown = (*gaps, *unknown)
         if main and main[-1].at < moment.start:
             answer = replace(answer, severity=Severity.UNKNOWN)
     shown = _around(groups, main, _WIDE_LINES if is_wide else _LINES)
-    lines = (Cause(moment.short(one[0].at), _line(one), one[0].code) for one in shown)
+    lines = (Cause(moment.short(group[0].at), _line(group), group[0].code) for group in shown)
     return replace(
         answer,
         causes=(*lines, *answer.causes),
@@ -99,7 +99,7 @@ def explain_past(
             **answer.details,
             "asked": moment.at.isoformat(),
             "logsSince": {name: at.isoformat() for name, at in starts.items()},
-            "changes": [_json(change) for one in shown for change in one],
+            "changes": [_json(change) for group in shown for change in group],
         },
     )
 
@@ -119,12 +119,12 @@ def _not_recorded(subject: Subject, moment: Moment) -> Answer:
 
 def _has_speaker(logs: Sequence[Log], moment: Moment) -> bool:
     begun = (log for log in logs if log.first and log.first < moment.end)
-    return any(one.record.by for log in begun for one in log.entries)
+    return any(entry.record.by for log in begun for entry in log.entries)
 
 
 def _with_open_fault(answer: Answer, groups: list[list[Change]], moment: Moment) -> Answer:
-    """Add an earlier fault that a harmless change at the moment would hide."""
-    earlier = [one for one in groups if one[0].at < moment.start]
+    """Add to an answer an earlier fault that was still unresolved at the asked time."""
+    earlier = [group for group in groups if group[0].at < moment.start]
     if answer.severity is Severity.ERROR or not (fault := _open_fault(earlier, moment.end)):
         return answer
     text = f"at {moment.short(fault[0].at)[:-3]}, {_sentence(fault)}"
@@ -133,26 +133,30 @@ def _with_open_fault(answer: Answer, groups: list[list[Change]], moment: Moment)
 
 
 def _open_fault(groups: list[list[Change]], at: datetime) -> list[Change] | None:
-    still_open = ([one for one in group if one.lasts_until(at)] for group in reversed(groups))
+    still_open = (
+        [change for change in group if change.lasts_until(at)] for group in reversed(groups)
+    )
     return next(filter(None, still_open), None)
 
 
 def _about(subject: Subject, entries: Sequence[Entry]) -> list[Change]:
     name, label = subject.name, subject.label
     if subject.kind == "service":
-        changes = find_changes(entries, lambda one: one == label)
-        return _with_failures([one for one in changes if one.service], changes)
+        changes = find_changes(entries, lambda name: name == label)
+        return _with_failures([change for change in changes if change.service], changes)
     if subject.kind == "address":
         users = {
             words[0]
             for _, record in entries
-            for words in (one.split(" ") for one in record.services)
+            for words in (service.split(" ") for service in record.services)
             if name in (*words, *record.before, *record.inputs.request.ips)
         }
-        changes = find_changes(entries, lambda one: one in users)
-        return _with_failures([one for one in changes if name in _names(one, "address")], changes)
+        changes = find_changes(entries, lambda name: name in users)
+        return _with_failures(
+            [change for change in changes if name in _names(change, "address")], changes
+        )
     changes = find_changes(entries)
-    return [one for one in changes if not name or name in _names(one, subject.kind)]
+    return [change for change in changes if not name or name in _names(change, subject.kind)]
 
 
 def _names(change: Change, kind: str) -> tuple[str, ...]:
@@ -170,51 +174,56 @@ def _names(change: Change, kind: str) -> tuple[str, ...]:
 
 
 def _with_failures(own: list[Change], changes: Sequence[Change]) -> list[Change]:
-    """Add the failures of the speakers that the moves started from."""
-    moves = [one for one in own if one.is_fault and one.record.kind == "layer2"]
+    """Return a Service's changes together with the speaker failures that caused its moves."""
+    moves = [change for change in own if change.is_fault and change.record.kind == "layer2"]
     failures = (
-        replace(one, is_lasting=False)
-        for one in changes
-        if one.is_fault and one.source and not one.service
-        if any(one.source == move.source and abs(move.at - one.at) < _RELATED for move in moves)
+        replace(change, is_lasting=False)
+        for change in changes
+        if change.is_fault and change.source and not change.service
+        if any(
+            change.source == move.source and abs(move.at - change.at) < _RELATED for move in moves
+        )
     )
-    return sorted((*failures, *own), key=lambda one: one.at)
+    return sorted((*failures, *own), key=lambda change: change.at)
 
 
 def _grouped(changes: Iterable[Change]) -> list[list[Change]]:
     groups: list[list[Change]] = []
     latest: dict[tuple[str, str], list[Change]] = {}
     previous: dict[tuple[str, str], list[Change]] = {}
-    for one in changes:
-        group, own = latest.get((one.what, one.why)), previous.get((one.service, one.node))
+    for change in changes:
+        group, own = (
+            latest.get((change.what, change.why)),
+            previous.get((change.service, change.node)),
+        )
         is_overtaken = group and own and own is not group and own[0].at >= group[0].at
-        if group is None or is_overtaken or one.at - group[0].at > _TOGETHER:
-            group = latest[one.what, one.why] = []
+        if group is None or is_overtaken or change.at - group[0].at > _TOGETHER:
+            group = latest[change.what, change.why] = []
             groups.append(group)
-        group.append(one)
-        previous[one.service, one.node] = group
+        group.append(change)
+        previous[change.service, change.node] = group
     return groups
 
 
 def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> list[Change] | None:
-    """Return the most important group at the moment, else an open fault, else the last one."""
-    until = [one for one in groups if one[0].at < moment.end]
-    if within := [one for one in until if one[-1].at >= moment.start]:
+    """Return the main changes at the asked time, else an unresolved fault, else the last."""
+    until = [group for group in groups if group[0].at < moment.end]
+    if within := [group for group in until if group[-1].at >= moment.start]:
         return min(
             within,
-            key=lambda one: (
-                subject.kind == "pool" and one[0].record.kind != "pool",
-                not one[0].is_fault,
-                one[0].code in EFFECTS,
-                not one[0].why and subject.kind != "peer",
-                one[0].record.kind == "speaker",
-                abs(one[0].at - moment.at),
+            key=lambda group: (
+                subject.kind == "pool" and group[0].record.kind != "pool",
+                not group[0].is_fault,
+                group[0].code in EFFECTS,
+                not group[0].why and subject.kind != "peer",
+                group[0].record.kind == "speaker",
+                abs(group[0].at - moment.at),
             ),
         )
     causes = (
-        one
-        for one in reversed(until)
-        if one[0].code not in EFFECTS and until[-1][0].at - one[0].at < _TOGETHER
+        group
+        for group in reversed(until)
+        if group[0].code not in EFFECTS and until[-1][0].at - group[0].at < _TOGETHER
     )
     return _open_fault(until, moment.at) or next(causes, until[-1] if until else None)
 
@@ -230,7 +239,7 @@ def _answer(group: list[Change], subject: Subject, moment: Moment) -> Answer:
             f"{when} at {moment.short(change.at)[:-3]}, {_sentence(group)}."
         )
     checks = _repeated(change)
-    is_different = any(one.code == "different" for one in checks)
+    is_different = any(cause.code == "different" for cause in checks)
     severity = Severity.WARNING if is_different else Severity.OK
     is_unexplained = is_wrong and change.code in {"speakerSilent", "speakerCrashed"}
     pods = ("--field-selector", f"spec.nodeName={change.source}")
@@ -260,14 +269,14 @@ def _repeated(change: Change) -> tuple[Cause, ...]:
 
 
 def _around(groups: list[list[Change]], main: list[Change] | None, most: int) -> list[list[Change]]:
-    index = next((number for number, one in enumerate(groups) if main and main[0] in one), 0)
+    index = next((number for number, group in enumerate(groups) if main and main[0] in group), 0)
     start = max(min(index - (most - 1) // 2, len(groups) - most), 0)
     return groups[start : start + most]
 
 
 def _sentence(group: list[Change]) -> str:
-    services = sorted({one.service for one in group} - {""})
-    nodes = sorted({one.node for one in group} - {""})
+    services = sorted({change.service for change in group} - {""})
+    nodes = sorted({change.node for change in group} - {""})
     what, why = group[0].what, group[0].why
     if len(services) > 1:
         what = f" {what}".replace(" was ", " were ").replace(" its ", " their ").lstrip()
@@ -276,7 +285,7 @@ def _sentence(group: list[Change]) -> str:
 
 
 def _line(group: list[Change]) -> str:
-    outage_s = max(one.outage_s or 0 for one in group)
+    outage_s = max(change.outage_s or 0 for change in group)
     return _sentence(group) + (f"; no answer for {outage_s:.2f} s" if outage_s else "")
 
 
@@ -290,8 +299,8 @@ def _omissions(
         if at < moment.end and at + timedelta(seconds=record.seconds) >= since
         if subject.kind != "service" or not record.only or subject.label in record.only
     ]
-    writers = name_some(sorted({one.by or "the controller" for one in found}))
-    count = count_of(sum(one.count for one in found), "record")
+    writers = name_some(sorted({record.by or "the controller" for record in found}))
+    count = count_of(sum(record.count for record in found), "record")
     return [f"{writers} omitted {count} to limit the log"] if found else []
 
 

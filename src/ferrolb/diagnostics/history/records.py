@@ -25,7 +25,7 @@ class Request(Struct, frozen=True, rename="camel"):
 
 
 class PoolInputs(Struct, frozen=True, rename="camel"):
-    """A pool as it was for one Service; `reserved` means for other Services."""
+    """A pool's state when a Service was decided; `reserved` means that it was for others."""
 
     ranges: tuple[str, ...] = ()
     manual: bool = False
@@ -40,9 +40,9 @@ class Inputs(Struct, frozen=True):
     """What a decision depended on, with selectors already evaluated."""
 
     flags: str = ""
-    """Words. With `partial`, the decision cannot be repeated from these inputs."""
+    """Space-separated flags. With `partial`, the decision cannot be repeated from the inputs."""
     nodes: dict[str, str] = field(default_factory=dict)
-    """Words for what was unusual about each node."""
+    """By node, its unusual states, such as `notReady`, separated by spaces."""
     scores: dict[str, int] = field(default_factory=dict)
     peers: tuple[str, ...] = ()
     advertisements: dict[str, tuple[str, ...]] = field(default_factory=dict)
@@ -59,21 +59,22 @@ class Inputs(Struct, frozen=True):
         return flag in self.flags.split()
 
     def facts(self, node: str) -> list[str]:
-        """Return the words of a node."""
+        """Return the recorded states of a node, such as `notReady`."""
         return self.nodes.get(node, "").split()
 
 
 class Record(Struct, frozen=True):
-    """A decision about `services`, or a new `state` of `name`."""
+    """A structured log record: a decision about `services`, or a new `state` of `name`."""
 
     kind: str
-    """layer2, bgp, address; speaker, controller, session, pool; omitted."""
+    """A decision (layer2, bgp, address), a state (speaker, controller, session, pool), or a note
+    that records were left out (omitted)."""
     by: str = ""
-    """The node of the speaker that wrote it; empty for the controller."""
+    """The node of the speaker that wrote the record; empty for the controller."""
     ago: _Seconds = 0.0
-    """How long before the line's time stamp it happened."""
+    """How many seconds before the log line's time stamp the recorded change happened."""
     services: tuple[str, ...] = ()
-    """Each is NAMESPACE/NAME and its addresses, separated by spaces."""
+    """The Services decided on, each as NAMESPACE/NAME and its addresses, separated by spaces."""
     name: str = ""
     state: str = ""
     reason: str = ""
@@ -83,7 +84,7 @@ class Record(Struct, frozen=True):
     """The previous node; for an address, the previous pool."""
     target: str = field(default="", name="to")
     seconds: _Seconds = field(default=0.0, name="for")
-    """Of the preceding silence, or during which records were omitted."""
+    """How long the silence before this record lasted, or for how long records were omitted."""
     peers: tuple[str, ...] = ()
     before: tuple[str, ...] = ()
     """The Service's previous addresses."""

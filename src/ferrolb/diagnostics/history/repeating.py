@@ -41,11 +41,11 @@ if TYPE_CHECKING:
 _KEY: Final = ServiceKey("", "recorded")
 _INTERFACES: Final = frozenset({"recorded"})
 _CLUSTER_IPS: Final = {Family.IPV4: ("127.0.0.1",), Family.IPV6: ("::1",)}
-"""Only their family matters, and no pool contains them."""
+"""Placeholder cluster IPs: only their family matters, and no pool contains them."""
 
 
 def repeat(record: Record, addresses: Sequence[str]) -> tuple[str, str] | None:
-    """Return the recorded and the repeated result; None if the inputs do not suffice."""
+    """Run a logged decision again; return the old and new result, or None if inputs lack."""
     decision = {"layer2": _elect, "bgp": _route, "address": _assign}.get(record.kind)
     if decision is None or record.inputs.has("partial"):
         return None
@@ -80,15 +80,17 @@ def _route(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
 
 def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpoints, View]:
     inputs, pool = record.inputs, PoolName(record.pool)
-    every = frozenset(map(NodeName, inputs.nodes))
+    all_nodes = frozenset(map(NodeName, inputs.nodes))
 
     def having(*words: str) -> frozenset[NodeName]:
-        return frozenset(one for one in every if not set(words).isdisjoint(inputs.facts(one)))
+        return frozenset(
+            node for node in all_nodes if not set(words).isdisjoint(inputs.facts(node))
+        )
 
     entries = tuple(AddressEntry(text=ip, prefixes=(ip_network(ip),)) for ip in addresses)
     advertisement = L2Advertisement(
         name="",
-        nodes=every - having("notSelected"),
+        nodes=all_nodes - having("notSelected"),
         interfaces=_INTERFACES,
         preferred={NodeName(name): score for name, score in inputs.scores.items()},
     )
@@ -97,8 +99,8 @@ def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpo
     view = View(
         pools=PoolSet(pools={pool: Pool(name=pool, entries=entries)}),
         advertisements={pool: (advertisement,)},
-        nodes={name: _node(name, inputs) for name in every - having("deleted")},
-        members=None if inputs.has("noGossip") else every - having("silent", "stopped"),
+        nodes={name: _node(name, inputs) for name in all_nodes - having("deleted")},
+        members=None if inputs.has("noGossip") else all_nodes - having("silent", "stopped"),
         foreign=having("metallb"),
         lost_interfaces=dict.fromkeys(having("noInterface"), _INTERFACES),
         fitness=Fitness(
@@ -110,7 +112,7 @@ def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpo
     )
     endpoints = Endpoints(
         has_usable=not inputs.has("noEndpoints"),
-        nodes=every - having("noEndpoint"),
+        nodes=all_nodes - having("noEndpoint"),
         terminating=having("terminating"),
         unready=having("unready"),
     )
@@ -132,11 +134,11 @@ def _assign(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
     """Repeat the choice of the pool. Which of its addresses were free is not recorded."""
     inputs, engine = record.inputs, Engine()
     request, service = inputs.request, _service(_KEY, inputs.request)
-    pools = {PoolName(name): _pool(PoolName(name), one) for name, one in inputs.pools.items()}
+    pools = {PoolName(name): _pool(PoolName(name), pool) for name, pool in inputs.pools.items()}
     engine.set_pools(PoolSet(pools=pools))
     holders = []
-    for name, one in inputs.holders.items():
-        terms = _service(ServiceKey("holder", name), request, terms=one)
+    for name, holder_request in inputs.holders.items():
+        terms = _service(ServiceKey("holder", name), request, terms=holder_request)
         holders.append(_holding(terms, request.ips))
     engine.adopt([*holders, _holding(service, inputs.former)])
     engine.forget(_KEY)
@@ -162,7 +164,7 @@ def _service(key: ServiceKey, request: Request, *, terms: Request | None = None)
         ip_family_policy=IPFamilyPolicy(request.policy),
         is_local=bool(terms.backend),
         selector=(("", str(terms.backend)),),
-        ports=tuple(Port(*one) for one in terms.ports),
+        ports=tuple(Port(*port) for port in terms.ports),
     )
 
 

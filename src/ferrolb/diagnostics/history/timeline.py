@@ -30,16 +30,17 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.history.logs import Entry, Log
 
 MAX_MOVES: Final = 10_000
-"""The newest are kept; finding so many takes about half a second."""
+"""How many of the newest moves are kept; finding so many takes about half a second."""
 
 _TOGETHER: Final = timedelta(seconds=10)
-"""Several programs record one incident within this time, also with MetalLB's gossip timing."""
+"""The time within which records of several programs count as one incident. It is also enough for
+MetalLB's gossip timing."""
 
 _MUTUAL: Final = timedelta(seconds=2)
-"""Both sides of a cut notice it within this time."""
+"""The time within which both sides of a network partition notice it."""
 
 EFFECTS: Final = frozenset({"noIPAllocated", "ipNotAllowed"})
-"""The controller's record names the cause of these."""
+"""Codes of speakers' changes that merely follow from a decision of the controller."""
 
 _AT: Final = attrgetter("at")
 
@@ -72,17 +73,19 @@ class Moves:
 
 def find_moves(logs: Sequence[Log], unknown: Iterable[str] = ()) -> Moves:
     """Return the moves in these logs. A first announcement or a deletion is not a move."""
-    entries = [one for one in merge(logs) if one.record.kind in {"layer2", "speaker", "omitted"}]
-    since = min((one.first for one in logs if one.first and one.entries), default=None)
-    sizes = list(accumulate(len(one.record.services) or 1 for one in reversed(entries)))
+    entries = [
+        entry for entry in merge(logs) if entry.record.kind in {"layer2", "speaker", "omitted"}
+    ]
+    since = min((log.first for log in logs if log.first and log.entries), default=None)
+    sizes = list(accumulate(len(entry.record.services) or 1 for entry in reversed(entries)))
     if (count := bisect_right(sizes, 2 * MAX_MOVES)) < len(entries):  # two nodes record a move
         entries, since = entries[-count:], entries[-count].at
     moves = [
-        one
-        for one in find_changes(entries)
-        if one.service and one.source != one.target and (one.source or one.outage_s)
+        change
+        for change in find_changes(entries)
+        if change.service and change.source != change.target and (change.source or change.outage_s)
     ]
-    omitted = {one.record.by for one in entries if one.record.reason == "budget"} - {""}
+    omitted = {entry.record.by for entry in entries if entry.record.reason == "budget"} - {""}
     gaps = [f"{name_some(sorted(omitted))} omitted records to limit the log"] if omitted else []
     return Moves(
         changes=tuple(reversed(moves[-MAX_MOVES:])),
@@ -97,12 +100,16 @@ def problems_of(logs: Iterable[Log]) -> list[str]:
     for log in logs:
         for problem in log.problems():
             names[problem].append(log.name)
-    return [f"the log of {name_some(some)} {problem}" for problem, some in names.items()]
+    return [f"the log of {name_some(log_names)} {problem}" for problem, log_names in names.items()]
 
 
 def merge(logs: Iterable[Log]) -> list[Entry]:
     """Return all records by time; a line that was saved twice counts once."""
-    unique = {(one.at, msgspec.json.encode(one.record)): one for log in logs for one in log.entries}
+    unique = {
+        (entry.at, msgspec.json.encode(entry.record)): entry
+        for log in logs
+        for entry in log.entries
+    }
     return sorted(unique.values(), key=_AT)
 
 
@@ -114,7 +121,7 @@ def find_changes(
     for at, record in entries:
         if not record.services:
             timeline.add_state(Change(at=at, code="", record=record))
-        for name, *ips in (one.split(" ") for one in record.services):
+        for name, *ips in (service.split(" ") for service in record.services):
             if is_wanted(name):
                 change = Change(at=at, code="", service=name, addresses=(*ips,), record=record)
                 timeline.add_decision(change)
@@ -122,16 +129,19 @@ def find_changes(
 
 
 def _with_ends(changes: list[Change]) -> list[Change]:
-    """Let each lasting fault end with the next change of its topic, or with its Service."""
+    """Return the changes with the end time of each lasting fault filled in.
+
+    A fault ends with the next change of its topic, or with the deletion of its Service.
+    """
     following: dict[tuple[str, ...], datetime] = {}
     found = []
-    for one in reversed(changes):
-        topic = _topic(one)
-        ends = (following.get(topic), following.get((one.service, "gone")))
-        ended = one.at if one.code in EFFECTS else min(filter(None, ends), default=None)
-        found.append(replace(one, ended=ended) if one.is_lasting else one)
-        if one.record.services or not one.service:  # not a copy for a routed Service
-            following[topic] = one.at
+    for change in reversed(changes):
+        topic = _topic(change)
+        ends = (following.get(topic), following.get((change.service, "gone")))
+        ended = change.at if change.code in EFFECTS else min(filter(None, ends), default=None)
+        found.append(replace(change, ended=ended) if change.is_lasting else change)
+        if change.record.services or not change.service:  # not a copy for a routed Service
+            following[topic] = change.at
     return found[::-1]
 
 
@@ -145,21 +155,21 @@ def _topic(change: Change) -> tuple[str, ...]:
 
 
 class _Timeline:
-    """Takes changes without words in the order of time, words them, and drops repetitions."""
+    """Turns records, given in order of time, into readable changes without duplicates."""
 
     def __init__(self, entries: Sequence[Entry]) -> None:
         self.changes: list[Change] = []
-        self._reports: dict[str, dict[str, list[Entry]]] = defaultdict(dict)  # about, by a node
-        for one in entries:
-            if one.record.kind == "speaker":
-                self._reports[one.record.name].setdefault(one.record.by, []).append(one)
+        self._reports: dict[str, dict[str, list[Entry]]] = defaultdict(dict)  # by node, reporter
+        for entry in entries:
+            if entry.record.kind == "speaker":
+                self._reports[entry.record.name].setdefault(entry.record.by, []).append(entry)
         self._reporters = lru_cache(self._find_reporters)  # asked for each Service of a record
         self._announced: dict[str, dict[str, Change]] = {}  # on layer 2, by Service and address
         self._routes: dict[str, dict[str, Change]] = defaultdict(dict)  # by node and Service
         self._speakers: dict[str, Change] = {}
         self._pools: dict[str, Change] = {}
         self._deleted: set[str] = set()
-        self._routed = {one.record.pool for one in entries if one.record.kind == "bgp"}
+        self._routed = {entry.record.pool for entry in entries if entry.record.kind == "bgp"}
 
     def add_state(self, change: Change) -> None:
         record = change.record
@@ -181,7 +191,7 @@ class _Timeline:
         if record.reason == "serviceDeleted":
             self._announced.pop(name, None)
             self._routes[record.by].pop(name, None)
-            if name not in self._deleted or record.kind == "address":  # only that names the pool
+            if name not in self._deleted or record.kind == "address":  # only it names the pool
                 self.changes.append(replace(change, code=record.reason, what="was deleted"))
             self._deleted.add(name)
             return
@@ -234,9 +244,9 @@ class _Timeline:
     def _add_for_routes(self, node: str, change: Change) -> None:
         """Repeat a change of a speaker or session for each Service that was routed through it."""
         self.changes += (
-            replace(change, service=name, addresses=one.addresses, node=node, peers=())
-            for name, one in self._routes[node].items()
-            if set(change.peers) <= set(one.peers)
+            replace(change, service=name, addresses=advertised.addresses, node=node, peers=())
+            for name, advertised in self._routes[node].items()
+            if set(change.peers) <= set(advertised.peers)
         )
 
     def _on_routes(self, change: Change) -> None:
@@ -331,8 +341,10 @@ class _Timeline:
         return replace(change, what=what, outage_s=outage_s, is_fault=is_fault)
 
     def _split(self, silent: str, reporter: str, at: datetime) -> tuple[str, str, str] | None:
-        """If two speakers missed each other, return the cause and the node that more had missed."""
-        of_silent, of_reporter = (self._reporters("silent", one, at) for one in (silent, reporter))
+        """If two speakers reported each other silent, return code, phrase and isolated node."""
+        of_silent, of_reporter = (
+            self._reporters("silent", node, at) for node in (silent, reporter)
+        )
         if silent not in of_reporter:
             return None
         if len(of_silent) == len(of_reporter):
@@ -344,16 +356,21 @@ class _Timeline:
     def _find_reporters(self, state: str, node: str, at: datetime) -> set[str]:
         """Return the speakers that saw a node in this state then, or a moment later."""
         found = set()
-        for reporter, some in self._reports[node].items():
-            start, end = (bisect_right(some, one, key=_AT) for one in (at, at + _MUTUAL))
-            recent = (one for one in some[max(start - 1, 0) : end] if at - one.at < _TOGETHER)
-            if any(one.record.state == state for one in recent):
+        for reporter, reports in self._reports[node].items():
+            start, end = (bisect_right(reports, limit, key=_AT) for limit in (at, at + _MUTUAL))
+            recent = (
+                entry for entry in reports[max(start - 1, 0) : end] if at - entry.at < _TOGETHER
+            )
+            if any(entry.record.state == state for entry in recent):
                 found.add(reporter)
         return found
 
 
 def _is_repetition(change: Change, last: Change, speaker: Change | None) -> bool:
-    """Return whether another node has recorded the same; a restarted speaker announces anew."""
+    """Return whether a change only repeats the previous one, as logged by another node.
+
+    The announcement of a restarted speaker counts as new.
+    """
     if (change.target, change.addresses) != (last.target, last.addresses):
         return False
     if not change.target:

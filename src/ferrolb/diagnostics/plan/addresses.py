@@ -26,13 +26,14 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName, PoolSet, RequestedAddress, Service, ServiceKey
 
 _WRITES_AT_ONCE: Final = 16
-"""As in the controller. An address is free only after the write that removes it."""
+"""Parallel status writes, as in the controller; an address is free only after its write."""
 
 _TICK_S: Final = 2**-20
-"""Between two objects: delays end in the order in which they began, and after the last object."""
+"""The simulated time between two objects. It is tiny, so that delays end in the order in which they
+began, and after the last object."""
 
 _HEAD_START_S: Final = 2.0
-"""Before the change, in which the timers end that a first pass sets for missing pools."""
+"""How long the simulation runs before the change, so that start-up waits for missing pools end."""
 
 _MARK: Final = Annotation.IP_ALLOCATED_FROM_POOL.stable
 _SEVERAL: Final = frozenset({ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION})
@@ -47,7 +48,10 @@ class Write:
 
 
 class Assignments:
-    """Each call reports one changed object, and makes the passes that follow at once."""
+    """Simulates the controller, to predict the addresses of Services after a change.
+
+    Each call reports one changed object, and makes the passes that follow at once.
+    """
 
     def __init__(self, before: Decisions) -> None:
         self._before = before
@@ -56,7 +60,7 @@ class Assignments:
         self._now = -_HEAD_START_S
         self.services: Final = dict(before.snapshot.services)
         self.outcomes: Final[dict[ServiceKey, Outcome]] = {}
-        """Of the last pass over each Service that had one."""
+        """The result of the last simulated pass over each Service that had one."""
         self.writes: Final[dict[ServiceKey, Write]] = {}
         """For each Service the first write that takes an address away, or else the last."""
         self.chosen: Final[set[ServiceKey]] = set()
@@ -65,7 +69,7 @@ class Assignments:
         """Services that the change itself writes."""
 
     def set_pools(self, pools: PoolSet) -> None:
-        """Put a configuration in force."""
+        """Simulate that the controller gets a new set of pools."""
         if pools != self._pools:
             self._work(self._engine, self._engine.set_pools(pools))
             self._pools = pools
@@ -87,27 +91,29 @@ class Assignments:
         self._work(engine, [key])
 
     def finish(self) -> None:
-        """Let all delays pass."""
+        """Advance the simulated clock until the controller has no delayed work left."""
         while (deadline := self._queue.next_deadline()) is not None:
             self._now = max(self._now, deadline)
             self._work(self._engine, ())
 
     @cached_property
     def _unstarted(self) -> Engine:
-        """`_engine` without waiting for its first passes, whose order already depends on it."""
+        """The engine before its initial passes; the queue needs it to order those passes."""
         return self._before.engine(takeaway_delay_s=TAKEAWAY_DELAY_S)
 
     @cached_property
     def _engine(self) -> Engine:
-        """An engine that knows what the running one knows; many changes need none."""
+        """The allocation engine in the running controller's state; built only when needed."""
         engine = self._unstarted
-        self._work(engine, [key for key, one in self.services.items() if self._may_wait(one)])
+        self._work(
+            engine, [key for key, service in self.services.items() if self._may_wait(service)]
+        )
         self._now = 0.0
         self._work(engine, ())
         return engine
 
     def _may_wait(self, service: Service) -> bool:
-        """Return whether a first pass is needed to know which changes concern the Service."""
+        """Return whether a Service may lack something it asks for, so it needs an initial pass."""
         wanted = 1 if service.ip_family_policy is IPFamilyPolicy.SINGLE_STACK else 2
         is_served = len(service.ingress) == wanted and service.allocated_from in self._pools.pools
         is_as_asked = service.annotation(Annotation.ADDRESS_POOL) in ("", service.allocated_from)

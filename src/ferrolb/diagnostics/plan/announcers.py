@@ -39,7 +39,7 @@ class Routing:
     peers: tuple[tuple[NodeName, tuple[str, ...]], ...] = ()
     """Each announcing node with the names of its BGPPeers."""
     versions: frozenset[int] = frozenset()
-    """IP versions that reach a router."""
+    """The IP versions for which a route of the Service reaches a router."""
 
 
 class Place(NamedTuple):
@@ -50,19 +50,19 @@ class Place(NamedTuple):
 
 
 class Announcers:
-    """The speakers of one state of the cluster."""
+    """Predicts which nodes announce each Service, in the present or in a planned cluster."""
 
     def __init__(
         self, state: Decisions, present: Decisions, *, drained: frozenset[NodeName] = frozenset()
     ) -> None:
-        """What the speakers report about interfaces and sessions is taken from `present`."""
+        """Predict for `state`, with the speakers' interfaces and sessions from `present`."""
         self._state = state
         self._present = present
         self._running = state.running_speakers.intersection(state.snapshot.nodes) - drained
         self._facts = present.facts
         view, has_gossip = state.view, state.view.members is not None
         self._named = view.named_interfaces()
-        self._lost = {node: self._lost_interfaces(one) for node, one in self._facts.items()}
+        self._lost = {node: self._lost_interfaces(facts) for node, facts in self._facts.items()}
         self._view = replace(
             view,
             members=self._running if has_gossip else None,
@@ -73,22 +73,22 @@ class Announcers:
             node: _session_ids(peers) for node, peers in self._peers.items() if has_gossip
         }
         self._selecting = {
-            one
+            advertisement
             for node in self._running
-            for some in (state.bgp(node).defaults, *state.bgp(node).by_pool.values())
-            for one in some
-            if one.service_selectors
+            for of_pool in (state.bgp(node).defaults, *state.bgp(node).by_pool.values())
+            for advertisement in of_pool
+            if advertisement.service_selectors
         }
         self._has_bgp = any(self._peers.values())
         self._routings: dict[Hashable, Routing] = {}
 
     def shared_inputs(self) -> object:
-        """Return what all decisions depend on, except the pools; only for comparison."""
+        """Return the inputs common to all announcements, except pools, to test for equality."""
         configs = {node: self._state.bgp(node) for node in self._running}
         return replace(self._view, pools=PoolSet()), configs, self._peers, self._lost
 
     def inputs_of(self, service: Service) -> object:
-        """Return what else the decisions about a Service depend on; only for comparison."""
+        """Return the inputs specific to a Service's announcement, to test for equality."""
         ips = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
         return service, self._endpoints(service), ips and self._view.pool_of(service, ips)
 
@@ -97,14 +97,14 @@ class Announcers:
         return set[str]().union(*self._lost.values()) - self._present.view.named_interfaces()
 
     def layer2(self, service: Service) -> tuple[Place, ...]:
-        """Return the node that answers for each part of the Service."""
+        """Return the layer 2 node for each group of addresses that is elected together."""
         return tuple(
             Place(addresses_of(part), self._answering(part))
             for part in parts_of(service, self._view)
         )
 
     def bgp(self, service: Service) -> Routing:
-        """Return the routes; Services that BGP's rules cannot distinguish share the work."""
+        """Return which nodes advertise a Service to which peers; cached for alike Services."""
         if not (self._has_bgp and service.is_load_balancer and self._view.announces(service)):
             return Routing()
         ips = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
@@ -114,7 +114,7 @@ class Announcers:
         key = (
             self._view.pool_of(service, ips),
             frozenset(ip.version for ip in ips),
-            tuple(one.selects(service.labels) for one in self._selecting),
+            tuple(advertisement.selects(service.labels) for advertisement in self._selecting),
             endpoints if service.is_local else endpoints.has_usable,
         )
         if key not in self._routings:
@@ -133,17 +133,17 @@ class Announcers:
             routes = self._decide_routes(service, endpoints, node)
             return "noPeer" if isinstance(routes, Advertise) else routes.reason
         parts = parts_of(service, self._view)
-        part = next((one for one in parts if ip in addresses_of(one)), service)
+        part = next((part for part in parts if ip in addresses_of(part)), service)
         decision = self._decide(part, node)
         if isinstance(decision, Announce):
             return "noInterface"
         if node in decision.verdict.order:
             return "nodeInMaintenance" if self._view.nodes[node].is_in_maintenance else ""
-        rules = {one.node: one.rule for one in decision.verdict.excluded}
+        rules = {verdict.node: verdict.rule for verdict in decision.verdict.excluded}
         return rules.get(node) or decision.reason
 
     def is_spread(self, service: Service) -> bool:
-        """Return whether the other addresses of its advertisement decide its node."""
+        """Return whether the Service's node is chosen by `ferrolb.io/placement=spread`."""
         placing = self._decide(service, _NO_NODE).verdict.placing
         return bool(placing and placing.spread)
 
@@ -159,7 +159,7 @@ class Announcers:
 
     @cached_property
     def _holders(self) -> dict[IPAddress | None, NodeName]:
-        """Where each address stays, or comes to rest among those that are placed together."""
+        """The layer 2 node of each address: its present one, or where balancing would put it."""
         present = self._present
         holders: dict[IPAddress | None, NodeName] = {
             ip: node
@@ -168,8 +168,10 @@ class Announcers:
             if (node := present.holder_of(part))
             for ip in addresses_of(part)
         }
-        every = (self._view.default_advertisements, *self._view.advertisements.values())
-        has_spread = any(one.is_spread for some in every for one in some)
+        advertisements = (self._view.default_advertisements, *self._view.advertisements.values())
+        has_spread = any(
+            advertisement.is_spread for of_pool in advertisements for advertisement in of_pool
+        )
         placed = {}
         for service in self._state.snapshot.services.values():
             parts = parts_of(service, self._view)
@@ -191,19 +193,25 @@ class Announcers:
         return isinstance(own, Announce) and bool(unusable(own.addresses, own.interfaces, usable))
 
     def _lost_interfaces(self, facts: NodeFacts) -> frozenset[str]:
-        """Assume that a newly named interface is missing unless the speaker lists it."""
-        listed = {one.name for one in facts.interfaces if one.can_announce}
+        """Return the interfaces that advertisements name, and that a node cannot use.
+
+        Assume that a newly named interface is missing unless the speaker lists it.
+        """
+        listed = {interface.name for interface in facts.interfaces if interface.can_announce}
         usable = listed | self._present.view.named_interfaces()
         return self._named - usable.difference(facts.lost_interfaces)
 
     def _working_peers(self, node: NodeName) -> list[BgpPeer]:
-        """Assume that a session that is down stays down unless its BGPPeer changes."""
+        """Return the BGPPeers with which a node is expected to have a session.
+
+        Assume that a session that is down stays down unless its BGPPeer changes.
+        """
         peers = self._state.bgp(node).peers
         if node not in self._facts or node not in self._present.snapshot.nodes:
             return list(peers)
-        names = {one.peer for one in self._facts[node].sessions if not one.is_up}
-        down = [_session_of(one) for one in self._present.bgp(node).peers if one.name in names]
-        return [one for one in peers if not down or _session_of(one) not in down]
+        names = {session.peer for session in self._facts[node].sessions if not session.is_up}
+        down = [_session_of(peer) for peer in self._present.bgp(node).peers if peer.name in names]
+        return [peer for peer in peers if not down or _session_of(peer) not in down]
 
     def _decide_routes(
         self, service: Service, endpoints: Endpoints, node: NodeName
@@ -221,7 +229,7 @@ class Announcers:
             if isinstance(decision, Advertise):
                 delivery = deliver(
                     decision,
-                    {one.name: one for one in self._peers[node]},
+                    {peer.name: peer for peer in self._peers[node]},
                     lambda _peer, _route: None,
                 )
                 versions.update(ip.version for ip in delivery.addresses)
@@ -235,4 +243,4 @@ def _session_of(peer: BgpPeer) -> BgpPeer:
 
 
 def _session_ids(peers: Iterable[BgpPeer]) -> frozenset[str]:
-    return frozenset(session_id(one.name, v) for one in peers for v in (4, 6) if one.carries(v))
+    return frozenset(session_id(peer.name, v) for peer in peers for v in (4, 6) if peer.carries(v))

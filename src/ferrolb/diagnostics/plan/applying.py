@@ -43,7 +43,7 @@ def apply_object(live: JsonObject | None, written: JsonObject) -> JsonObject:
         last = None
     merged = _merge(live or {"metadata": {"creationTimestamp": _NEWEST}}, _writable(last), wanted)
     if written.get("kind") == "Service" and array_at(wanted, "spec", "ports"):
-        ports = (array_at(one, "spec", "ports") for one in (live, last, wanted))
+        ports = (array_at(obj, "spec", "ports") for obj in (live, last, wanted))
         object_at(merged, "spec")["ports"] = _merge_ports(*ports)
     object_at(merged, "metadata", "annotations")[_LAST_APPLIED] = json.dumps(wanted)
     return merged
@@ -72,6 +72,6 @@ def _merge(live: JsonObject, last: JsonObject, wanted: JsonObject) -> JsonObject
 
 
 def _merge_ports(live: list[Json], last: list[Json], wanted: list[Json]) -> list[Json]:
-    """Keep the ports that were added in another way: this list is merged by port number."""
-    applied = {str(object_at(one).get("port")) for one in (*last, *wanted)}
-    return [*wanted, *(one for one in live if str(object_at(one).get("port")) not in applied)]
+    """Merge a Service's ports by number, keeping those that `kubectl apply` did not add."""
+    applied = {str(object_at(port).get("port")) for port in (*last, *wanted)}
+    return [*wanted, *(port for port in live if str(object_at(port).get("port")) not in applied)]

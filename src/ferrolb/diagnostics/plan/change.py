@@ -1,4 +1,4 @@
-"""A change as the programs would see it: one object after the other."""
+"""The types that describe a planned change, as a sequence of applied and deleted objects."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Target(NamedTuple):
-    """One object."""
+    """Kind, namespace and name of an object that a plan applies or deletes."""
 
     kind: str
     namespace: str
@@ -25,7 +25,7 @@ class Target(NamedTuple):
 
     @classmethod
     def of(cls, kind: str, obj: Json) -> Target:
-        """Return what the object's metadata names."""
+        """Return the target with this kind, and the object's namespace and name."""
         return cls(kind, text_at(obj, "metadata", "namespace"), text_at(obj, "metadata", "name"))
 
     @override
@@ -45,11 +45,11 @@ class Step:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Change:
-    """Everything that the user intends to do."""
+    """The input of a plan: the objects to apply or delete, in order, and the nodes to drain."""
 
     steps: tuple[Step, ...]
     endpoints: Mapping[ServiceKey, Endpoints]
-    """Of the Services whose EndpointSlices change."""
+    """The endpoints of the Services after the change; empty if no EndpointSlice changes."""
     drained: frozenset[NodeName]
     problems: tuple[Cause, ...]
     """Objects that would be refused or ignored."""

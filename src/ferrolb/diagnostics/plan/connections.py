@@ -24,7 +24,7 @@ class Fate(StrEnum):
 
 
 class Outlook(NamedTuple):
-    """A fate with the sentence that explains it."""
+    """Whether open connections would survive a move, and a sentence that says why."""
 
     fate: Fate
     sentence: str
@@ -35,9 +35,9 @@ class Outlook(NamedTuple):
 
 
 def outlook(comparison: Comparison, effect: Effect) -> Outlook | None:
-    """Return the outlook of a Service whose traffic would reach other nodes, else None."""
+    """Return whether a Service's open connections survive its move; None if it does not move."""
     # an added address has no connections yet
-    kept = frozenset(one for one in effect.then.layer2 if one[0] in effect.now.addresses)
+    kept = frozenset(pair for pair in effect.then.layer2 if pair[0] in effect.now.addresses)
     now, then = effect.now.nodes(), effect.then._replace(layer2=kept).nodes()
     is_moved = now != then or bool(effect.now.layer2 - kept)
     if not (now and is_moved and effect.now.announced() <= effect.then.announced()):
@@ -64,7 +64,7 @@ def _among(nodes: Set[NodeName], state: Decisions, *, announcing: Set[NodeName])
     for node, keeping in reports.items():
         if senders := name_some(sorted(nodes & set(keeping.nodes_filtered))):
             return _unknown(f"strict rp_filter on {node} may drop what {senders} passes on")
-    # the next node has had no traffic to see
+    # only the nodes that announce now can have seen traffic
     if not any(reports[node].has_seen_traffic for node in announcing):
         return _unknown(f"the rules on {name_some(sorted(announcing))} have seen no connection yet")
     return Outlook(Fate.KEPT, "Open TCP connections are kept while their node and Pod run.")

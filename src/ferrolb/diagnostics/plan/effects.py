@@ -75,7 +75,7 @@ class Placement(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Effect:
-    """One line of a plan."""
+    """What a change would do to one Service: its addresses and nodes now and then, and why."""
 
     key: ServiceKey
     code: EffectCode
@@ -97,8 +97,8 @@ class Comparison:
             {
                 key
                 for state in (self.before, self.after)
-                for key, one in state.snapshot.services.items()
-                if self._is_ours(one)
+                for key, service in state.snapshot.services.items()
+                if self._is_ours(service)
             }
         )
         """The Services of this installation, before or after."""
@@ -133,7 +133,7 @@ class Comparison:
         return (
             service is not None
             and service.is_load_balancer
-            and any(one.announces(service) for one in views)
+            and any(view.announces(service) for view in views)
         )
 
     def _address_effect(
@@ -176,7 +176,7 @@ def _place(service: Service | None, announcers: Announcers) -> Placement:
         return Placement()
     addresses = frozenset(service.addresses_in_status)
     places = announcers.layer2(service)
-    layer2 = frozenset((ip, one.node) for one in places if one.node for ip in one.addresses)
+    layer2 = frozenset((ip, place.node) for place in places if place.node for ip in place.addresses)
     return Placement(addresses, layer2, announcers.bgp(service))
 
 

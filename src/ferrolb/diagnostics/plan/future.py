@@ -39,10 +39,10 @@ def predict(before: Decisions, change: Change) -> tuple[Decisions, Assignments]:
     snapshot = replace(
         snapshot,
         services=assignments.services,
-        endpoints={key: _evicted(one, gone) for key, one in endpoints.items()},
+        endpoints={key: _evicted(endpoints, gone) for key, endpoints in endpoints.items()},
         nodes={
-            name: replace(one, is_ready=False, is_in_maintenance=True) if name in gone else one
-            for name, one in snapshot.nodes.items()
+            name: replace(node, is_ready=False, is_in_maintenance=True) if name in gone else node
+            for name, node in snapshot.nodes.items()
         },
     )
     return Decisions(snapshot, earlier=before, accepted_pools=pools.accepted), assignments
@@ -51,22 +51,25 @@ def predict(before: Decisions, change: Change) -> tuple[Decisions, Assignments]:
 def _with_step(snapshot: Snapshot, step: Step) -> Snapshot:
     kind, _, name = step.target
     if kind == "Node":
-        nodes = {key: one for key, one in snapshot.nodes.items() if key != name}
+        nodes = {key: node for key, node in snapshot.nodes.items() if key != name}
         return replace(snapshot, nodes=nodes | ({step.node.name: step.node} if step.node else {}))
     if kind == "Namespace":
-        namespaces = {key: one for key, one in snapshot.namespaces.items() if key != name}
+        namespaces = {key: labels for key, labels in snapshot.namespaces.items() if key != name}
         if step.content is not None:
             labels = {**label_map(step.content), "kubernetes.io/metadata.name": name}
             namespaces[Namespace(name)] = labels
         return replace(snapshot, namespaces=namespaces)
-    objects = [one for one in snapshot.objects.get(kind, ()) if Target.of(kind, one) != step.target]
+    objects = [obj for obj in snapshot.objects.get(kind, ()) if Target.of(kind, obj) != step.target]
     if step.content is not None:
         objects.append(step.content)
     return replace(snapshot, objects={**snapshot.objects, kind: objects})
 
 
 def _evicted(endpoints: Endpoints, gone: frozenset[NodeName]) -> Endpoints:
-    """Assume that the Pods of these nodes start again, on nodes that are not known."""
+    """Return the endpoints without those on drained or deleted nodes.
+
+    Assume that the Pods of these nodes start again, on nodes that are not known.
+    """
     if gone.isdisjoint(endpoints.nodes):
         return endpoints
     return replace(

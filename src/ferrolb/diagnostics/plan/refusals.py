@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 def check_fields(written: JsonObject, definition: Json) -> None:
     """Raise `RefusedError` if the CustomResourceDefinition lacks the version or a field."""
     schemas = {
-        f"metallb.io/{text_at(one, 'name')}": object_at(one, "schema", "openAPIV3Schema")
-        for one in array_at(definition, "spec", "versions")
+        f"metallb.io/{text_at(version, 'name')}": object_at(version, "schema", "openAPIV3Schema")
+        for version in array_at(definition, "spec", "versions")
     }
     if (version := text_at(written, "apiVersion")) not in schemas:
         raise RefusedError(f"apiVersion must be {' or '.join(schemas)}")
@@ -33,7 +33,9 @@ def _check_names(value: Json, schema: JsonObject, path: str) -> None:
     known = object_at(schema, "properties")
     for name, part in object_at(value).items() if known else ():
         if name not in known and part is not None:
-            hint = "".join(f"; did you mean {one}?" for one in get_close_matches(name, known, n=1))
+            hint = "".join(
+                f"; did you mean {similar}?" for similar in get_close_matches(name, known, n=1)
+            )
             raise RefusedError(f"unknown field {quote_short(path + name)}{hint}")
         _check_names(part, object_at(known, name), f"{path}{name}.")
 
@@ -56,10 +58,12 @@ def check_webhooks(
     paths = {
         text_at(hook, "clientConfig", "service", "path")
         or "/" + text_at(hook, "clientConfig", "url").rpartition("/")[2]
-        for one in registrations
-        for hook in array_at(one, "webhooks")
+        for registration in registrations
+        for hook in array_at(registration, "webhooks")
     }
-    for rule in (one for path, one in RULES.items() if one.kind == target.kind and path in paths):
+    for rule in (
+        rule for path, rule in RULES.items() if rule.kind == target.kind and path in paths
+    ):
         old = stored[target.kind].get(target)
         review = Review(
             uid="",
@@ -70,7 +74,7 @@ def check_webhooks(
             old=old,
         )
         existing = {
-            kind: [one for at, one in stored[kind].items() if at.namespace in ("", namespace)]
+            kind: [obj for at, obj in stored[kind].items() if at.namespace in ("", namespace)]
             for kind in (*rule.others, *rule.users)
         }
         if refusals := decide(rule, review, existing, namespace=namespace).refusals:

@@ -55,11 +55,11 @@ _PROBLEMS: Final = {
     "annotationIgnored": "would have an annotation without effect",
 }
 
-CODES: Final = (*(one.value for one in EffectCode), *_PROBLEMS)
-"""What `--ignore` accepts."""
+CODES: Final = (*(code.value for code in EffectCode), *_PROBLEMS)
+"""The codes of effects and problems that `ferrolb plan --ignore` accepts."""
 
 _CAUSES_SHOWN: Final = 2
-"""Problems of the configuration that a short answer lists beside a table."""
+"""The most configuration problems that a short answer lists beside a table."""
 
 
 def answer_plan(
@@ -67,21 +67,23 @@ def answer_plan(
 ) -> Answer:
     """Return what the change would do; `output` is the format in which it will be printed."""
     comparison = Comparison(snapshot, change)
-    every = sorted(comparison.effects(), key=lambda one: _RANKS[one.code])
-    effects = [one for one in every if one.code not in ignore]
+    all_effects = sorted(comparison.effects(), key=lambda effect: _RANKS[effect.code])
+    effects = [effect for effect in all_effects if effect.code not in ignore]
     applied = {f"{step.target.kind}/{step.target.name}" for step in change.steps}
-    known = {one for one in _problems(comparison.before) if one.subject not in applied}
+    known = {cause for cause in _problems(comparison.before) if cause.subject not in applied}
     breaches = new_breaches(comparison)
     remarks = (*map(breach_cause, breaches), *unmet_requests(comparison))
     found = dict.fromkeys((*change.problems, *_problems(comparison.after), *remarks))
-    problems = [one for one in found if one not in known and one.code not in ignore]
+    problems = [cause for cause in found if cause not in known and cause.code not in ignore]
     problems.sort(key=lambda problem: problem.severity is Severity.WARNING)
     unread = _unread(comparison.after)
     severity, code, verdict = _verdict(comparison, effects, problems, unread)
-    if every and code == "noChange":
-        verdict = f"Nothing would change, apart from {count_of(len(every), 'ignored Service')}."
-    kept = len(comparison.keys) - len(every)
-    outlooks = {one.key: outlook(comparison, one) for one in effects}
+    if all_effects and code == "noChange":
+        verdict = (
+            f"Nothing would change, apart from {count_of(len(all_effects), 'ignored Service')}."
+        )
+    kept = len(comparison.keys) - len(all_effects)
+    outlooks = {effect.key: outlook(comparison, effect) for effect in effects}
     worst = min(filter(None, outlooks.values()), key=Outlook.rank, default=None)
     can_hand_over = code == EffectCode.ADDRESS_MOVED and not snapshot.installation.is_metallb
     answer = Answer(
@@ -90,18 +92,20 @@ def answer_plan(
         verdict=verdict,
         causes=tuple(problems),
         do=tuple(_hand_over(snapshot, change, worst)) if change.drained and can_hand_over else (),
-        unknown=(*unread, *change.unknown, *_uncertain(comparison, every)),
+        unknown=(*unread, *change.unknown, *_uncertain(comparison, all_effects)),
     )
     if output in {"text", "wide"}:
         footer = f"{count_of(kept, 'Service')} {'keeps' if kept == 1 else 'keep'} address and node."
         footer += f" {worst.sentence}" if worst else ""
         if output == "wide" and "ruleBroken" not in ignore:
-            each = (
-                Cause(str(key), f"breaks {one.rule}") for one in breaches for key in one.services
+            breach_lines = (
+                Cause(str(key), f"breaks {breach.rule}")
+                for breach in breaches
+                for key in breach.services
             )
-            answer = replace(answer, causes=(*answer.causes, *each))
+            answer = replace(answer, causes=(*answer.causes, *breach_lines))
         return _with_table(answer, effects, footer=footer, is_wide=output == "wide")
-    changes: list[Json] = [_json(one, outlooks[one.key]) for one in effects]
+    changes: list[Json] = [_json(effect, outlooks[effect.key]) for effect in effects]
     broken: list[Json] = [*map(breach_json, breaches)]
     return replace(answer, details={"changes": changes, "unchanged": kept, "brokenRules": broken})
 
@@ -126,8 +130,8 @@ def _hand_over(snapshot: Snapshot, change: Change, connections: Outlook | None) 
 
 def _problems(state: Decisions) -> Iterator[Cause]:
     errors = [*state.pools.errors, *state.review.errors]
-    errors += [one for node in sorted(state.snapshot.nodes) for one in state.bgp(node).errors]
-    for error in {(one.object, one.path): one for one in errors}.values():
+    errors += [error for node in sorted(state.snapshot.nodes) for error in state.bgp(node).errors]
+    for error in {(error.object, error.path): error for error in errors}.values():
         subject = f"{error.object.kind}/{error.object.name}"
         yield Cause(subject, error.text, "invalidConfiguration", severity=Severity.ERROR)
     for remark in (*state.pools.remarks, *state.review.remarks):
@@ -136,7 +140,7 @@ def _problems(state: Decisions) -> Iterator[Cause]:
 
 
 def _unread(state: Decisions) -> list[str]:
-    """Return why the list may be incomplete."""
+    """Return the read failures that may make the plan incomplete."""
     kinds = ["files", "Node", "EndpointSlice", L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND]
     if state.view.routed_pools:
         kinds += [PEER_KIND, "BFDProfile", "Community"]
@@ -145,7 +149,9 @@ def _unread(state: Decisions) -> list[str]:
 
 def _uncertain(comparison: Comparison, effects: Sequence[Effect]) -> Iterator[str]:
     before = comparison.before
-    if invalid := {one.subject for one in _problems(before) if one.severity is Severity.ERROR}:
+    if invalid := {
+        cause.subject for cause in _problems(before) if cause.severity is Severity.ERROR
+    }:
         yield f"which earlier version of the invalid {name_some(sorted(invalid))} is in force"
     if before.snapshot.installation.is_metallb:
         yield "where MetalLB would decide differently: these are FerroLB's rules"
@@ -156,7 +162,7 @@ def _uncertain(comparison: Comparison, effects: Sequence[Effect]) -> Iterator[st
     if len(comparison.assignments.chosen) > 1:
         yield "the exact order in which Services get free addresses"
     services = comparison.after.snapshot.services
-    placed = (one.key for one in effects if one.then.layer2 - one.now.layer2)
+    placed = (effect.key for effect in effects if effect.then.layer2 - effect.now.layer2)
     if any(comparison.announcers.is_spread(services[key]) for key in placed):
         yield "which of the nodes with the fewest addresses gets each"
 
@@ -169,18 +175,18 @@ def _verdict(
 ) -> tuple[Severity, str, str]:
     found = [
         (
-            one.severity or Severity.ERROR,
-            one.code,
-            f"{one.subject} {_PROBLEMS[one.code]}: {one.text}",
+            cause.severity or Severity.ERROR,
+            cause.code,
+            f"{cause.subject} {_PROBLEMS[cause.code]}: {cause.text}",
         )
-        for one in problems[:1]
+        for cause in problems[:1]
     ]
     if effects:
         severity, phrase = _MEANINGS[effects[0].code]
-        alike = [one for one in effects if _MEANINGS[one.code][1] == phrase]
+        alike = [effect for effect in effects if _MEANINGS[effect.code][1] == phrase]
         text = phrase.format("its" if len(alike) == 1 else "their")
-        writes = (comparison.assignments.writes.get(one.key) for one in alike)
-        if phrase == _LOSE and all(one and one.is_delayed for one in writes):
+        writes = (comparison.assignments.writes.get(effect.key) for effect in alike)
+        if phrase == _LOSE and all(write and write.is_delayed for write in writes):
             text += f" {TAKEAWAY_DELAY_S:g} s after this change"
         sentence = f"{len(alike)} of {count_of(len(comparison.keys), 'Service')} {text}."
         found.insert(0, (severity, effects[0].code, sentence))
@@ -188,7 +194,7 @@ def _verdict(
         found.append((Severity.UNKNOWN, "notReadable", f"The plan is incomplete: {unread[0]}."))
     found.append((Severity.OK, "noChange", "No Service would change its address or its nodes."))
     order = (Severity.ERROR, Severity.UNKNOWN, Severity.WARNING, Severity.OK)
-    return min(found, key=lambda one: order.index(one[0]))
+    return min(found, key=lambda verdict: order.index(verdict[0]))
 
 
 def _with_table(answer: Answer, effects: Sequence[Effect], *, footer: str, is_wide: bool) -> Answer:
@@ -201,12 +207,12 @@ def _with_table(answer: Answer, effects: Sequence[Effect], *, footer: str, is_wi
         footer = f"And {hidden} more: -o wide shows all. {footer}"
     rows = (
         (
-            str(one.key),
-            _cell(one.now, one.then, is_wide=is_wide),
-            _cell(one.then, one.now, is_wide=is_wide),
-            f"{one.why} [{one.code}]" if is_wide else one.why,
+            str(effect.key),
+            _cell(effect.now, effect.then, is_wide=is_wide),
+            _cell(effect.then, effect.now, is_wide=is_wide),
+            f"{effect.why} [{effect.code}]" if is_wide else effect.why,
         )
-        for one in shown
+        for effect in shown
     )
     return replace(answer, table=(("SERVICE", "NOW", "THEN", "WHY"), *rows), footer=footer)
 
@@ -219,7 +225,7 @@ def _cell(place: Placement, other: Placement, *, is_wide: bool) -> str:
         return addresses
     ways = [f"on {','.join(nodes.values()) if is_apart else min(nodes.values())}"] if nodes else []
     if routes := place.bgp.peers:
-        peers = sorted({peer for _, some in routes for peer in some})
+        peers = sorted({peer for _, node_peers in routes for peer in node_peers})
         ways.append(f"from {name_some(node for node, _ in routes)} to {name_some(peers)}")
     return f"{addresses} {' and '.join(ways) or 'on no node'}"
 
@@ -249,10 +255,10 @@ def _json(effect: Effect, connections: Outlook | None) -> JsonObject:
 def _placement_json(place: Placement) -> JsonObject:
     addresses = _addresses(place)
     nodes: JsonObject = {str(ip): node for ip, node in sorted(place.layer2, key=str)}
-    has_several = len(addresses) > len({":" in one for one in addresses})
+    has_several = len(addresses) > len({":" in address for address in addresses})
     return {
         "addresses": [*addresses],
-        "layer2": next((nodes[one] for one in addresses if one in nodes), None),
+        "layer2": next((nodes[address] for address in addresses if address in nodes), None),
         **({"layer2ByAddress": nodes} if has_several else {}),
         "bgp": {node: [*peers] for node, peers in place.bgp.peers},
     }

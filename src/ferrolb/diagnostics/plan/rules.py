@@ -19,23 +19,29 @@ if TYPE_CHECKING:
 
 def new_breaches(comparison: Comparison) -> list[Breach]:
     """Return each rule with the Services that would break it, and do not today."""
-    known = {(one.pool, one.rule): set(one.services) for one in comparison.before.breaches}
+    known = {
+        (breach.pool, breach.rule): set(breach.services) for breach in comparison.before.breaches
+    }
     return [
-        replace(one, services=services)
-        for one in comparison.after.breaches
-        if (services := tuple(sorted(set(one.services) - known.get((one.pool, one.rule), set()))))
+        replace(breach, services=services)
+        for breach in comparison.after.breaches
+        if (
+            services := tuple(
+                sorted(set(breach.services) - known.get((breach.pool, breach.rule), set()))
+            )
+        )
     ]
 
 
 def breach_cause(breach: Breach) -> Cause:
-    """Return a breach as a line of the answer."""
+    """Return a violated pool rule as a line of the answer."""
     subject = f"{POOL_KIND}/{breach.pool}"
     return Cause(subject, f"{breach.rule}: {breach.text}", "ruleBroken", severity=Severity.WARNING)
 
 
 def breach_json(breach: Breach) -> JsonObject:
-    """Return a breach with all its Services."""
-    services = [str(one) for one in breach.services]
+    """Return a violated pool rule as JSON, with all Services that violate it."""
+    services = [str(key) for key in breach.services]
     return {"pool": breach.pool, "rule": breach.rule.value, "services": [*services]}
 
 

@@ -18,16 +18,16 @@ _BALANCER: Final = "LoadBalancer"
 _CHOICES: Final = {
     "type": ("ClusterIP", "NodePort", _BALANCER, "ExternalName"),
     "externalTrafficPolicy": ("Cluster", "Local"),
-    "ipFamilyPolicy": tuple(one.value for one in IPFamilyPolicy),
+    "ipFamilyPolicy": tuple(policy.value for policy in IPFamilyPolicy),
 }
 
 _PLACEHOLDERS: Final = {"IPv4": ip_address("127.0.0.1"), "IPv6": ip_address("100::1")}
-"""Only the family of a new cluster IP matters. These are loopback and discard (RFC 6666)."""
+"""Stand-ins for new cluster IPs, of which only the family matters: loopback and RFC 6666."""
 
 
 def families_of(addresses: Iterable[object]) -> list[str]:
     """Return the IP families of addresses or prefixes, in the order of their first occurrence."""
-    return list(dict.fromkeys("IPv6" if ":" in str(one) else "IPv4" for one in addresses))
+    return list(dict.fromkeys("IPv6" if ":" in str(address) else "IPv4" for address in addresses))
 
 
 def complete_service(
@@ -47,7 +47,7 @@ def complete_service(
         return merged | {"spec": spec}
     _check_balancer(old, spec)
     known = {families_of([ip])[0]: ip for ip in (*_cluster_ips(old), *_cluster_ips(spec))}
-    asked = [text_at(one) for one in array_at(spec, "ipFamilies")] or list(known)
+    asked = [text_at(family) for family in array_at(spec, "ipFamilies")] or list(known)
     if known and asked[0] != next(iter(known)):
         raise RefusedError("the first entry of spec.ipFamilies cannot be changed")
     policy = text_at(spec, "ipFamilyPolicy") or text_at(old, "ipFamilyPolicy")
@@ -58,7 +58,7 @@ def complete_service(
         chosen += asked if policy == old.get("ipFamilyPolicy") else families
     if missing := set(chosen).difference(families, known):
         raise RefusedError(f"the cluster has no cluster IPs of the family {min(missing)}")
-    ips = {one: known.get(one) or str(_PLACEHOLDERS[one] + serial) for one in chosen}
+    ips = {family: known.get(family) or str(_PLACEHOLDERS[family] + serial) for family in chosen}
     spec |= {"ipFamilyPolicy": policy, "ipFamilies": list(ips), "clusterIPs": list(ips.values())}
     return merged | {"spec": spec}
 

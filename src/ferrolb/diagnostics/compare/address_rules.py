@@ -1,4 +1,4 @@
-"""When a documented difference explains two different sets of addresses.
+"""Finds the documented difference that explains why MetalLB assigns other addresses.
 
 The predicates read the objects themselves where they can: a fault in FerroLB's parsing must not
 explain its own effect.
@@ -53,7 +53,7 @@ def pool_of(state: Decisions, ips: Collection[IPAddress]) -> PoolName | None:
 def find_rule(
     state: Decisions, service: Service, *, ours: Verdict, theirs: frozenset[IPAddress]
 ) -> Rule | None:
-    """Return the rule by which MetalLB gives `theirs` to the Service, and FerroLB does not."""
+    """Return the documented difference that explains why MetalLB assigned `theirs`, if any."""
     if _has_own_annotation(state, service, pools=(ours.pool, pool_of(state, theirs))):
         return Rule.OWN_ANNOTATION
     return _metallb_rule(state, service, ours=ours, theirs=theirs) or _dual_stack_rule(

@@ -1,4 +1,4 @@
-"""The controller's decisions: which addresses a Service gets and keeps, and refusals."""
+"""Compares the addresses that MetalLB's controller assigns or refuses with FerroLB's choice."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, Service, ServiceKey
 
 _LAG_S: Final = 1.0
-"""A change to a Service waits this long for its cause, which may come through another watch."""
+"""The delay before a Service's change is compared: its cause may arrive by another watch."""
 
 _CONTROLLER: Final = "controller"
 
@@ -42,7 +42,10 @@ class _Change(NamedTuple):
 
 
 class AddressComparer:
-    """Follows MetalLB's assignments, so one difference does not cause further ones."""
+    """Compares MetalLB's address assignments with those that FerroLB would make.
+
+    It adopts each of MetalLB's assignments, so one difference does not cause further ones.
+    """
 
     subjects: Final = (Subject.ADDRESS, Subject.REFUSAL, Subject.CONFIGURATION)
 
@@ -68,7 +71,7 @@ class AddressComparer:
     def on_service(
         self, key: ServiceKey, service: Service | None, *, now: float, is_in_order: bool
     ) -> None:
-        """Record a change; it is not in order if it comes from a list."""
+        """Record a changed or deleted Service; `is_in_order` is false if a list showed it."""
         if self._inputs is not None:
             self._changes.append(_Change(key, service, now, is_in_order))
         elif service is not None:
@@ -82,7 +85,7 @@ class AddressComparer:
             self._choices.changed_pools.add(name, now=now)
 
     def configure(self, snapshot: Snapshot, *, now: float) -> None:
-        """Take everything but the Services from a snapshot."""
+        """Update pools, nodes and MetalLB's state from a snapshot; its Services are ignored."""
         before, self._state = self._state.pools.pools.pools, Decisions(snapshot)
         config, installation = self._state.pools, snapshot.installation
         for name, pool in config.pools.pools.items():
@@ -148,12 +151,12 @@ class AddressComparer:
             self._engine.follow(new)
 
     def _judge(self, old: Service, new: Service, at: float) -> list[Comparison]:
-        # MetalLB removes its mark together with the addresses; otherwise a user cleared them
+        # MetalLB removes its pool annotation with the addresses; otherwise a user cleared them
         if not self._is_served(new) or (not new.ingress and new.allocated_from):
             return []
         self._written_at = at
         if pool_mark(new) == "" and new.ingress and self._state.snapshot.state(_CONTROLLER):
-            return []  # another program wrote it: versions with a state also set the mark
+            return []  # another program wrote it: this MetalLB would set the pool annotation
         found = self._choices.judge(self._engine, self._state, old=old, new=new)
         if found is None:
             return []
@@ -191,7 +194,7 @@ class AddressComparer:
     def _with_patience(
         self, key: ServiceKey | None, found: Comparison | None, now: float
     ) -> list[Comparison]:
-        """Wait longer if MetalLB has written nothing since the difference began."""
+        """Return the comparison, with more time to settle if MetalLB has not written since."""
         if found is None or not found.metallb or not found.patience_s:
             self._differing.pop(key, None)
             return [found] if found else []

@@ -1,4 +1,4 @@
-"""The speakers' decisions, for all nodes or for one."""
+"""Compares what MetalLB's speakers announce with what FerroLB's would, on all nodes or one."""
 
 from __future__ import annotations
 
@@ -30,11 +30,14 @@ _STATUSES: Final = {
     Subject.NODE: ("ServiceL2Status", (0, 14, 9)),
     Subject.ROUTES: ("ServiceBGPStatus", (0, 15, 0)),
 }
-"""From these versions on, a missing object means that nothing is announced. With an older or
-unknown version it means that only after one object of the kind has been seen."""
+"""By subject, MetalLB's status kind and the first version that always writes it.
+
+From these versions on, a missing object means that nothing is announced. With an older or unknown
+version it means that only after one object of the kind has been seen.
+"""
 
 _CONNECT_S: Final = 10.0
-"""MetalLB's native BGP holds a lock while it waits so long for a router; layer 2 waits too."""
+"""The connect time-out of MetalLB's native BGP, during which a lock also blocks its layer 2."""
 
 _VERSION: Final = re.compile(r":v?(0)\.(\d{1,4})\.(\d{1,4})")
 
@@ -49,12 +52,15 @@ class Published(NamedTuple):
 
 
 class AnnouncementComparer:
-    """Compares only nodes with a running speaker: the others leave their statuses behind."""
+    """Compares MetalLB's layer 2 announcements and BGP routes with those of FerroLB's rules.
+
+    Nodes without a running speaker are left out, because their status objects are stale.
+    """
 
     subjects: Final = (Subject.NODE, Subject.INTERFACES, Subject.ROUTES, Subject.CONFIGURATION)
 
     def __init__(self, read: Callable[[ServiceKey], Published], *, node: str = "") -> None:
-        """With `node`, other nodes are not compared."""
+        """Prepare to compare the Services that `read` returns, on `node` or else on all."""
         self._read = read
         self._only = node
         self._state = Decisions(Snapshot())
@@ -76,7 +82,7 @@ class AnnouncementComparer:
         self._differing: dict[tuple[str, Subject], float] = {}
 
     def on_service(self, key: ServiceKey) -> None:
-        """Record that something in `Published` has changed."""
+        """Mark a Service for comparison, because it, its endpoints or its statuses changed."""
         self._due.add(key)
 
     def on_status(self, subject: Subject, node: NodeName, *, now: float) -> None:
@@ -97,7 +103,7 @@ class AnnouncementComparer:
         self._due_prefixes.update(prefix for prefix, _ in changed)
 
     def configure(self, snapshot: Snapshot, *, now: float) -> None:
-        """Take everything but Services, endpoints and statuses from a snapshot."""
+        """Update configuration and nodes from a snapshot; not Services, endpoints or statuses."""
         if not self._configurations:
             self._written_at = dict.fromkeys(snapshot.nodes, now)
         self._written_at = {node: self._written_at.get(node, 0) for node in snapshot.nodes}
@@ -132,7 +138,7 @@ class AnnouncementComparer:
         due, self._due = self._due, set()
         for key in due:
             found = self._compare(key)
-            if any(one.metallb for one in found):
+            if any(comparison.metallb for comparison in found):
                 self._due.add(key)
             yield self._classify(str(key), found, now)
         if due:
@@ -140,7 +146,9 @@ class AnnouncementComparer:
         yield from self._compare_prefixes(now)
         for name, found in self._configurations.items():
             yield self._classify(name, found, now)
-        self._configurations = {name: one for name, one in self._configurations.items() if one}
+        self._configurations = {
+            name: comparisons for name, comparisons in self._configurations.items() if comparisons
+        }
 
     def _compare(self, key: ServiceKey) -> list[Comparison]:
         service, endpoints, interfaces, peers = self._read(key)
@@ -158,7 +166,11 @@ class AnnouncementComparer:
         )
         found += self._if_published(Subject.ROUTES, self._routes.compare(service, endpoints, peers))
         self._due_prefixes.update(self._routes.prefixes_of(key))
-        return [one for one in found if one.metallb or self._state.view.handles(service)]
+        return [
+            comparison
+            for comparison in found
+            if comparison.metallb or self._state.view.handles(service)
+        ]
 
     def _compare_prefixes(self, now: float) -> Iterator[Compared]:
         is_used = self._state.snapshot.installation.bgp_type == "frr-k8s"
@@ -166,7 +178,7 @@ class AnnouncementComparer:
         for prefix in due if is_used else due & self._prefixes:
             found = self._routes.compare_prefix(prefix, self._frr) if is_used else []
             (self._prefixes.add if found else self._prefixes.discard)(prefix)
-            if any(one.metallb for one in found):
+            if any(comparison.metallb for comparison in found):
                 self._due_prefixes.add(prefix)
             yield self._classify(prefix, found, now)
         is_missing = is_used and any(
@@ -183,19 +195,19 @@ class AnnouncementComparer:
         return [not_comparable(subject, f"no {kind} is readable; older MetalLBs write none")]
 
     def _classify(self, name: str, found: list[Comparison], now: float) -> Compared:
-        """Allow for speakers that have an old configuration, or may be blocked or have failed."""
-        before = {one: self._differing.pop((name, one), now) for one in self.subjects}
+        """Attribute differences to a stale configuration, or give blocked speakers more time."""
+        before = {subject: self._differing.pop((name, subject), now) for subject in self.subjects}
         classified = list(found)
-        for index, one in enumerate(found):
-            if one.result is not Result.UNEXPLAINED:
+        for index, comparison in enumerate(found):
+            if comparison.result is not Result.UNEXPLAINED:
                 continue
-            since = self._differing[name, one.subject] = before[one.subject]
-            if self._is_stale(one):
-                classified[index] = replace(one, rule=Rule.INVALID_OBJECT)
-            elif self._may_have_failed(one.nodes, since):
-                classified[index] = replace(one, patience_s=SILENT_S)
-            elif self._has_native_sessions(one.nodes):
-                classified[index] = replace(one, patience_s=TRANSITION_S + _CONNECT_S)
+            since = self._differing[name, comparison.subject] = before[comparison.subject]
+            if self._is_stale(comparison):
+                classified[index] = replace(comparison, rule=Rule.INVALID_OBJECT)
+            elif self._may_have_failed(comparison.nodes, since):
+                classified[index] = replace(comparison, patience_s=SILENT_S)
+            elif self._has_native_sessions(comparison.nodes):
+                classified[index] = replace(comparison, patience_s=TRANSITION_S + _CONNECT_S)
         return name, classified
 
     def _is_stale(self, found: Comparison) -> bool:

@@ -28,13 +28,14 @@ if TYPE_CHECKING:
     from ferrolb.model import Service, Verdict
 
 MAX_SKIPPED: Final = 16
-"""Recently freed addresses to try for one choice. With more, the choice is not judged."""
+"""How many recently freed addresses are skipped, at most, to reproduce MetalLB's choice. If that is
+not enough, no difference is reported."""
 
 
 def address_difference(
     ours: Verdict, theirs: frozenset[IPAddress], rule: Rule | None
 ) -> Comparison:
-    """Return the difference; it is about a refusal if MetalLB assigns nothing."""
+    """Return the comparison for differing addresses; a refusal if MetalLB assigns none."""
     return different(
         Subject.ADDRESS if theirs else Subject.REFUSAL,
         metallb=theirs,
@@ -71,7 +72,10 @@ class _Recent(Generic[K]):
 
 
 class Choices:
-    """Tolerates only the recent changes that concern the addresses or pools of a choice."""
+    """Judges whether FerroLB could have chosen the addresses that MetalLB has assigned.
+
+    It allows for recent changes to those addresses and pools, which MetalLB may not have seen.
+    """
 
     def __init__(self) -> None:
         self.changed_pools: Final = _Recent[str]()
@@ -83,17 +87,25 @@ class Choices:
 
     def expire(self, *, now: float) -> None:
         """Forget the changes that MetalLB must know by now."""
-        for one in (self.changed_pools, self._freed, self._shared, self._interrupted, self._left):
-            one.expire(now=now)
+        for recent in (
+            self.changed_pools,
+            self._freed,
+            self._shared,
+            self._interrupted,
+            self._left,
+        ):
+            recent.expire(now=now)
 
     def on_change(self, engine: Shadow, old: Service, new: Service | None, *, now: float) -> None:
-        """Record a change, before the engine follows it."""
+        """Record the addresses that a Service's change affects; call it before `engine.follow`."""
         held = addresses_shown(old)
         kept = addresses_shown(new) if new and new.is_load_balancer else frozenset()
         self._freed.add(*(held - kept), now=now)
         if new is not None and new.is_load_balancer and kept != held:
             return
-        if any(one and one.annotation(Annotation.ALLOW_SHARED_IP) for one in (old, new)):
+        if any(
+            service and service.annotation(Annotation.ALLOW_SHARED_IP) for service in (old, new)
+        ):
             self._shared.add(*held, now=now)
         if (due := frozenset(engine.trial(old).addresses)) != held:
             self._interrupted.add(old.key, now=now)
@@ -102,7 +114,7 @@ class Choices:
     def judge(
         self, engine: Shadow, state: Decisions, *, old: Service, new: Service
     ) -> Comparison | None:
-        """Return the difference; None if FerroLB agrees, or concurrent changes explain it."""
+        """Compare MetalLB's assignment with ours; None if equal, or if a race explains it."""
         ours, theirs = engine.trial(old), addresses_shown(new)
         former = engine.pop_former(old.key)
         if theirs == frozenset(ours.addresses):
@@ -124,7 +136,7 @@ class Choices:
         """Return whether some order of recent changes and equal pools gives MetalLB's choice."""
         theirs = addresses_shown(new)
         pools = (pool_of(state, theirs), pool_mark(new))
-        if any(one in self.changed_pools for one in pools) or any(
+        if any(pool in self.changed_pools for pool in pools) or any(
             ip in self._left or ip in self._shared for ip in theirs
         ):
             return True
@@ -141,9 +153,9 @@ class Choices:
             extra = set(ours.addresses) - theirs - skipped
             if ours.reason is Reason.KEPT and extra & addresses_shown(old):
                 return any(ip in self._left for ip in extra)
-            doubtful = {ip for ip in extra if ip in self._freed or ip in self._shared}
-            reserved -= not doubtful
+            recently_changed = {ip for ip in extra if ip in self._freed or ip in self._shared}
+            reserved -= not recently_changed
             if not extra or reserved < 0:
                 return False
-            skipped |= doubtful or extra
+            skipped |= recently_changed or extra
         return True

@@ -22,7 +22,7 @@ _RULES: Final = {
     "bfd profiles section set": Rule.NATIVE_MODE,
     "bfd echo enabled": Rule.BFD_ECHO,
 }
-"""By words of MetalLB's error."""
+"""Documented differences, by a phrase in MetalLB's configuration error."""
 
 _SECRETS: Final = "MetalLB rejects a Secret, and the observer reads none"
 _OBSTACLES: Final = {
@@ -34,17 +34,19 @@ _OBSTACLES: Final = {
 
 
 class Acceptance(NamedTuple):
-    """The comparison for one of MetalLB's programs."""
+    """Whether one of MetalLB's programs and FerroLB agree that the configuration is valid."""
 
     comparison: Comparison
     is_stale: bool
-    """That program still works with an earlier configuration."""
+    """Whether MetalLB's program has rejected the configuration, and still uses an earlier one."""
 
 
 def compare_configuration(state: JsonObject | None, errors: Sequence[ConfigError]) -> Acceptance:
     """Compare a ConfigurationState of MetalLB with the errors that FerroLB finds."""
     types = (POOL_CONDITION, SPEAKER_CONDITION)
-    condition = next((one for one in read_conditions(state) if one.type in types), None)
+    condition = next(
+        (condition for condition in read_conditions(state) if condition.type in types), None
+    )
     if condition is None:
         obstacle = "no ConfigurationState is readable; MetalLB writes them since 0.15.3"
         if errors:

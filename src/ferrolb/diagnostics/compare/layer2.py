@@ -1,4 +1,4 @@
-"""Which node announces a Service on layer 2, and through which interfaces."""
+"""Compares the node and the interfaces by which MetalLB and FerroLB announce on layer 2."""
 
 from __future__ import annotations
 
@@ -23,16 +23,16 @@ _NO_SPEAKER: Final = "a ServiceL2Status names a node whose speaker is not known 
 
 
 def view_after_switch(state: Decisions) -> View:
-    """Return what speakers decide by once all of them are FerroLB's."""
+    """Return the input of the election as it would be if all speakers were FerroLB's."""
     has_gossip = state.view.members is not None
     return replace(state.view, is_mixed=False, foreign=frozenset(), skips_terminating=has_gossip)
 
 
 class Layer2:
-    """Compares ServiceL2Status objects under one configuration."""
+    """Compares MetalLB's ServiceL2Status objects with FerroLB's layer 2 election."""
 
     def __init__(self, state: Decisions, nodes: frozenset[NodeName]) -> None:
-        """Only `nodes` are compared; all running speakers take part in the election."""
+        """Prepare to compare `nodes`; all running speakers take part in the election."""
         self._nodes = nodes
         self._running = state.running_speakers
         self._beside_metallb = state.view
@@ -46,7 +46,7 @@ class Layer2:
         self._contested: dict[ServiceKey, NodeName] = {}
 
     def proven_members(self) -> set[NodeName]:
-        """Return the nodes with an address that another would take over if they had failed."""
+        """Return nodes known to be alive: each keeps an address that another could take over."""
         return set(self._contested.values())
 
     def forget(self, key: ServiceKey) -> None:
@@ -56,13 +56,13 @@ class Layer2:
     def compare(
         self, service: Service, endpoints: Endpoints, shown: Mapping[NodeName, tuple[str, ...]]
     ) -> list[Comparison]:
-        """Compare the node, and the interfaces if the node is the same."""
+        """Compare a Service's announcing node, and its interfaces if both elect the same."""
         order = decide(service, endpoints, self._view, node=_NO_NODE).verdict.order
         ours, theirs = self._nodes.intersection(order[:1]), self._nodes.intersection(shown)
         if len(order) > 1 and set(shown) == {order[0]} and self._view.members is not None:
             self._contested[service.key] = order[0]
         if ours == theirs:
-            interfaces = (self._interfaces(service, endpoints, one, shown[one]) for one in ours)
+            interfaces = (self._interfaces(service, endpoints, node, shown[node]) for node in ours)
             return [same(Subject.NODE), *interfaces]
         if shown and self._running.isdisjoint(shown):
             return [not_comparable(Subject.NODE, _NO_SPEAKER)]
@@ -96,7 +96,7 @@ class Layer2:
     def _find_rule(
         self, service: Service, endpoints: Endpoints, theirs: frozenset[NodeName]
     ) -> Rule | None:
-        """Return a rule without which FerroLB elects exactly MetalLB's node."""
+        """Return the documented difference without which FerroLB would elect MetalLB's node."""
         rules = list(self._applicable(service, endpoints))
         views = [(rule, self._without[rule]) for rule in rules]
         for rule, view in views + [(rule, self._beside_metallb) for rule in rules[:1]]:
@@ -118,8 +118,8 @@ class Layer2:
         pool = view.pool_of(service, addresses) if addresses else None
         is_shared = any(name.endswith(Annotation.ALLOW_SHARED_IP) for name in service.annotations)
         if pool is not None and any(
-            one.preferred or (is_shared and one.service_selectors)
-            for one in view.advertisements_of(pool, service.labels)
+            advertisement.preferred or (is_shared and advertisement.service_selectors)
+            for advertisement in view.advertisements_of(pool, service.labels)
         ):
             yield Rule.NEWER_ELECTION
 

@@ -13,20 +13,20 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 MAX_LISTED: Final = 100
-"""Differences in a summary, which must fit into a ConfigMap. The log has all."""
+"""The most differences in a summary, which must fit into a ConfigMap. The log has all."""
 
 MAX_EXTENSION_S: Final = 20.0
-"""How far further changes can prolong a transition in which the programs never agree."""
+"""The most time that further changes can add before a lasting difference is reported."""
 
 _CATCH_UP_S: Final = 5.0
-"""What a silent program gets after its first sign of life."""
+"""The time that a silent program of MetalLB gets to catch up, once it writes again."""
 
 _DIFFERENT: Final = (Result.UNEXPLAINED, Result.DOCUMENTED)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Difference:
-    """A difference that has outlasted its transition."""
+    """A difference between MetalLB and FerroLB that has lasted too long to be a mere delay."""
 
     name: str
     comparison: Comparison
@@ -39,26 +39,29 @@ class _Entry(NamedTuple):
     result: Result
     since: float
     extended_s: float
-    """How long the transition lasts at least, because of what happened during it."""
+    """The least time for which the difference counts as transient, raised by later changes."""
 
 
 class Ledger:
-    """Each decision has its own clock, so changes to other objects prolong no transition."""
+    """Keeps each comparison's latest result, and reports differences that last.
+
+    Each decision has its own clock, so changes to other objects prolong no transition.
+    """
 
     def __init__(self) -> None:
         self.current: Final = Counter[tuple[Subject, Result]]()
         self.total: Final = Counter[tuple[Subject, Result]]()
         """Differences since the start, each counted once."""
         self._obstacles = Counter[str]()
-        self._entries: dict[Subject, dict[str, _Entry]] = {one: {} for one in Subject}
+        self._entries: dict[Subject, dict[str, _Entry]] = {subject: {} for subject in Subject}
         self._open: dict[Result, dict[tuple[Subject, str], Difference]] = {
-            one: {} for one in _DIFFERENT
+            result: {} for result in _DIFFERENT
         }
-        self._ended = {one: deque[Difference](maxlen=MAX_LISTED) for one in _DIFFERENT}
+        self._ended = {result: deque[Difference](maxlen=MAX_LISTED) for result in _DIFFERENT}
 
     def put(self, name: str, comparisons: Iterable[Comparison], *, now: float) -> list[Difference]:
         """Replace the comparisons of one object; return the differences that begin or end."""
-        by_subject = {one.subject: one for one in comparisons}
+        by_subject = {comparison.subject: comparison for comparison in comparisons}
         news = []
         for subject, entries in self._entries.items():
             old, new = entries.pop(name, None), by_subject.get(subject)
@@ -75,7 +78,7 @@ class Ledger:
 
     def differences(self) -> list[Difference]:
         """Return unexplained differences first, and of each kind the current ones first."""
-        groups = (chain(self._open[one].values(), self._ended[one]) for one in _DIFFERENT)
+        groups = (chain(self._open[result].values(), self._ended[result]) for result in _DIFFERENT)
         return list(islice(chain.from_iterable(groups), MAX_LISTED))
 
     def obstacles(self) -> list[str]:

@@ -34,7 +34,8 @@ if TYPE_CHECKING:
     _ByPeer = Mapping[str, tuple[Route, ...]]
 
 FrrRoutes = dict[str, frozenset[str]]
-"""By prefix: `ROUTER`, `ROUTER community C` and `ROUTER localPref N`."""
+"""What an FRRConfiguration advertises, by prefix: texts of the forms `ROUTER`, `ROUTER community C`
+and `ROUTER localPref N`."""
 
 
 def read_frr_routes(configuration: Json) -> FrrRoutes:
@@ -45,28 +46,30 @@ def read_frr_routes(configuration: Json) -> FrrRoutes:
             address = text_at(neighbor, "address") or text_at(neighbor, "interface")
             name, out = _router(address, text_at(router, "vrf")), object_at(neighbor, "toAdvertise")
             groups = [(name, out.get("allowed"))] + [
-                (f"{name} {field} {object_at(one).get(field)}", one)
+                (f"{name} {field} {object_at(entry).get(field)}", entry)
                 for key, field in (("withCommunity", "community"), ("withLocalPref", "localPref"))
-                for one in array_at(out, key)
+                for entry in array_at(out, key)
             ]
             for text, group in groups:
                 for prefix in array_at(group, "prefixes"):
                     found.setdefault(text_at(prefix), set()).add(text)
-    shared = {one: one for one in map(frozenset, found.values())}
+    shared = {texts: texts for texts in map(frozenset, found.values())}
     return {prefix: shared[frozenset(texts)] for prefix, texts in found.items()}
 
 
 class Routes:
-    """Compares the routes of some nodes under one configuration."""
+    """Compares the BGP routes that MetalLB's speakers report with those of FerroLB's rules."""
 
     def __init__(self, state: Decisions, nodes: frozenset[NodeName]) -> None:
         self._state = state
         self._nodes = nodes
         self._view = view = view_after_switch(state)
-        working = {name: replace(one, is_in_maintenance=False) for name, one in view.nodes.items()}
+        working = {
+            name: replace(node, is_in_maintenance=False) for name, node in view.nodes.items()
+        }
         self._plain_view = replace(view, nodes=working)
         self._peers = {
-            node: {one.name: one for one in peers}
+            node: {peer.name: peer for peer in peers}
             for node in nodes
             if (peers := state.bgp(node).peers)
         }
@@ -79,7 +82,7 @@ class Routes:
             )
             for node in (view.members or frozenset()).intersection(view.nodes)
         }
-        # without giving way to other nodes, a difference that is reported for the Service
+        # the routes as if no node withdrew in favour of others; `compare` reports that case
         self._routes: dict[ServiceKey, dict[NodeName, _ByPeer]] = {}
         self._users: dict[str, set[ServiceKey]] = {}
         self._prefixes: dict[ServiceKey, tuple[str, ...]] = {}
@@ -99,7 +102,7 @@ class Routes:
     def compare(
         self, service: Service, endpoints: Endpoints, shown: Mapping[NodeName, tuple[str, ...]]
     ) -> list[Comparison]:
-        """Compare the peers of each node; nothing without BGP. `forget` comes first."""
+        """Compare the peers to which each node advertises a Service. Call `forget` first."""
         staying = replace(endpoints, terminating=frozenset())
         plain = {
             node: decide_routes(
@@ -110,7 +113,10 @@ class Routes:
         if not plain:
             return []
         self._remember(service.key, plain)
-        ours = {node: self._listed(service, endpoints, node, one) for node, one in plain.items()}
+        ours = {
+            node: self._listed(service, endpoints, node, decision)
+            for node, decision in plain.items()
+        }
         rules = {
             node: self._find_rule(service, node, plain=plain[node], ours=peers, theirs=theirs)
             for node, peers in sorted(ours.items())
@@ -157,7 +163,12 @@ class Routes:
                 if decision.routes not in distinct:
                     distinct.append(decision.routes)
                 self._routes.setdefault(key, {})[node] = distinct[distinct.index(decision.routes)]
-        routes = (route for one in distinct for some in one.values() for route in some)
+        routes = (
+            route
+            for by_peer in distinct
+            for peer_routes in by_peer.values()
+            for route in peer_routes
+        )
         self._prefixes[key] = tuple({str(route.prefix) for route in routes})
         for prefix in self._prefixes[key]:
             self._users.setdefault(prefix, set()).add(key)
@@ -188,13 +199,13 @@ class Routes:
             return None
         own = frozenset(plain.routes if isinstance(plain, Advertise) else ())
         if own != theirs:
-            is_shared = all(self._has_same_prefix(service, node, one) for one in theirs - own)
+            is_shared = all(self._has_same_prefix(service, node, peer) for peer in theirs - own)
             return Rule.SHARED_PREFIX if own < theirs and is_shared else None
         versions = {ip.version for ip in addresses_of(service)}
         omitted = (self._peers[node][name] for name in theirs - ours)
         if all(
-            one.address and one.address.version not in versions and not one.is_dual_stack
-            for one in omitted
+            peer.address and peer.address.version not in versions and not peer.is_dual_stack
+            for peer in omitted
         ):
             return Rule.PEER_FAMILY
         if self._view.nodes[node].is_in_maintenance:
@@ -207,9 +218,9 @@ class Routes:
         addresses = addresses_of(service)
         pool = self._view.pool_of(service, addresses)
         prefixes = {
-            ip_network((ip, one.length(ip.version)), strict=False)
-            for one in (self._state.bgp(node).advertisements_of(pool) if pool else ())
-            if one.selects(service.labels)
+            ip_network((ip, advertisement.length(ip.version)), strict=False)
+            for advertisement in (self._state.bgp(node).advertisements_of(pool) if pool else ())
+            if advertisement.selects(service.labels)
             for ip in addresses
         }
         return any(
@@ -227,10 +238,10 @@ class Routes:
         for name, routes in routes_by_peer(self._routes_to(prefix, node), peers.values()).items():
             address, _, vrf = peers[name].endpoint
             router = _router(address, vrf)
-            for route in (one for one in routes if str(one.prefix) == prefix):
+            for route in (route for route in routes if str(route.prefix) == prefix):
                 yield router
-                for one in route.communities:
-                    yield f"{router} community {'large:' if one.is_large else ''}{one}"
+                for community in route.communities:
+                    yield f"{router} community {'large:' if community.is_large else ''}{community}"
                 if route.local_pref:
                     yield f"{router} localPref {route.local_pref}"
 

@@ -9,7 +9,7 @@ _ADDRESSES: Final = "assigning-addresses"
 
 
 class Rule(Enum):
-    """The anchor of a heading, and words from the first cell of one row below it."""
+    """A documented difference from MetalLB: its heading's anchor and words of its table row."""
 
     MISSING_POOL = _ADDRESSES, "a pool name that does not exist is an error"
     IN_USE = _ADDRESSES, "an address is free when MetalLB has not assigned it"

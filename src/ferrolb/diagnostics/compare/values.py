@@ -1,4 +1,4 @@
-"""One decision as both programs make it."""
+"""The types that describe how a decision of MetalLB compares with FerroLB's."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ TRANSITION_S: Final = 10.0
 """How long MetalLB may take to follow a change."""
 
 SILENT_S: Final = 70.0
-"""The same for a program without a sign of life: Kubernetes needs up to 55 s to mark the Pods of
-a dead node, which look healthy until then."""
+"""How long MetalLB may take if it shows no sign of life. Kubernetes needs up to 55 s to mark the
+Pods of a dead node, which look healthy until then."""
 
 MAX_TEXT_CHARS: Final = 300
-"""Of one side of a difference, which can name every node or quote a user's text."""
+"""The length limit for each side's text in a difference, which could name every node."""
 
 
 class Subject(StrEnum):
-    """What was decided."""
+    """The kind of decision that is compared between MetalLB and FerroLB."""
 
     ADDRESS = "address"
     REFUSAL = "refusal"
@@ -36,7 +36,7 @@ class Subject(StrEnum):
 
 
 class Result(StrEnum):
-    """How the two decisions relate."""
+    """The outcome of comparing a decision of MetalLB with FerroLB's."""
 
     SAME = "same"
     TRANSITION = "transition"
@@ -47,11 +47,11 @@ class Result(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Comparison:
-    """The state at one moment; the ledger decides whether a difference is still in transition."""
+    """MetalLB's and FerroLB's decision at one moment; `Ledger` tells if a difference lasts."""
 
     subject: Subject
     metallb: str = ""
-    """Empty unless the decisions differ, like `ferrolb`."""
+    """MetalLB's decision as text; like `ferrolb`, it is empty unless the two differ."""
     ferrolb: str = ""
     rule: Rule | None = None
     obstacle: str = ""
@@ -62,7 +62,7 @@ class Comparison:
 
     @property
     def result(self) -> Result:
-        """The result if this state lasts."""
+        """The outcome of the comparison, assuming that it is not transient."""
         if self.obstacle:
             return Result.NOT_COMPARABLE
         if not self.metallb:
@@ -71,18 +71,18 @@ class Comparison:
 
 
 Compared = tuple[str, list[Comparison]]
-"""The name of an object with all decisions about it; none if it is gone."""
+"""An object's name and all its comparisons; the list is empty if the object is gone."""
 
 
 @lru_cache
 def same(subject: Subject) -> Comparison:
-    """Return that both programs agree."""
+    """Return a comparison in which MetalLB and FerroLB agree."""
     return Comparison(subject=subject)
 
 
 @lru_cache
 def not_comparable(subject: Subject, obstacle: str) -> Comparison:
-    """Return that one of the decisions is not known."""
+    """Return a comparison that could not be made, with `obstacle` as the reason."""
     return Comparison(subject=subject, obstacle=obstacle)
 
 
@@ -94,7 +94,7 @@ def different(
     rule: Rule | None = None,
     nodes: Iterable[NodeName] = (),
 ) -> Comparison:
-    """Return a difference between two sets of values."""
+    """Return a comparison in which MetalLB and FerroLB have these differing values."""
     return Comparison(
         subject=subject,
         metallb=_text(metallb),

@@ -27,12 +27,12 @@ _DISPENSABLE: Final = (
     kube.SERVICE_BGP_STATUSES,
     kube.FRR_CONFIGURATIONS,
 )
-"""Not every version or mode of MetalLB has these."""
+"""The kinds that may be absent, because not every version or mode of MetalLB has them."""
 
 
 @dataclass(frozen=True, slots=True)
 class Extract(Generic[V]):
-    """What is kept of a large object."""
+    """An object's identity and the one value that is cached in place of the whole object."""
 
     metadata: kube.Identity
     value: V
@@ -40,7 +40,7 @@ class Extract(Generic[V]):
 
 @dataclass(frozen=True, slots=True)
 class Watch(Generic[T]):
-    """A cache, and how to fill it."""
+    """A kind to watch, with its namespace, its decoder and the cache to fill."""
 
     resource: kube.Resource
     namespace: str | None
@@ -49,27 +49,29 @@ class Watch(Generic[T]):
 
 
 class Cluster:
-    """Opens no connection: the program, or a test, fills the caches of `watches`."""
+    """The observer's caches of cluster objects. The caller fills them; it opens no connection."""
 
     def __init__(self, namespace: str, resources: Iterable[kube.Resource]) -> None:
-        """`resources` are the kinds of configuration to read in MetalLB's `namespace`."""
+        """Create the caches, with one for each of `resources` in MetalLB's `namespace`."""
         self.namespace: Final = namespace
         self.watches: Final[dict[str, Watch[Any]]] = {}
-        """By kind."""
+        """The caches that the caller must keep current, by kind."""
         self._is_changed = True
         self._gaps: object = None
         self._nodes = self.add(kube.NODES, kube.decode_node)
         self._namespaces = self.add(kube.NAMESPACES, kube.decode_namespace)
         self._pods = self.add(kube.PODS, _decode_pod, namespace)
-        self._objects = {one.kind: self.add(one, kube.decode_raw, namespace) for one in resources}
+        self._objects = {
+            resource.kind: self.add(resource, kube.decode_raw, namespace) for resource in resources
+        }
         for cache in self._objects.values():
             cache.subscribe(self._on_configuration)
         states = self.add(kube.CONFIGURATION_STATES, kube.decode_raw, namespace)
         self._objects[kube.CONFIGURATION_STATES.kind] = states
-        self._depend_on(states, lambda one: read_conditions(one.content))
-        self._depend_on(self._nodes, lambda one: (kube.node_from(one), one.addresses))
+        self._depend_on(states, lambda obj: read_conditions(obj.content))
+        self._depend_on(self._nodes, lambda node: (kube.node_from(node), node.addresses))
         self._depend_on(self._namespaces, self._selectable_labels)
-        self._depend_on(self._pods, lambda one: one.value)
+        self._depend_on(self._pods, lambda pod: pod.value)
 
     def add(
         self,
@@ -83,41 +85,44 @@ class Cluster:
         return cache
 
     def next_snapshot(self, outdated: Collection[kube.Resource]) -> Snapshot | None:
-        """Return None if nothing that matters has changed since the last call."""
-        absent = [one.resource for one in self.watches.values() if one.cache.is_absent]
-        unread = {one.kind: _OUTDATED for one in outdated} | {
-            one.kind: f"{one.plural} are not defined, or the observer may not list them"
-            for one in absent
-            if one not in _DISPENSABLE
+        """Return a new snapshot, or None if nothing relevant has changed since the last call."""
+        absent = [watch.resource for watch in self.watches.values() if watch.cache.is_absent]
+        unread = {resource.kind: _OUTDATED for resource in outdated} | {
+            resource.kind: f"{resource.plural} are not defined, or the observer may not list them"
+            for resource in absent
+            if resource not in _DISPENSABLE
         }
         if not self._is_changed and self._gaps == (absent, unread):
             return None
         self._is_changed, self._gaps = False, (absent, unread)
         objects = {
-            kind: [one.content for one in cache.values()] for kind, cache in self._objects.items()
+            kind: [obj.content for obj in cache.values()] for kind, cache in self._objects.items()
         }
-        pods = [one.value for one in self._pods.values() if one.value]
+        pods = [pod.value for pod in self._pods.values() if pod.value]
         return Snapshot(
             installation=find_installation(pods, objects, namespace=self.namespace),
             nodes={node.name: node for node in map(kube.node_from, self._nodes.values())},
             node_addresses={
-                NodeName(one.metadata.name): tuple(map(parse_address, one.addresses))
-                for one in self._nodes.values()
+                NodeName(node.metadata.name): tuple(map(parse_address, node.addresses))
+                for node in self._nodes.values()
             },
             namespaces={
-                Namespace(one.metadata.name): one.metadata.labels or {}
-                for one in self._namespaces.values()
+                Namespace(namespace.metadata.name): namespace.metadata.labels or {}
+                for namespace in self._namespaces.values()
             },
             objects=objects,
             unread=unread,
-            undefined=frozenset(one.kind for one in absent),
+            undefined=frozenset(resource.kind for resource in absent),
         )
 
     def _selectable_labels(self, namespace: kube.NamespaceObject) -> object:
-        """Namespaces come and go often, and matter only if a pool selects them."""
+        """Return a Namespace's labels if any pool has namespaceSelectors, else None.
+
+        Namespaces come and go often, and matter only if a pool selects them.
+        """
         pools = self._objects[kube.IP_ADDRESS_POOLS.kind].values()
         path = ("spec", "serviceAllocation", "namespaceSelectors")
-        is_selected = any(array_at(one.content, *path) for one in pools)
+        is_selected = any(array_at(obj.content, *path) for obj in pools)
         return (namespace.metadata.labels or {}) if is_selected else None
 
     def _on_configuration(self, change: kube.Change[kube.RawObject]) -> None:
@@ -125,7 +130,9 @@ class Cluster:
 
     def _depend_on(self, cache: kube.Cache[T], part: Callable[[T], object]) -> None:
         def on_change(change: kube.Change[T]) -> None:
-            old, new = (None if one is None else part(one) for one in (change.old, change.new))
+            old, new = (
+                None if version is None else part(version) for version in (change.old, change.new)
+            )
             self._is_changed |= old != new
 
         cache.subscribe(on_change)

@@ -32,11 +32,14 @@ _ANNOUNCING: Final = (
     kube.BFD_PROFILES,
 )
 _FRR_PREFIX: Final = "metallb-"
-"""A speaker names its FRRConfiguration so, followed by its node."""
+"""The prefix that, followed by the node, names the FRRConfiguration of a MetalLB speaker."""
 
 
 class Observation:
-    """Fill the caches of `cluster.watches`, then call `compare` about once a second."""
+    """Compares the decisions of MetalLB's controller or speakers with FerroLB's.
+
+    Fill the caches of `cluster.watches`, then call `compare` about once a second.
+    """
 
     def __init__(
         self,
@@ -47,7 +50,10 @@ class Observation:
         node: str = "",
         is_watching: Callable[[], bool] = lambda: True,
     ) -> None:
-        """`is_watching` returns whether all changes arrive in order now, and not by a list."""
+        """Set up the caches and the comparer for `component`: controller or speaker.
+
+        `is_watching` returns whether all changes arrive in order now, and not by a list.
+        """
         is_controller = component == "controller"
         self.component: Final = component
         self.cluster: Final = Cluster(namespace, _POOLS if is_controller else _POOLS + _ANNOUNCING)
@@ -131,17 +137,20 @@ class _Speakers:
         )
 
     def _by_node(self, subject: Subject, key: ServiceKey) -> dict[NodeName, tuple[str, ...]]:
-        statuses = (one.status for one in self._statuses[subject].get(key))
+        statuses = (status_object.status for status_object in self._statuses[subject].get(key))
         return {
-            NodeName(one.node): one.peers
-            if isinstance(one, kube.BgpStatusContent)
-            else one.interfaces
-            for one in statuses
+            NodeName(status.node): status.peers
+            if isinstance(status, kube.BgpStatusContent)
+            else status.interfaces
+            for status in statuses
         }
 
 
 def _service_of(obj: kube.ServiceStatusObject) -> ServiceKey | None:
-    """MetalLB creates the object first, and fills in its status afterwards."""
+    """Return the Service of a status object, or None while its status is empty.
+
+    MetalLB creates the object first, and fills in its status afterwards.
+    """
     return obj.status.key if obj.status.node else None
 
 

@@ -35,10 +35,10 @@ _ROUND_S: Final = 1.0
 """The shortest pause between rounds."""
 
 _REST: Final = 4
-"""A pause is so many times the CPU time of the last round: at most a fifth of a core is used."""
+"""The pause after a round, as a multiple of its CPU time: at most a fifth of a core is used."""
 
 _PIECE: Final = 50
-"""Objects that are compared before watches and probes have their turn."""
+"""How many objects are compared before the event loop may serve watches and probes."""
 
 _OUTDATED_S: Final = 3.0
 """A cache without a watch for this long is not used; well below the time for a transition."""
@@ -57,19 +57,19 @@ class ObserverOptions:
     """`controller` or `speaker`."""
     kubeconfig: Path | None
     namespace: str
-    """MetalLB's."""
+    """The namespace in which MetalLB runs."""
     node: str
-    """Empty: all."""
+    """The only node to compare; empty: all nodes."""
     host: str
     port: int
     summary_namespace: str
-    """Empty: that of the Pod, or of the kubeconfig's context."""
+    """The namespace of the summary's ConfigMap; empty: that of the Pod or of the kubeconfig."""
     summary_name: str
     """The ConfigMap to patch; empty: nothing is written."""
 
 
 async def run_observer(options: ObserverOptions) -> None:
-    """Compare until cancelled.
+    """Compare MetalLB's decisions with FerroLB's, and report differences, until cancelled.
 
     Raises:
         StartupError: there is no usable cluster configuration, or the port is taken.
@@ -106,8 +106,8 @@ class _Observer:
             is_watching=lambda: not self._unwatched(),
         )
         self._watches = {
-            one.resource.path(one.namespace): one
-            for one in self._observation.cluster.watches.values()
+            watch.resource.path(watch.namespace): watch
+            for watch in self._observation.cluster.watches.values()
         }
         self._report = Report(self._observation, started=datetime.now(UTC), now=self._clock())
         self._health = Health(remarks=self._observation.ledger.obstacles)
@@ -115,7 +115,10 @@ class _Observer:
         self._obstacles: list[str] = []
 
     def app(self) -> ASGIApp:
-        """Return all pages, without authorization: a TokenReview would be a POST."""
+        """Return the app for probes, metrics and summary.
+
+        It has no authorization, because a TokenReview would be a POST.
+        """
         registry = new_registry()
         registry.register(self._report)
         probes = health_app(self._health)
@@ -128,16 +131,16 @@ class _Observer:
 
     async def start(self, group: asyncio.TaskGroup) -> None:
         """Start the watches; return after the first round."""
-        lists = {one.resource.plural: one.cache.synced for one in self._watches.values()}
+        lists = {watch.resource.plural: watch.cache.synced for watch in self._watches.values()}
         for step in (*lists, _FIRST_ROUND):
             self._health.wait_for(step)
         self._health.started()
-        for one in self._watches.values():
-            options = kube.ReflectorOptions(namespace=one.namespace, optional=True)
+        for watch in self._watches.values():
+            options = kube.ReflectorOptions(namespace=watch.namespace, optional=True)
             reflector = kube.Reflector(
-                self._client, one.resource, one.cache, decode=one.decode, options=options
+                self._client, watch.resource, watch.cache, decode=watch.decode, options=options
             )
-            group.create_task(reflector.run(), name=f"reflector {one.resource.plural}")
+            group.create_task(reflector.run(), name=f"reflector {watch.resource.plural}")
         await kube.wait_for_lists(lists, self._health.done)
         with suppress(TimeoutError):  # the rounds report a watch that is still missing
             async with asyncio.timeout(self._client.settings.request_timeout_s):
@@ -148,7 +151,7 @@ class _Observer:
         get_logger().info("compared", verdict=self._report.verdict())
 
     async def run(self) -> None:
-        """Compare without end."""
+        """Compare MetalLB's decisions with FerroLB's in rounds, until cancelled."""
         while True:
             began = process_time()
             await self._compare()
@@ -172,11 +175,15 @@ class _Observer:
 
     async def _compare(self) -> None:
         now, before = self._clock(), self._unwatched_since
-        self._unwatched_since = {one: before.get(one, now) for one in self._unwatched()}
-        outdated = [one for one, at in self._unwatched_since.items() if now - at >= _OUTDATED_S]
+        self._unwatched_since = {
+            resource: before.get(resource, now) for resource in self._unwatched()
+        }
+        outdated = [
+            resource for resource, at in self._unwatched_since.items() if now - at >= _OUTDATED_S
+        ]
         for number, differences in enumerate(self._observation.compare(outdated), 1):
-            for one in differences:
-                log_difference(one)
+            for difference in differences:
+                log_difference(difference)
             if number % _PIECE == 0:
                 await asyncio.sleep(0)
         logged, self._obstacles = self._obstacles, self._observation.ledger.obstacles()
@@ -186,9 +193,9 @@ class _Observer:
 
     def _unwatched(self) -> list[kube.Resource]:
         return [
-            one.resource
-            for path, one in self._watches.items()
-            if path not in self._client.watched and not one.cache.is_absent
+            watch.resource
+            for path, watch in self._watches.items()
+            if path not in self._client.watched and not watch.cache.is_absent
         ]
 
     def _summary(self) -> Page:

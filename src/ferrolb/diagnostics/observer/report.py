@@ -1,4 +1,4 @@
-"""The ledger as log lines, metrics and a summary."""
+"""Reports the observer's comparisons as log lines, metrics and a summary."""
 
 from __future__ import annotations
 
@@ -37,10 +37,13 @@ def log_difference(difference: Difference) -> None:
 
 
 class Report(Collector):
-    """Exports no series under MetalLB's names, which its alerts would match."""
+    """Presents the observer's results as Prometheus metrics and as a JSON summary.
+
+    Exports no series under MetalLB's names, which its alerts would match.
+    """
 
     def __init__(self, observation: Observation, *, started: datetime, now: float) -> None:
-        """`started` and `now` are the same moment, by the calendar and the observation's clock."""
+        """Prepare the report; `started` is the wall-clock time of the monotonic `now`."""
         self._observation = observation
         self._ledger = observation.ledger
         self._started = started
@@ -64,7 +67,9 @@ class Report(Collector):
     def verdict(self) -> str:
         """Return the summary in one line."""
         current, obstacles = self._current(), self._ledger.obstacles()
-        counts = ", ".join(f"{n} {one.replace('_', ' ')}" for one, n in current.items() if n)
+        counts = ", ".join(
+            f"{count} {result.replace('_', ' ')}" for result, count in current.items() if count
+        )
         line = f"{self._total()[Result.UNEXPLAINED]} unexplained since the start; now {counts}"
         return f"{line} ({obstacles[0]})" if obstacles else line
 
@@ -85,19 +90,25 @@ class Report(Collector):
             },
             "notComparable": ledger.obstacles(),
             "differences": [
-                {**_fields(one), "since": self._time(one.since), "ended": one.has_ended}
-                for one in ledger.differences()
+                {
+                    **_fields(difference),
+                    "since": self._time(difference.since),
+                    "ended": difference.has_ended,
+                }
+                for difference in ledger.differences()
             ],
         }
         return json.dumps(content, indent=2) + "\n"
 
     def _current(self) -> dict[Result, int]:
         subjects, counts = self._observation.subjects, self._ledger.current
-        return {result: sum(counts[one, result] for one in subjects) for result in Result}
+        return {result: sum(counts[subject, result] for subject in subjects) for result in Result}
 
     def _total(self) -> dict[Result, int]:
         subjects, counts = self._observation.subjects, self._ledger.total
-        return {result: sum(counts[one, result] for one in subjects) for result in _DIFFERENT}
+        return {
+            result: sum(counts[subject, result] for subject in subjects) for result in _DIFFERENT
+        }
 
     def _time(self, at: float) -> str:
         return f"{self._started + timedelta(seconds=at - self._started_at):%Y-%m-%dT%H:%M:%SZ}"

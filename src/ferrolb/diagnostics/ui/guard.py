@@ -17,7 +17,10 @@ if TYPE_CHECKING:
     from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 _HOST: Final = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:\d{1,5})?", re.IGNORECASE)
-"""Other names could be DNS rebinding. Any port is accepted, for `ssh -L`."""
+"""Matches the accepted Host headers: only loopback names.
+
+Other names could be DNS rebinding. Any port is accepted, for `ssh -L`.
+"""
 
 _HEADERS: Final = {
     "Content-Security-Policy": (
@@ -38,11 +41,12 @@ def _new_key() -> str:
 
 @dataclass(frozen=True, slots=True)
 class Keys:
-    """The secrets of one run."""
+    """The random secrets in the page's URLs, new for each run of `ferrolb ui`."""
 
     token: str = field(default_factory=_new_key)
     ticket: str = field(default_factory=_new_key)
-    """Leads to the token once. It is for the browser's command line, which other users can read."""
+    """A single-use key that redirects to the token. It is for the browser's command line, which
+    other users can read."""
 
 
 class Guard:

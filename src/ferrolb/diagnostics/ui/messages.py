@@ -24,15 +24,15 @@ class Update(msgspec.Struct, frozen=True, kw_only=True):
     """Sent by the reader whenever a view may have changed."""
 
     source: str
-    """The API server or the saved files."""
+    """The URL of the API server, or the path of the saved files."""
     is_saved: bool = False
     read_at: str = ""
     is_late: bool = False
-    """The next reading has begun and takes unusually long."""
+    """Whether the current refresh from the cluster takes unusually long."""
     headlines: tuple[str, ...] = ()
     """The current problems, or that there is none."""
     entries: tuple[Entry, ...] | None = None
-    """None while the cluster cannot be read."""
+    """The Services, nodes and pools that a search can find; None if the cluster is unreadable."""
 
 
 class Selection(msgspec.Struct, frozen=True):
@@ -45,11 +45,11 @@ class Selection(msgspec.Struct, frozen=True):
     node: str = ""
     port: str = ""
     sort: str = ""
-    """A column; after a minus sign, descending."""
+    """The column to sort by; a leading minus sign means descending."""
 
 
 class Question(msgspec.Struct, frozen=True):
-    """Sent by the server; the reader replies with HTML."""
+    """The server's request to the reader process to render a view as HTML."""
 
     view: str
     name: str = ""

@@ -36,21 +36,26 @@ _SEVERITIES: Final = {
 }
 
 _ANNOUNCED: Final = "announced"
-"""The page opens no connection, so it cannot know more of a Service."""
+"""The state shown for a healthy Service. The page tries no connection, so it is not "works"."""
 
 
 class Overview:
-    """What several views need, computed once."""
+    """The status, Services, pools and sessions of one snapshot, computed once for all views."""
 
     def __init__(self, decisions: Decisions) -> None:
         self.decisions = decisions
         self.census = Census(decisions)
         self.status = cluster_status(decisions, census=self.census)
         self.problems = [
-            Answer(severity=one.severity, code=one.code, verdict=as_sentence(one), do=one.do)
-            for one in current_findings(self.census)
+            Answer(
+                severity=finding.severity,
+                code=finding.code,
+                verdict=as_sentence(finding),
+                do=finding.do,
+            )
+            for finding in current_findings(self.census)
         ]
-        self._severities = {one.code: one.severity for one in reversed(self.problems)}
+        self._severities = {answer.code: answer.severity for answer in reversed(self.problems)}
         snapshot = decisions.snapshot
         self.services = {
             key: self._service(key)
@@ -60,7 +65,7 @@ class Overview:
 
     @property
     def headline(self) -> str:
-        """How many Services are announced."""
+        """A sentence that says how many Services are announced."""
         counts, total = self.census.counts(), len(self.census.states)
         if not total:
             return "There are no Services to serve"
@@ -101,7 +106,7 @@ class Overview:
 
     @cached_property
     def stands_in_for(self) -> dict[NodeName, list[NodeName]]:
-        """The nodes in whose name each node answers."""
+        """By node, the nodes with an absent speaker for which it answers ARP and NDP."""
         found: dict[NodeName, list[NodeName]] = {}
         for absent in sorted(self.stand_ins):
             for node in self.stand_ins[absent]:
@@ -115,7 +120,7 @@ class Overview:
 
     @cached_property
     def pools(self) -> dict[PoolName, list[Strip]]:
-        """The addresses of each pool."""
+        """The usage bars of each pool: its free, assigned and reserved addresses."""
         return pool_strips(self.decisions)
 
     @cached_property
@@ -126,7 +131,7 @@ class Overview:
     @cached_property
     def states(self) -> Counter[str]:
         """The number of Services in each state."""
-        return Counter(one.state for one in self.services.values())
+        return Counter(entry.state for entry in self.services.values())
 
     def affected(self, code: str) -> list[Entry]:
         """Return the Services whose explanation has this code."""

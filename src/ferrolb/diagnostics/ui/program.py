@@ -1,4 +1,4 @@
-"""Starts and connects the two processes."""
+"""Starts and connects the two processes of `ferrolb ui`: cluster reader and HTTP server."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 _HOST: Final = "127.0.0.1"
 
 _NICENESS: Final = 5
-"""On a machine with few cores, server and browser run before the next reading."""
+"""The reader's `nice` increment, so that server and browser run first on a busy machine."""
 
 _DEFECT: Final = Answer(
     severity=Severity.UNKNOWN,
@@ -60,7 +60,7 @@ def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) 
         target=_serve, args=(server_updates, server_questions, listener, keys)
     )
     with listener, server_updates, server_questions:
-        usual = signal.signal(signal.SIGINT, signal.SIG_IGN)  # inherited, for while it starts
+        usual = signal.signal(signal.SIGINT, signal.SIG_IGN)  # the starting server inherits it
         try:
             server.start()
         finally:
@@ -90,7 +90,7 @@ def _serve(updates: Connection, questions: Connection, listener: socket.socket, 
 
 
 async def _read(reader: Reader, sentinel: int, ready: Callable[[], None]) -> None:
-    """Run until a signal, or the end of the server's process, cancels this task."""
+    """Run the reader until a signal arrives, or the server's process ends."""
     loop, task = asyncio.get_running_loop(), asyncio.current_task()
 
     def stop() -> None:

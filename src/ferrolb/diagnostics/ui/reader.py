@@ -38,28 +38,28 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ApiClient
 
 _LATE_S: Final = 3.0
-"""A reading that takes this much longer than the last is reported, well before its time-out."""
+"""How much longer than the last one a refresh may take before the page calls it late."""
 
 _PROBE: Final = Query(namespace="default", name="kubernetes")
-"""Requested before each reading: the watches of a hung server look like those of a quiet one."""
+"""A query before each refresh that detects a hung API server, whose watches only seem quiet."""
 
 _MOVES_S: Final = 0.5
-"""Between updates for new moves: a failover brings thousands at once."""
+"""The shortest time between page updates for new moves: a failover brings thousands."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Origin:
-    """Where the objects come from."""
+    """The cluster or the saved files that the page shows."""
 
     connect: Callable[[], ApiClient]
     adapt: Callable[[Answer], Answer]
-    """Makes the commands of an answer address this cluster."""
+    """A function that rewrites an answer's commands so that they target this cluster."""
     saved: Path | None = None
     lb_namespace: str = ""
 
 
 class Reader:
-    """Holds the newest reading, or why there is none."""
+    """Keeps the latest state of the cluster, or the failure to read it, and renders views."""
 
     def __init__(self, origin: Origin, send: Callable[[Update], None]) -> None:
         self._origin = origin
@@ -76,7 +76,7 @@ class Reader:
         return shown.html(question) if isinstance(shown, Views) else render("failure", answer=shown)
 
     async def run(self, ready: Callable[[], None]) -> None:
-        """Call `ready` after the first reading, and return when no other can follow.
+        """Read the cluster and follow it while possible; call `ready` after the first read.
 
         Raises:
             SurveyError: the first reading failed.
@@ -101,7 +101,7 @@ class Reader:
             self._show(await anext(readings))
             ready()
             async with asyncio.TaskGroup() as group:
-                tasks = [group.create_task(one) for one in (feed.run(), self._take(feed, moved))]
+                tasks = [group.create_task(job) for job in (feed.run(), self._take(feed, moved))]
                 try:
                     async for reading in readings:
                         self._show(reading)
@@ -142,7 +142,7 @@ class Reader:
     def _show(self, reading: Overview | Answer) -> None:
         if isinstance(reading, Overview):
             entries = reading.entries
-            headlines = [one.verdict for one in reading.problems] or [reading.headline]
+            headlines = [answer.verdict for answer in reading.problems] or [reading.headline]
         else:
             entries, headlines = None, [reading.verdict]
         self._reading = reading

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.ui.messages import Question
 
 _MAX_CHARS: Final = 1000
-"""Annotations and messages can have any length. Commands are never cut."""
+"""The length at which a text is cut, as messages can be very long. Commands are never cut."""
 
 _ADDRESS: Final = re.compile(
     r"(?<![\w.])((?:(?:[0-9a-f]{0,4}:){2,7}[0-9a-f]{1,4}|(?:[0-9a-f]{1,4}:){1,7}:"
@@ -27,7 +27,7 @@ _ADDRESS: Final = re.compile(
 """What looks like an IP address or prefix. It decides only where a line may break."""
 
 _LONG_ADDRESS_CHARS: Final = 22
-"""A longer address needs smaller type to fit a phone."""
+"""The length above which an address is set in smaller type, to fit a phone."""
 
 _ADDRESS_ELEMENTS: Final = {
     False: markupsafe.Markup("<bdi>{}</bdi>"),
@@ -38,7 +38,7 @@ _SUPERSCRIPTS: Final = str.maketrans("0123456789", "⁰¹²³⁴⁵⁶⁷⁸⁹"
 
 
 def render(template: str, /, **values: object) -> markupsafe.Markup:
-    """Return HTML."""
+    """Return the HTML of a template, filled with the escaped values."""
     html = _ENVIRONMENT.get_template(f"{template}.html").render(values)
     return markupsafe.Markup(html)  # noqa: S704 - the environment has escaped all values
 
@@ -62,23 +62,23 @@ def _unbroken(text: str) -> markupsafe.Markup:
 
 
 def _url(view: str, name: object = "", **more: object) -> str:
-    """Return a relative address, which keeps the token."""
+    """Return the URL of a view; it is relative, so that it keeps the access token."""
     query = {key: value for key, value in {"name": name, **more}.items() if value}
     return f"{view}?{urlencode(query, errors='replace')}"
 
 
 def _url_with(question: Question, **changes: object) -> str:
-    """Return the address of the same view with other parameters; by default its first page."""
+    """Return the URL of the same view with other parameters; by default its first page."""
     return _url(question.view, **question.parameters() | {"page": 0} | changes)
 
 
 def _id_of(*parts: object) -> str:
-    """Return an id by which an update recognizes an element, and leaves it in place."""
+    """Return a stable HTML id, by which a live update recognizes an element and keeps it."""
     return "e" + hashlib.blake2s(ascii(parts).encode(), digest_size=8).hexdigest()
 
 
 def _amount(number: int) -> str:
-    """Return a count; the free part of an IPv6 prefix as a power of two minus the rest."""
+    """Format a number of addresses; a huge one as a power of two minus the rest."""
     if number <= 2**32:
         return f"{number:,}"
     bits = (number - 1).bit_length()

@@ -15,7 +15,7 @@ MAX_RESULTS: Final = 15
 """Rows that are shown; the browser's time for each key press grows with them."""
 
 _PASTED: Final = re.compile(r"(?:[a-z]+://)?(?:\[(.+)\](?::\d*)?|([\d.]+):\d*|([^/]+))(?:/.*)?")
-"""An address with a scheme, port, path or prefix length."""
+"""Extracts the host from a search text with a scheme, port, path or prefix length."""
 
 _PADDING: Final = re.compile(r"(?<=:)0+(?=[\da-f])")
 """Leading zeros in a part of an IPv6 address."""
@@ -30,11 +30,11 @@ def search(entries: Sequence[Entry], text: str) -> list[Entry]:
         text = str(ip)
         first.append(Entry("address", text))
     for word in set(_PADDING.sub("", text).split()):
-        entries = [one for one in entries if word in one.words]
+        entries = [entry for entry in entries if word in entry.words]
     whole = f" {text} "
-    return first + sorted(entries, key=lambda one: whole not in one.words)
+    return first + sorted(entries, key=lambda entry: whole not in entry.words)
 
 
 def words_of(*texts: str) -> str:
-    """Return `Entry.words`."""
+    """Join texts into the lower-case string that a search looks at, for `Entry.words`."""
     return f" {' '.join(texts).lower()} "

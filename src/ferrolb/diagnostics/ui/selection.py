@@ -15,19 +15,19 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.ui.messages import Entry, Selection
 
 _MAX_CHOICES: Final = 200
-"""In the menu of one filter: the most frequent values. The browser compares each at an update."""
+"""The most values in a filter's menu, by frequency. The browser compares each at an update."""
 
 _WORST_FIRST: Final = (Severity.ERROR, Severity.UNKNOWN, Severity.WARNING, Severity.OK)
 
 _NUMBER: Final = re.compile(r"([0-9]{1,18})")
 
 _FILTERS: Final[dict[str, Callable[[Entry], Sequence[str]]]] = {
-    "state": lambda one: (one.state,),
-    "pool": lambda one: (one.pool,) if one.pool else (),
-    "node": lambda one: one.nodes,
-    "port": lambda one: one.ports,
+    "state": lambda entry: (entry.state,),
+    "pool": lambda entry: (entry.pool,) if entry.pool else (),
+    "node": lambda entry: entry.nodes,
+    "port": lambda entry: entry.ports,
 }
-"""By field of `Selection`, the values that a Service has."""
+"""By filter name, the function that returns a Service's values for that filter."""
 
 
 def natural(text: str) -> list[str | int]:
@@ -41,28 +41,28 @@ def _numeric(address: str) -> tuple[int, int]:
 
 
 _ORDERS: Final[dict[str, Callable[[Entry], list[Any]]]] = {
-    "name": lambda one: natural(one.name),
-    "state": lambda one: [_WORST_FIRST.index(Severity(one.severity)), one.state],
-    "address": lambda one: [*map(_numeric, one.addresses)],
-    "pool": lambda one: natural(one.pool) if one.pool else [],
-    "port": lambda one: [natural(port)[1:] for port in one.ports],
-    "node": lambda one: [*map(natural, one.nodes)],
+    "name": lambda entry: natural(entry.name),
+    "state": lambda entry: [_WORST_FIRST.index(Severity(entry.severity)), entry.state],
+    "address": lambda entry: [*map(_numeric, entry.addresses)],
+    "pool": lambda entry: natural(entry.pool) if entry.pool else [],
+    "port": lambda entry: [natural(port)[1:] for port in entry.ports],
+    "node": lambda entry: [*map(natural, entry.nodes)],
 }
-"""By column. The key of an empty cell is empty."""
+"""By column, the function that returns a row's sort key; it is empty for an empty cell."""
 
 
 def select(entries: Iterable[Entry], selection: Selection) -> list[Entry]:
     """Return the entries that pass all filters, sorted; empty cells come last in both orders."""
     found = list(entries)
     for word in selection.match.lower().split():
-        found = [one for one in found if word in one.words]
+        found = [entry for entry in found if word in entry.words]
     for name, values_of in _FILTERS.items():
         if wanted := getattr(selection, name):
-            found = [one for one in found if wanted in values_of(one)]
+            found = [entry for entry in found if wanted in values_of(entry)]
     column, is_descending = order_of(selection)
-    keyed = [(_ORDERS[column](one), one) for one in found]
+    keyed = [(_ORDERS[column](entry), entry) for entry in found]
     keyed.sort(key=lambda pair: pair[0], reverse=is_descending)
-    return [one for _, one in sorted(keyed, key=lambda pair: not pair[0])]
+    return [entry for _, entry in sorted(keyed, key=lambda pair: not pair[0])]
 
 
 def order_of(selection: Selection) -> tuple[str, bool]:
@@ -75,7 +75,7 @@ def choices(entries: Sequence[Entry], selection: Selection) -> dict[str, list[st
     """Return the menu of each filter. A chosen value stays in it when no Service has it."""
     menus = {}
     for name, values_of in _FILTERS.items():
-        counts = Counter(value for one in entries for value in values_of(one))
+        counts = Counter(value for entry in entries for value in values_of(entry))
         values = {value for value, _ in counts.most_common(_MAX_CHOICES)}
         menus[name] = sorted((values | {getattr(selection, name)}) - {""}, key=natural)
     return menus

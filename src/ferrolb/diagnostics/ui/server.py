@@ -32,17 +32,17 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.ui.guard import Keys
 
 _TICK_S: Final = 0.5
-"""Between two events. They also show the browser that this program still runs."""
+"""The interval of server-sent events, which also show the browser that this program runs."""
 
 _CONNECTION_S: Final = 365 * 86400
-"""A stream of events never completes, and must not be ended as an idle connection."""
+"""The idle time-out of HTTP connections: in effect none, as the event stream never ends."""
 
 _MAX_CHARS: Final = 320
-"""Of a name or a search; a namespace and a name fit."""
+"""The length limit for a query parameter; a namespace and a name fit."""
 
 
 class Server:
-    """Serves from the reader's first update until the reader ends."""
+    """The page's HTTP server; it runs from the reader's first update until the reader ends."""
 
     def __init__(self, updates: Connection, questions: Connection) -> None:
         self._updates = updates

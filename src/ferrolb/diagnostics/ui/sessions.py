@@ -37,7 +37,7 @@ class Cell:
     @property
     def is_up(self) -> bool:
         """Whether all its protocols are known to be up."""
-        return all(one.severity is Severity.OK for one in self.states)
+        return all(status.severity is Severity.OK for status in self.states)
 
 
 def session_rows(decisions: Decisions) -> dict[NodeName, dict[str, Cell]]:
@@ -52,7 +52,7 @@ def session_rows(decisions: Decisions) -> dict[NodeName, dict[str, Cell]]:
         for node in sorted(snapshot.nodes, key=natural)
         if node in speakers and (peers := decisions.bgp(node).peers)
     }
-    return dict(sorted(rows.items(), key=lambda row: all(one.is_up for one in row[1].values())))
+    return dict(sorted(rows.items(), key=lambda row: all(cell.is_up for cell in row[1].values())))
 
 
 def _states(decisions: Decisions, node: NodeName, peer: BgpPeer) -> tuple[Status, ...]:

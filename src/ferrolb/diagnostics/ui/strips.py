@@ -1,4 +1,7 @@
-"""The addresses of pools as runs of one use. The work grows with used addresses, not with size."""
+"""Divides pools into ranges of free, assigned and reserved addresses, for the page to draw.
+
+The work grows with the number of used addresses, not with the size of a pool.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ if TYPE_CHECKING:
     from ferrolb.model import AddressEntry, IPNetwork, Pool
 
 MAX_CELLS: Final = 256
-"""Cells in a strip. Beyond that, one cell stands for a run of addresses."""
+"""The most cells drawn for an address range; beyond that, a cell stands for many addresses."""
 
 _BUGGY: Final = "left out by avoidBuggyIPs"
 _EXCLUDED: Final = f"left out by {PoolRule.EXCLUDE}"
@@ -45,7 +48,7 @@ class Use(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """Consecutive addresses with one use."""
+    """Consecutive addresses of a pool with the same use, such as free or assigned."""
 
     first: IPAddress
     last: IPAddress
@@ -61,14 +64,14 @@ class Run:
 
     @property
     def label(self) -> str:
-        """The last group of the first address."""
+        """The cell's caption: the last octet, or IPv6 group, of the first address."""
         number = int(self.first)
         return str(number & 0xFF) if self.first.version == 4 else f"{number & 0xFFFF:x}"
 
 
 @dataclass(frozen=True, slots=True)
 class Strip:
-    """One line of `spec.addresses`, or the frozen addresses of a pool."""
+    """The usage bar for one line of a pool's `spec.addresses`, or for its frozen addresses."""
 
     title: str
     runs: Sequence[Run]
@@ -81,27 +84,27 @@ class Strip:
         return {use: counts[use] for use in Use if counts[use]}
 
     def cells(self) -> Sequence[Run]:
-        """Return the finest division that fits `MAX_CELLS`, or else the coarsest."""
+        """Return the cells to draw: single addresses if `MAX_CELLS` allows, else ranges."""
         if sum(run.count for run in self.runs) <= MAX_CELLS:
             return [cell for run in self.runs for cell in _singly(run)]
         if len(self.runs) <= MAX_CELLS:
             return self.runs
-        groups = (list(some) for _, some in groupby(self.runs, key=lambda run: run.use))
+        groups = (list(group) for _, group in groupby(self.runs, key=lambda run: run.use))
         return [
-            Run(some[0].first, some[-1].last, some[0].use, sum(run.count for run in some))
-            for some in groups
+            Run(group[0].first, group[-1].last, group[0].use, sum(run.count for run in group))
+            for group in groups
         ]
 
 
 def pool_strips(decisions: Decisions) -> dict[PoolName, list[Strip]]:
-    """Return the strips of all pools, including invalid ones, in the order of their names."""
+    """Return the usage bars of all pools, including invalid ones, in the order of their names."""
     pools, held = decisions.pools.pools, _held(decisions)
     used = sorted((_reserved(decisions) | held).values(), key=_position)
     strips: dict[PoolName, list[Strip]] = {name: [] for name in pools.invalid}
     for name, pool in pools.pools.items():
         excluded = _spans(pool.rules.excluded)
         strips[name] = [
-            Strip(one.text, list(_runs(pool, one, used, excluded))) for one in pool.entries
+            Strip(entry.text, list(_runs(pool, entry, used, excluded))) for entry in pool.entries
         ]
     if pools.is_frozen:
         for name, runs in _frozen(decisions, held).items():
@@ -125,8 +128,11 @@ def _held(decisions: Decisions) -> dict[IPAddress, Run]:
 def _reserved(decisions: Decisions) -> dict[IPAddress, Run]:
     snapshot, view = decisions.snapshot, decisions.view
     groups = (
-        *(uses_of_service(one, is_handled=view.handles(one)) for one in snapshot.services.values()),
-        *(uses_of_node(*one) for one in snapshot.node_addresses.items()),
+        *(
+            uses_of_service(service, is_handled=view.handles(service))
+            for service in snapshot.services.values()
+        ),
+        *(uses_of_node(*entry) for entry in snapshot.node_addresses.items()),
     )
     notes = {
         use.ip: use.describe() for uses in groups for use in uses if view.index.pool_of([use.ip])
@@ -138,7 +144,9 @@ def _reserved(decisions: Decisions) -> dict[IPAddress, Run]:
 
 
 def _frozen(decisions: Decisions, held: dict[IPAddress, Run]) -> dict[PoolName, list[Run]]:
-    origins = {str(key): one.allocated_from for key, one in decisions.snapshot.services.items()}
+    origins = {
+        str(key): service.allocated_from for key, service in decisions.snapshot.services.items()
+    }
     found: dict[PoolName, list[Run]] = {}
     for run in sorted(held.values(), key=_position):
         if decisions.view.index.pool_of([run.first]) is None and (pool := origins[run.services[0]]):
@@ -161,7 +169,7 @@ def _spans(prefixes: Iterable[IPNetwork]) -> list[_Span]:
     """Return each group of adjacent or overlapping prefixes, in the order of their addresses."""
     spans: list[_Span] = []
     for version, first, last in sorted(
-        (one.version, int(one[0]), int(one[-1])) for one in prefixes
+        (prefix.version, int(prefix[0]), int(prefix[-1])) for prefix in prefixes
     ):
         if spans and spans[-1][0] == version and spans[-1][2] + 1 >= first:
             spans[-1] = version, spans[-1][1], max(spans[-1][2], last)
@@ -197,8 +205,8 @@ def _unused(pool: Pool, version: int, first: int, last: int) -> Iterator[Run]:
         skipped = sum((last - end) // 256 - (first - 1 - end) // 256 for end in (0, 255))
         yield replace(run, count=run.count - skipped, note="without .0 and .255")
     else:
-        for is_skipped, some in groupby(map(IPv4Address, range(first, last + 1)), key=is_buggy):
-            ips, use = list(some), Use.RESERVED if is_skipped else Use.FREE
+        for is_skipped, group in groupby(map(IPv4Address, range(first, last + 1)), key=is_buggy):
+            ips, use = list(group), Use.RESERVED if is_skipped else Use.FREE
             yield Run(ips[0], ips[-1], use, len(ips), note=_BUGGY if is_skipped else "")
 
 

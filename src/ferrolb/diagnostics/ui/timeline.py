@@ -20,69 +20,75 @@ _PAUSE: Final = timedelta(seconds=10)
 """The longest time between two moves of one incident; enough for MetalLB's gossip timing."""
 
 _ARRIVALS: Final = frozenset({"nodeReturned", "preferred", "elected", "announced"})
-"""Causes that lie with the new node. All others lie with the old one."""
+"""Codes of moves that the new node has caused. All others are caused by the old node."""
 
 
 @dataclass(frozen=True, slots=True)
 class Incident:
-    """Moves with one cause on one node, close in time, and of each Service at most one."""
+    """Address moves that one cause on one node set off together; at most one per Service."""
 
     name: str
-    """For links; it stays the same while further moves join."""
+    """The incident's identifier in URLs; it stays the same while further moves join."""
     moves: Sequence[Change]
-    """The oldest first."""
+    """The moves of this incident, the oldest first."""
 
     @property
     def why(self) -> str:
         """The cause; the shortest wording, as others add what holds only for their Service."""
-        return min((one.why for one in self.moves), key=len)
+        return min((change.why for change in self.moves), key=len)
 
     @property
     def sources(self) -> list[str]:
         """The nodes that announced before."""
-        return sorted({one.source for one in self.moves} - {""})
+        return sorted({change.source for change in self.moves} - {""})
 
     @property
     def targets(self) -> list[str]:
         """The nodes that announced afterwards."""
-        return sorted({one.target for one in self.moves} - {""})
+        return sorted({change.target for change in self.moves} - {""})
 
     @property
     def lost(self) -> int:
         """The number of Services that no node took over."""
-        return sum(not one.target for one in self.moves)
+        return sum(not change.target for change in self.moves)
 
     @property
     def outage_s(self) -> float | None:
         """The longest known time without an answer."""
-        return max((one.outage_s for one in self.moves if one.outage_s is not None), default=None)
+        return max(
+            (change.outage_s for change in self.moves if change.outage_s is not None), default=None
+        )
 
     @property
     def is_fault(self) -> bool:
         """Whether any of the moves was forced by a failure."""
-        return any(one.is_fault for one in self.moves)
+        return any(change.is_fault for change in self.moves)
 
 
 def find_incidents(changes: Sequence[Change]) -> list[Incident]:
     """Group moves into incidents. Both are ordered by time, the newest first."""
     groups: list[tuple[str, dict[str, Change]]] = []
     latest: dict[tuple[str, str], dict[str, Change]] = {}
-    for one in reversed(changes):
-        node = one.target if one.code in _ARRIVALS else one.source
-        group = latest.get((one.code, node))
-        if not group or one.service in group or one.at - next(reversed(group.values())).at > _PAUSE:
-            group = latest[one.code, node] = {}
-            groups.append((f"{one.at:%Y%m%dT%H%M%S.%f}-{one.code}-{node}", group))
-        group[one.service] = one
+    for change in reversed(changes):
+        node = change.target if change.code in _ARRIVALS else change.source
+        group = latest.get((change.code, node))
+        if (
+            not group
+            or change.service in group
+            or change.at - next(reversed(group.values())).at > _PAUSE
+        ):
+            group = latest[change.code, node] = {}
+            groups.append((f"{change.at:%Y%m%dT%H%M%S.%f}-{change.code}-{node}", group))
+        group[change.service] = change
     return [Incident(name, tuple(group.values())) for name, group in reversed(groups)]
 
 
 def complete_moves(overview: Overview, logged: Moves) -> Moves:
-    """Add the moves that `status` counts, for Services without any in the logs."""
+    """Return the logged moves; if logs are incomplete, add those that events show."""
     if logged.since and not logged.unknown:
         return logged
     snapshot, changes = overview.decisions.snapshot, list(logged.changes)
-    known = {one.service for one in changes}
+    known = {change.service for change in changes}
     for key in recent_moves(overview.decisions):
         if str(key) in known or key not in overview.services:
             continue
@@ -103,6 +109,6 @@ def complete_moves(overview: Overview, logged: Moves) -> Moves:
     unread = [snapshot.unread["Event"]] if "Event" in snapshot.unread else []
     return replace(
         logged,
-        changes=tuple(sorted(changes, key=lambda one: one.at, reverse=True)),
+        changes=tuple(sorted(changes, key=lambda change: change.at, reverse=True)),
         unknown=(*logged.unknown, *unread),
     )

@@ -52,7 +52,7 @@ _ROWS: Final = 200
 _SESSION_ROWS: Final = 50
 _INCIDENTS: Final = 25
 _POOLS: Final = 20
-"""On one page, so that the browser's work does not grow with the cluster."""
+"""The number of pools on one page, so that the browser's work does not grow with the cluster."""
 
 
 @dataclass(frozen=True)
@@ -69,7 +69,7 @@ def _page(rows: Sequence[T], question: Question, size: int = _ROWS) -> _Page[T]:
 
 
 class Views:
-    """The views of one reading. Each method in `VIEWS` returns the values for its template."""
+    """Renders the pages for one snapshot. Each method in `VIEWS` returns its template's values."""
 
     def __init__(
         self, overview: Overview, logged: Moves, *, adapt: Callable[[Answer], Answer]
@@ -88,30 +88,30 @@ class Views:
         """A summary, then the findings by cause, the fullest pools and the latest incidents."""
         overview = self._overview
         causes: dict[str, list[Answer]] = {}
-        for one in overview.problems:
-            causes.setdefault(one.code, []).append(self._adapt(one))
-        cells = [one for row in self._overview.sessions.values() for one in row.values()]
+        for answer in overview.problems:
+            causes.setdefault(answer.code, []).append(self._adapt(answer))
+        cells = [cell for row in self._overview.sessions.values() for cell in row.values()]
         return {
             "causes": causes,
             # the lines about controller and speakers; those about Services and pools follow them
-            "programs": [one for one in overview.status.causes if one.severity is None][:2],
-            "sessions": Counter(one.is_up for one in cells),
-            "fullest": [text_at(one, "name") for one in array_at(overview.status.details, "pools")][
-                :3
-            ],
+            "programs": [cause for cause in overview.status.causes if cause.severity is None][:2],
+            "sessions": Counter(cell.is_up for cell in cells),
+            "fullest": [
+                text_at(pool, "name") for pool in array_at(overview.status.details, "pools")
+            ][:3],
             "incidents": self._incidents,
         }
 
     def services(self, question: Question) -> _Values:
         """All Services, or those with the code in `name`, filtered and sorted."""
         overview, code = self._overview, question.name
-        every = overview.affected(code) if code else list(overview.services.values())
-        rows = select(every, question.selection)
+        entries = overview.affected(code) if code else list(overview.services.values())
+        rows = select(entries, question.selection)
         return {
             "page": _page(rows, question),
             "count": len(rows),
-            "total": len(every),
-            "choices": choices(every, question.selection),
+            "total": len(entries),
+            "choices": choices(entries, question.selection),
             "order": order_of(question.selection),
         }
 
@@ -122,7 +122,9 @@ class Views:
         return {
             "answer": self._adapt(explain_service(self._overview.census.examination, key)),
             "entry": self._overview.services.get(key),
-            "changes": [one for one in self._moves.changes if one.service == question.name],
+            "changes": [
+                change for change in self._moves.changes if change.service == question.name
+            ],
         }
 
     def address(self, question: Question) -> _Values:
@@ -136,11 +138,11 @@ class Views:
         return {
             "answer": unread or self._adapt(explain_address(self._overview.census.examination, ip)),
             "entries": [self._overview.services[key] for key in keys],
-            "changes": [one for one in self._moves.changes if str(ip) in one.addresses],
+            "changes": [change for change in self._moves.changes if str(ip) in change.addresses],
         }
 
     def pools(self, question: Question) -> _Values:
-        """The strips of all pools."""
+        """The usage bars and the explanations of all pools."""
         page = _page(list(self._overview.pools), question, _POOLS)
         answers = {name: self._explain_pool(name) for name in page.rows}
         return {"page": page, "answers": answers, "unread": self._unread(POOL_KIND)}
@@ -150,7 +152,7 @@ class Views:
         name = PoolName(question.name)
         strips = self._overview.pools.get(name, [])
         runs = sorted(
-            (run for one in strips for run in one.runs), key=lambda run: run.use is not Use.FREE
+            (run for strip in strips for run in strip.runs), key=lambda run: run.use is not Use.FREE
         )
         return {"answer": self._explain_pool(name), "strips": strips, "page": _page(runs, question)}
 
@@ -158,8 +160,8 @@ class Views:
         """All nodes with the addresses that they announce."""
         page = _page(sorted(self._decisions.snapshot.nodes), question)
         latest: dict[str, Change] = {}
-        for one in reversed(self._moves.changes):
-            latest[one.source] = latest[one.target] = one
+        for change in reversed(self._moves.changes):
+            latest[change.source] = latest[change.target] = change
         by_node = self._overview.by_node
         return {
             "page": page,
@@ -167,7 +169,7 @@ class Views:
                 name: explain_node(self._overview.census.examination, name) for name in page.rows
             },
             "addresses": {
-                name: sorted({ip for one in by_node.get(name, ()) for ip in one.addresses})
+                name: sorted({ip for entry in by_node.get(name, ()) for ip in entry.addresses})
                 for name in page.rows
             },
             "latest": latest,
@@ -181,41 +183,47 @@ class Views:
             "answer": self._unread("Node")
             or self._adapt(explain_node(self._overview.census.examination, name)),
             "page": _page(self._overview.by_node.get(name, []), question),
-            "incidents": [one for one in self._incidents if name in {*one.sources, *one.targets}],
+            "incidents": [
+                incident
+                for incident in self._incidents
+                if name in {*incident.sources, *incident.targets}
+            ],
         }
 
     def sessions(self, question: Question) -> _Values:
         """The BGP and BFD sessions of each node, and the explanation of each faulty BGPPeer."""
         page = _page(list(self._overview.sessions), question, _SESSION_ROWS)
         peers = {
-            name: one.peer
+            name: cell.peer
             for row in page.rows
-            for name, one in self._overview.sessions[row].items()
+            for name, cell in self._overview.sessions[row].items()
         }
         unread = self._unread("Node", PEER_KIND)
         names = [
-            text_at(one, "metadata", "name") for one in self._decisions.snapshot.own(PEER_KIND)
+            text_at(peer, "metadata", "name") for peer in self._decisions.snapshot.own(PEER_KIND)
         ]
         answers = (
             {}
             if unread
-            else {one: explain_peer(self._overview.census.examination, one) for one in names}
+            else {name: explain_peer(self._overview.census.examination, name) for name in names}
         )
         return {
             "page": page,
             "rows": self._overview.sessions,
             "peers": [peers[name] for name in sorted(peers, key=natural)],
             "faults": {
-                name: self._adapt(one)
-                for name, one in answers.items()
-                if one.severity is not Severity.OK
+                name: self._adapt(answer)
+                for name, answer in answers.items()
+                if answer.severity is not Severity.OK
             },
             "unread": unread,
         }
 
     def moves(self, question: Question) -> _Values:
         """All incidents, the newest first; or all moves of the incident in `name`."""
-        incident = next((one for one in self._incidents if one.name == question.name), None)
+        incident = next(
+            (incident for incident in self._incidents if incident.name == question.name), None
+        )
         return {
             "moves": self._moves,
             "incident": incident,
@@ -258,4 +266,4 @@ VIEWS: Final[dict[str, Callable[[Views, Question], _Values]]] = {
     "sessions": Views.sessions,
     "moves": Views.moves,
 }
-"""By the last part of the address, which is also the name of the template."""
+"""The methods of the views, by the last part of the URL path, which also names the template."""

@@ -113,7 +113,7 @@ class Census:
             state = self.states[service.key] = self._explained_state(service, found)
             self._explained_nodes[service.key] = tuple(found.nodes)
             problem = found.problem
-            if problem and not problem.entry.is_doubt and state is not State.STARTING:
+            if problem and not problem.entry.is_uncertain and state is not State.STARTING:
                 self.codes[service.key] = str(problem.code)
                 groups.setdefault((state, problem.code), []).append((service, found, problem))
         largest = sorted(groups.items(), key=lambda group: -len(group[1]))

@@ -35,7 +35,7 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
         unseen += (uncertainty,)
     all_findings = [finding for findings in results.values() for finding in findings]
     shown = ranked(all_findings, ignore)
-    findings = [finding for finding in shown if not finding.entry.is_doubt]
+    findings = [finding for finding in shown if not finding.entry.is_uncertain]
     passed = [name for name, findings in results.items() if not findings]
     tally = f"{count_of(len(passed), 'check')} passed"
     if ignored := len(all_findings) - len(shown):
@@ -56,7 +56,9 @@ def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> 
         severity=severity,
         code=code,
         verdict=verdict,
-        causes=as_causes([*findings, *(finding for finding in shown if finding.entry.is_doubt)]),
+        causes=as_causes(
+            [*findings, *(finding for finding in shown if finding.entry.is_uncertain)]
+        ),
         unknown=unseen,
         details={"installed": snapshot.installation.is_found, "passed": [*passed]},
     )

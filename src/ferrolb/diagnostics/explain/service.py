@@ -148,7 +148,7 @@ def diagnose(
     is_proven = bool(connections) and not any(connection.error for connection in connections)
     for finding in examination.on_path(_path(decisions, service, ways)):
         # whether an uncertain finding applies to this address was decided above
-        if finding.code not in codes and not finding.entry.is_doubt:
+        if finding.code not in codes and not finding.entry.is_uncertain:
             own.append(
                 finding.rated(
                     Severity.WARNING if finding.entry.impairs and not is_proven else Severity.OK
@@ -419,7 +419,7 @@ def _about_ways(
         if any(other.nodes for other in ways if other is not way):
             is_harmless = way.is_ruled_out or found.code in _HARMLESS_BESIDE_OTHER_PROTOCOL
             found = found.rated(Severity.OK if is_harmless else Severity.WARNING)
-        elif found.entry.is_doubt and connections:
+        elif found.entry.is_uncertain and connections:
             found = found.rated(Severity.WARNING)
         yield found
 

@@ -65,7 +65,7 @@ def cluster_status(
     all_findings = [*current_findings(census), *_failed_connections(decisions, connections or {})]
     findings = ranked(all_findings, ignore)
     uncertain = (
-        finding for finding in census.examination.findings(NETWORK) if finding.entry.is_doubt
+        finding for finding in census.examination.findings(NETWORK) if finding.entry.is_uncertain
     )
     programs = {"controller": _controllers(decisions), "speakers": _speakers(decisions)}
     services_line, services = _services(decisions, census)

@@ -81,7 +81,7 @@ class Entry:
     remedy: str = field(kw_only=True, default="")
     impairs: bool = field(kw_only=True, default=False)
     """Whether this finding of a cluster check is a warning for each Service that it affects."""
-    is_doubt: bool = field(kw_only=True, default=False)
+    is_uncertain: bool = field(kw_only=True, default=False)
     """Whether it may be no fault: `status` and `preflight` list it as not known, and pass."""
     is_suspect: bool = field(kw_only=True, default=False)
     """Whether it is only a remark until `--connect` fails, and then the likely cause."""
@@ -94,7 +94,7 @@ class Entry:
         *do: Step,
         severity: Severity | None = None,
         concerns: tuple[Kind, ...] | None = None,
-        is_doubt: bool | None = None,
+        is_uncertain: bool | None = None,
         wants_logs: bool | None = None,
     ) -> Entry:
         """Declare another finding with the same code and the same row in the manual."""
@@ -104,7 +104,7 @@ class Entry:
             do=do,
             severity=severity or self.severity,
             concerns=concerns or self.concerns,
-            is_doubt=self.is_doubt if is_doubt is None else is_doubt,
+            is_uncertain=self.is_uncertain if is_uncertain is None else is_uncertain,
             wants_logs=self.wants_logs if wants_logs is None else wants_logs,
         )
 

@@ -149,7 +149,7 @@ OUTSIDE_SUBNETS = Entry(
         "Send a request. If it fails, route the range onto the link, or use BGP. If other "
         "nodes have the subnet, set `ferrolb.io/nodes: in-subnet` on the L2Advertisement."
     ),
-    is_doubt=True,
+    is_uncertain=True,
 )
 RANGE_OUTSIDE_SUBNETS = OUTSIDE_SUBNETS.variant(
     (
@@ -166,7 +166,7 @@ OUTSIDE_OWN_SUBNETS = OUTSIDE_SUBNETS.variant(
     Run(otherwise=ByHand("select only the nodes in that subnet, {inside:some}, by nodeSelectors")),
     severity=Severity.WARNING,
     concerns=(Kind.NODE,),
-    is_doubt=False,
+    is_uncertain=False,
 )
 
 _FIND_HOST: Final = (

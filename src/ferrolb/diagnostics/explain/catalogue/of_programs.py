@@ -88,7 +88,7 @@ ONLY_ASSIGNING = Entry(
     ("check the routes to it; --connect on a client's machine tries it",),
     meaning="There are neither speakers nor advertisements, so FerroLB only assigns addresses.",
     remedy="None if another program announces them. Otherwise install the speakers.",
-    is_doubt=True,
+    is_uncertain=True,
 )
 
 RESTARTED = Entry(

@@ -5,10 +5,9 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.diagnostics.explain.checks.announcers import ANNOUNCERS
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
-from ferrolb.diagnostics.explain.checks.health import HEALTH, LEADER, POOL_USAGE
+from ferrolb.diagnostics.explain.checks.health import ANNOUNCERS, HEALTH, LEADER, POOL_USAGE
 from ferrolb.diagnostics.explain.checks.network import NETWORK, POSSIBLE_RP_FILTER
 from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.configuration import broken_rules, configuration_remarks

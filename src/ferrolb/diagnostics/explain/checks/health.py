@@ -1,7 +1,8 @@
-"""The checks that `status` and `preflight` share: programs, configuration, gossip and sessions."""
+"""Checks of a running installation: programs, configuration, gossip, sessions and announcers."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import (
@@ -12,7 +13,13 @@ from ferrolb.decisions.config import (
     ConditionReason,
 )
 from ferrolb.diagnostics.explain import kubectl, segment
-from ferrolb.diagnostics.explain.catalogue import Finding, of_nodes, of_pools, of_programs
+from ferrolb.diagnostics.explain.catalogue import (
+    Finding,
+    of_layer2,
+    of_nodes,
+    of_pools,
+    of_programs,
+)
 from ferrolb.diagnostics.explain.checks.check import Check, may_use_layer2
 from ferrolb.diagnostics.explain.configuration import invalid, invalid_pool, misplaced
 from ferrolb.diagnostics.explain.finding import on_nodes
@@ -93,6 +100,29 @@ def _gossip(decisions: Decisions) -> Iterator[Finding]:
         yield found.rated(Severity.ERROR if may_use_layer2(decisions) else Severity.WARNING)
 
 
+def _announced_twice(decisions: Decisions) -> Iterator[Finding]:
+    """Yield findings for addresses that several nodes keep announcing at the same time.
+
+    Two speakers must report an address, because the facts of a dead one stay for a while.
+    """
+    reporters: dict[str, list[NodeName]] = defaultdict(list)
+    for node, facts in sorted(decisions.facts.items()):
+        for address in facts.contested:
+            reporters[address].append(node)
+    by_nodes: dict[tuple[NodeName, ...], set[str]] = defaultdict(set)
+    for address, nodes in reporters.items():
+        if len(nodes) > 1:
+            by_nodes[tuple(nodes)].add(address)
+    for group, addresses in by_nodes.items():
+        services = [
+            key
+            for key, service in decisions.snapshot.services.items()
+            if not addresses.isdisjoint(map(str, service.addresses_in_status))
+        ]
+        if services:
+            yield of_layer2.ANNOUNCED_TWICE(service=services, node=[*group], ips=sorted(addresses))
+
+
 def _sessions(decisions: Decisions) -> list[Finding]:
     return on_nodes(
         (node, session_state(decisions, node, peer))
@@ -170,6 +200,7 @@ def _as_warning(found: Finding | None) -> Finding | None:
     return found and found.rated(Severity.WARNING)
 
 
+ANNOUNCERS: Final = Check("announcers", _announced_twice, needs_facts=True)
 LEADER: Final = Check("leader", _leader)
 POOL_USAGE: Final = Check("pool usage", _full_pools)
 

@@ -5,11 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.config import BGP_ADVERTISEMENT_KIND, L2_ADVERTISEMENT_KIND, PEER_KIND
+from ferrolb.decisions.config import (
+    BGP_ADVERTISEMENT_KIND,
+    L2_ADVERTISEMENT_KIND,
+    PEER_KIND,
+    POOL_KIND,
+)
 from ferrolb.decisions.connections import DRAINED_CONDITION
 from ferrolb.diagnostics.plan.connections import Fate, Outlook, outlook
 from ferrolb.diagnostics.plan.effects import Comparison, Effect, EffectCode, Placement
-from ferrolb.diagnostics.plan.rules import breach_cause, breach_json, new_breaches, unmet_requests
 from ferrolb.diagnostics.report import (
     MAX_LINES,
     Answer,
@@ -21,11 +25,12 @@ from ferrolb.diagnostics.report import (
     name_some,
     render_text,
 )
-from ferrolb.model import MAINTENANCE_ANNOTATION, TAKEAWAY_DELAY_S
+from ferrolb.model import MAINTENANCE_ANNOTATION, TAKEAWAY_DELAY_S, Reason
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
+    from ferrolb.decisions.ipam import Breach
     from ferrolb.diagnostics.plan.change import Change
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
     from ferrolb.model import Json, JsonObject
@@ -71,8 +76,8 @@ def answer_plan(
     effects = [effect for effect in all_effects if effect.code not in ignore]
     applied = {f"{step.target.kind}/{step.target.name}" for step in change.steps}
     known = {cause for cause in _problems(comparison.before) if cause.subject not in applied}
-    breaches = new_breaches(comparison)
-    remarks = (*map(breach_cause, breaches), *unmet_requests(comparison))
+    breaches = _new_breaches(comparison)
+    remarks = (*map(_breach_cause, breaches), *_unmet_requests(comparison))
     found = dict.fromkeys((*change.problems, *_problems(comparison.after), *remarks))
     problems = [cause for cause in found if cause not in known and cause.code not in ignore]
     problems.sort(key=lambda problem: problem.severity is Severity.WARNING)
@@ -106,7 +111,7 @@ def answer_plan(
             answer = replace(answer, causes=(*answer.causes, *breach_lines))
         return _with_table(answer, effects, footer=footer, is_wide=output == "wide")
     changes: list[Json] = [_json(effect, outlooks[effect.key]) for effect in effects]
-    broken: list[Json] = [*map(breach_json, breaches)]
+    broken: list[Json] = [*map(_breach_json, breaches)]
     return replace(answer, details={"changes": changes, "unchanged": kept, "brokenRules": broken})
 
 
@@ -137,6 +142,55 @@ def _problems(state: Decisions) -> Iterator[Cause]:
     for remark in (*state.pools.remarks, *state.review.remarks):
         subject = f"{remark.object.kind}/{remark.object.name}"
         yield Cause(subject, remark.message, "configurationRemark", severity=Severity.WARNING)
+
+
+def _new_breaches(comparison: Comparison) -> list[Breach]:
+    """Return each rule with the Services that would break it, and do not today."""
+    known = {
+        (breach.pool, breach.rule): set(breach.services) for breach in comparison.before.breaches
+    }
+    return [
+        replace(breach, services=services)
+        for breach in comparison.after.breaches
+        if (
+            services := tuple(
+                sorted(set(breach.services) - known.get((breach.pool, breach.rule), set()))
+            )
+        )
+    ]
+
+
+def _breach_cause(breach: Breach) -> Cause:
+    """Return a violated pool rule as a line of the answer."""
+    subject = f"{POOL_KIND}/{breach.pool}"
+    return Cause(subject, f"{breach.rule}: {breach.text}", "ruleBroken", severity=Severity.WARNING)
+
+
+def _breach_json(breach: Breach) -> JsonObject:
+    """Return a violated pool rule as JSON, with all Services that violate it."""
+    services = [str(key) for key in breach.services]
+    return {"pool": breach.pool, "rule": breach.rule.value, "services": [*services]}
+
+
+def _unmet_requests(comparison: Comparison) -> Iterator[Cause]:
+    """Yield what the controller would refuse or ignore of applied and changed Services."""
+    before, after = comparison.before.snapshot.services, comparison.after.snapshot.services
+    for key, outcome in sorted(comparison.assignments.outcomes.items()):
+        if key not in after:
+            continue
+        name, verdict = str(key), outcome.verdict
+        if (missing := verdict.shortfall) and before.get(key) != after[key]:
+            yield Cause(name, missing.explanation, "addressesMissing", severity=Severity.WARNING)
+        if key not in comparison.assignments.applied:
+            continue
+        was_waiting = key in before and before[key].is_load_balancer and not before[key].ingress
+        if verdict.reason is Reason.BAD_REQUEST and (verdict.is_assigned or was_waiting):
+            yield Cause(name, verdict.explanation, "badRequest", severity=Severity.ERROR)
+        elif was_waiting and verdict.text and not verdict.is_assigned:
+            yield Cause(name, verdict.explanation, "stillWaiting", severity=Severity.WARNING)
+        for note in outcome.events:
+            if note.reason in ("AnnotationIgnored", "AddressPoolNotFound"):
+                yield Cause(name, note.message, "annotationIgnored", severity=Severity.WARNING)
 
 
 def _unread(state: Decisions) -> list[str]:

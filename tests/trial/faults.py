@@ -114,7 +114,7 @@ FAULTS = {
         ),
         "BGP ignores an advertisement's peers": (
             "decisions.announce.routes:_by_peer",
-            "one.allows(peer.name)",
+            "advertisement.allows(peer.name)",
             "True",
         ),
         "BGP ignores a peer's nodeSelectors": (
@@ -129,12 +129,12 @@ FAULTS = {
 PREFIX_FAULTS = {
     "aggregationLength is ignored": (
         "decisions.announce.routes:_routes",
-        "one.length(address.version)",
+        "advertisement.length(address.version)",
         "address.max_prefixlen",
     ),
     "communities are dropped": (
         "decisions.announce.routes:_routes",
-        "one.communities",
+        "advertisement.communities",
         "frozenset()",
     ),
 }

@@ -1,4 +1,4 @@
-"""Speakers of the last release and of today in one lab, as during an upgrade."""
+"""Speakers of an earlier release and of today in one lab, as during an upgrade."""
 
 import subprocess
 import sys
@@ -19,7 +19,7 @@ pytestmark = [
     pytest.mark.rule("L1", "L2"),
 ]
 
-RELEASE = "fb4c3c8"
+RELEASES = {"0.4": "fb4c3c8", "0.5": "2459b60e"}
 
 START = """
 case "$*" in *--node-name=n1*) export PYTHONPATH="$OLD";; esac
@@ -30,24 +30,33 @@ exec "$0" -m ferrolb speaker "$@"
 LONGEST_SILENCE_S = {"stop": 0.7, "kill": 10.0, "freeze": 10.0, "port-down": 10.0}
 """Beside a speaker without records, a failure takes as long to detect as with MetalLB."""
 
+NODES = ("n1", "n2")
 IPS = [f"192.168.100.{number}" for number in range(1, 7)]
 
 
-@pytest.fixture(scope="module")
-def cluster(tmp_path_factory):
+@pytest.fixture(scope="module", params=RELEASES)
+def cluster(request, tmp_path_factory):
     folder = tmp_path_factory.mktemp("lab")
     root = Path(__file__).parents[2]
-    archive = subprocess.check_output(["git", "archive", RELEASE, "src"], cwd=root)
+    archive = subprocess.check_output(["git", "archive", RELEASES[request.param], "src"], cwd=root)
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
-    command = ("env", f"OLD={folder / 'src'}", "sh", "-c", START, sys.executable)
+    command = (
+        "env",
+        "PYTHONDONTWRITEBYTECODE=",
+        f"OLD={folder / 'src'}",
+        "sh",
+        "-c",
+        START,
+        sys.executable,
+    )
     with Lab.up(lab_options(name="older", root=folder, nodes=2, speaker_command=command)) as lab:
         up = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         up.wait_members()
-        assert ["standing_in" in up.metrics(node) for node in ("n1", "n2")] == [False, True]
+        assert any((folder / "src").rglob("*.pyc")), "the release has not been loaded"
         up.judge = Judge(lab, interval_s=0.02)
         up.judge.permit(map(ip_address, IPS))
         lab.add_pod("web", "n1", labels={"app": "web"})
-        up.apply(pool("main", "192.168.100.0/25"), advertisement("main"))
+        up.apply(pool("main", "192.168.100.0/25"), advertisement("main", ipAddressPools=["main"]))
         for number, ip in enumerate(IPS):
             up.apply(service(f"s{number}", loadBalancerIP=ip, selector={"app": "web"}))
         up.addresses = {up.wait_owner(ip): ip_address(ip) for ip in IPS}
@@ -78,3 +87,16 @@ def test_either_takes_over_from_the_other_and_gives_back(cluster, fault, owner, 
     wait_until("the owner has it back", lambda: answering() == {owner})
     twice = doubles(judge.witness.timeline(began)[ip])
     assert [one for one in twice if one.last - one.first > 0.5] == []
+
+
+@pytest.mark.parametrize("cluster", ["0.5"], indirect=True)
+def test_both_elect_the_node_in_the_subnet(cluster):
+    ip, near = "192.168.100.129", advertisement("near", ipAddressPools=["near"])
+    near["metadata"]["annotations"] = {"ferrolb.io/nodes": "in-subnet"}
+    cluster.judge.permit([ip_address(ip)])
+    cluster.apply(pool("near", f"{ip}/32"), near)
+    cluster.apply(service("near", loadBalancerIP=ip, selector={"app": "web"}))
+    for node in NODES:
+        cluster.lab.exec(node, ["ip", "address", "add", "192.168.100.142/28", "dev", "eth0"])
+        assert cluster.wait_owner(ip, among={node}) == node
+        cluster.lab.exec(node, ["ip", "address", "del", "192.168.100.142/28", "dev", "eth0"])

@@ -1,4 +1,4 @@
-"""What the commands that answer questions share: options, output and exit status."""
+"""What the diagnostic commands share: options, output and exit status."""
 
 from __future__ import annotations
 
@@ -30,8 +30,8 @@ _COLORS: Final = {
 }
 
 _SETTINGS: Final = ClientSettings(list_timeout_s=20.0, busy_retries=10)
-"""A person is waiting, so a silent server is given up sooner than by the programs. A busy one
-is asked as often as by kubectl."""
+"""The API client's limits for commands. A person is waiting, so the time-out is shorter than in
+the programs. A busy server is retried as often as by kubectl."""
 
 
 def _namespace(_context: click.Context, _option: click.Parameter, text: str) -> str:
@@ -94,7 +94,7 @@ _OPTIONS: Final = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Asking:
-    """The shared options."""
+    """The options that all diagnostic commands share: which cluster, and how to print."""
 
     output: str = "text"
     kubeconfig: Path | None = None
@@ -140,7 +140,7 @@ def _usual_kubeconfig() -> Path | None:
         drive, path = os.environ.get("HOMEDRIVE"), os.environ.get("HOMEPATH")
         homes += [drive + path if drive and path else "", os.environ.get("USERPROFILE", "")]
     paths = (Path(home, ".kube", "config") for home in homes if home)
-    return next((one for one in paths if os.access(one, os.F_OK)), None)
+    return next((candidate for candidate in paths if os.access(candidate, os.F_OK)), None)
 
 
 def asking_options(function: Callable[..., None]) -> Callable[..., None]:
@@ -163,7 +163,7 @@ def _with_options(
 ) -> Callable[..., None]:
     @functools.wraps(function)
     def collect(**values: Any) -> None:  # noqa: ANN401
-        names = values.keys() & {one.name for one in fields(Asking)}
+        names = values.keys() & {field.name for field in fields(Asking)}
         asking = Asking(**{name: values.pop(name) for name in names})
         function(asking=asking, **values)
 
@@ -195,7 +195,7 @@ def respond(
     *,
     fail_on: Severity = Severity.ERROR,
 ) -> NoReturn:
-    """Ask, print the answer, and exit with its status."""
+    """Run `question` on the cluster or files, print the answer, and exit with its status."""
 
     async def ask() -> Answer:
         async with asking.open() as survey:
@@ -214,7 +214,9 @@ def for_same_cluster(asking: Asking, answer: Answer) -> Answer:
     return replace(
         answer,
         do=_for_same_cluster(asking, answer.do),
-        causes=tuple(replace(one, do=_for_same_cluster(asking, one.do)) for one in answer.causes),
+        causes=tuple(
+            replace(cause, do=_for_same_cluster(asking, cause.do)) for cause in answer.causes
+        ),
     )
 
 
@@ -240,7 +242,7 @@ def _for_same_cluster(asking: Asking, lines: tuple[str, ...]) -> tuple[str, ...]
     own = cluster | {"from": asking.saved, "lb-namespace": asking.lb_namespace}
     result = []
     for written in lines:
-        # the user may remove the sign before a command that costs something
+        # a disruptive command is commented out; the user may remove the `#`
         sign = "# " if written.startswith(("# kubectl ", "# printf ")) else ""
         line = written.removeprefix(sign)
         # kubectl may follow a pipe or advice, and passes on what follows `--`

@@ -21,7 +21,7 @@ _RETIRED_SWITCHES: Final = ("disable-epslices", "enable-pprof")
 
 _NOT_YET: Final = ("pprof-bind-address",)
 _NOT_YET_SWITCHES: Final = ("webhook-http2",)
-"""Flags of HTTP/2 and of profiling: without effect until those exist."""
+"""MetalLB's flags for HTTP/2 and profiling: accepted, without effect."""
 
 
 @click.command(

@@ -91,9 +91,9 @@ def command(*, asking: Asking, words: tuple[str, ...], connect: bool, at: str | 
     async def question(survey: Survey) -> Answer:
         explainer = Explainer(survey, connects=connect)
         *literal, asked = readings(survey.client.namespace if survey.client else "")
-        for one in literal:
-            if await explainer.has_service(ServiceKey(one.namespace, one.name)):
-                return await _explain(explainer, one, searches=False)
+        for subject in literal:
+            if await explainer.has_service(ServiceKey(subject.namespace, subject.name)):
+                return await _explain(explainer, subject, searches=False)
         is_qualified = f"{asked.namespace}/{asked.name}" in words[-1]
         return await _explain(explainer, asked, searches=not (asking.namespace or is_qualified))
 
@@ -103,7 +103,7 @@ def command(*, asking: Asking, words: tuple[str, ...], connect: bool, at: str | 
 
 
 def _readings(words: tuple[str, ...], *, namespace: str, has_namespace: bool) -> list[Subject]:
-    """Return what the words may mean; the first that exists counts, else the last.
+    """Return the objects that the arguments may name; the first that exists wins, else the last.
 
     `services/web` is the Service web of the namespace "services", if there is one.
     """
@@ -141,7 +141,7 @@ def _parse(text: str, *, kind: str, namespace: str) -> Subject:
 
 
 async def _explain(explainer: Explainer, subject: Subject, *, searches: bool) -> Answer:
-    """If `searches`, no namespace was given, and the Service may be in another than the usual."""
+    """Explain one object. With `searches`, also look for the Service in other namespaces."""
     kind, text, namespace = subject
     key = ServiceKey(namespace, text)
     located = await explainer.locate(key) if searches and kind in {"", "service"} else key

@@ -10,9 +10,9 @@ FAILOVER_TIME_HELP: Final = (
     "How long a node may be silent before its layer-2 addresses move, from 0.3s to 30s."
 )
 _SHORTEST_S: Final = 0.3
-"""In less time, a few lost packets cannot be told from a node's death."""
+"""The least `--failover-time`. In less, a few lost packets look like a node's death."""
 _LONGEST_S: Final = 30.0
-"""Soon after this, Kubernetes itself declares the node not ready."""
+"""The greatest `--failover-time`. Soon after it, Kubernetes declares the node not ready."""
 
 
 def parse_failover_time(

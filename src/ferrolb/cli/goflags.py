@@ -1,4 +1,4 @@
-"""Go's flag syntax in front of click (C-29): one dash or two, `=value` or a following value."""
+"""Translates Go's flag syntax for click (C-29): one dash or two, `=value` or a following value."""
 
 from __future__ import annotations
 

@@ -368,7 +368,7 @@ def _print_up(lab: Lab, output: str, *, is_detached: bool) -> None:
 
 
 def _stay(lab: Lab) -> None:
-    """Wait for the lab's end; a signal ends it in order."""
+    """Wait until the lab ends; on Ctrl-C or SIGTERM, shut it down."""
     try:
         while not lab.wait(_POLL_S):
             pass
@@ -376,7 +376,7 @@ def _stay(lab: Lab) -> None:
         click.echo("ending the lab")
         lab.down()
         return
-    # asked for by `ferrolb lab down`, or broken: the client knows which
+    # ended by `ferrolb lab down`, or failed: `failure` says which
     if lab.folder.exists() and lab.failure:
         raise click.ClickException(lab.failure)
 
@@ -388,15 +388,18 @@ def _list_faults(name: str, output: str) -> None:
         active = Lab.attach(name).status().faults
     except NoLabError:
         active = ()
-    words = [(f"{k.name}:{k.value}" if k.value else k.name, k.says) for k in FAULT_KINDS.values()]
+    words = [
+        (f"{kind.name}:{kind.value}" if kind.value else kind.name, kind.says)
+        for kind in FAULT_KINDS.values()
+    ]
     if output != "text":
         kinds: list[Json] = [{"kind": word, "says": says} for word, says in words]
-        print_object({"kinds": kinds, "active": [to_json(one) for one in active]}, output)
+        print_object({"kinds": kinds, "active": [to_json(fault) for fault in active]}, output)
         return
     print_table([("KIND", "WHAT IT DOES"), *words])
     if active:
         click.echo()
-        print_table([("IN FORCE", "ON"), *((one.kind, one.target) for one in active)])
+        print_table([("IN FORCE", "ON"), *((fault.kind, fault.target) for fault in active)])
 
 
 def _interrupt_on_sigterm() -> None:

@@ -103,7 +103,7 @@ def command(ctx: click.Context, /, **_params: object) -> None:
         print_object(found, flags.output)
     broken = found["violations"]
     if isinstance(broken, list) and broken:
-        lines = [_line(one) for one in broken if isinstance(one, dict)]
+        lines = [_line(violation) for violation in broken if isinstance(violation, dict)]
         if "records" in found:
             lines.append(f"logs and frames are kept in {found['records']}")
         raise click.ClickException("the wire showed what must not be:\n  " + "\n  ".join(lines))
@@ -114,7 +114,7 @@ def _print_text(found: JsonObject) -> None:
         _print_times(found)
     else:
         left_out = {"versions", "violations", "judged_s"}
-        print_object({name: one for name, one in found.items() if name not in left_out}, "yaml")
+        print_object({name: value for name, value in found.items() if name not in left_out}, "yaml")
     if not found["violations"]:
         click.echo(f"L1, L2, L3 and K1 held; {found['judged_s']} s without an excuse were judged")
 

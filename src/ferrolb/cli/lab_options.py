@@ -1,4 +1,4 @@
-"""What `ferrolb lab` and `ferrolb demo` take alike: which API server, which service proxy."""
+"""Options that `ferrolb lab` and `ferrolb demo` share, such as API server and service proxy."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def keep_connections_option(command: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def find_node_programs() -> tuple[Path, Path]:
-    """Return the real kubelet, and the program of the lab's own image.
+    """Return the paths of the real kubelet and of the backend that the lab's Pods run.
 
     Raises:
         click.ClickException: they are not there, or real nodes cannot be run here.
@@ -44,7 +44,9 @@ def find_node_programs() -> tuple[Path, Path]:
 
     problems = check_real_nodes()
     if problems:
-        raise click.ClickException("\n".join(f"{one.text}: {one.advice}" for one in problems))
+        raise click.ClickException(
+            "\n".join(f"{problem.text}: {problem.advice}" for problem in problems)
+        )
     try:
         binaries = find_binaries(os.environ)
     except EnvtestError as error:
@@ -55,7 +57,7 @@ def find_node_programs() -> tuple[Path, Path]:
 
 
 def find_kube_proxy(api: ApiKind, kube_proxy: ProxyKind | None) -> Path | None:
-    """Return the real kube-proxy if it is to run; None for `kube_proxy` runs it if installed.
+    """Return the real kube-proxy's path, or None if unused. `kube_proxy=None`: if installed.
 
     Raises:
         click.ClickException: a program that is asked for is not there; the text says what to do.

@@ -18,20 +18,23 @@ def print_status(found: LabStatus) -> None:
     click.echo(f"KUBECONFIG={found.kubeconfig}\n")
     rows: list[tuple[str, ...]] = [("NODE", "ADDRESS", "IPV6", "SPEAKER", "PODS", "FAULTS")]
     rows += [
-        (one.name, one.ipv4, one.ipv6, one.speaker, str(one.pods), " ".join(one.faults))
-        for one in found.nodes
+        (node.name, node.ipv4, node.ipv6, node.speaker, str(node.pods), " ".join(node.faults))
+        for node in found.nodes
     ]
     print_table(rows)
     click.echo()
     print_table(
         [("PROGRAM", "STATE", "STARTS", "LOG")]
-        + [(one.name, one.state, str(one.starts), one.log) for one in found.programs]
+        + [
+            (program.name, program.state, str(program.starts), program.log)
+            for program in found.programs
+        ]
     )
 
 
 def print_effect(effect: FaultEffect, *, is_done: bool) -> None:
     """Print the result of injecting or clearing a fault."""
-    what = "is in force" if effect.is_active else "is not in force any more"
+    state = "is in force" if effect.is_active else "is not in force any more"
     if is_done and not effect.is_active:
-        what = "done"  # it does not last, as a restart
-    click.echo(f"{effect.kind} on {effect.target} {what} ({effect.took_s * 1000:.0f} ms)")
+        state = "done"  # it does not last, as a restart
+    click.echo(f"{effect.kind} on {effect.target} {state} ({effect.took_s * 1000:.0f} ms)")

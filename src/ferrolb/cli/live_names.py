@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import Resource
 
 _PATIENCE_S: Final = 5.0
-"""The shell is blocked meanwhile."""
+"""Time limit for reading names from the cluster; the user's shell is blocked meanwhile."""
 
 _PLAIN: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9./:-]*")
-"""Anything else in a saved file must not reach the command line."""
+"""Matches names that are safe to offer to the shell; a saved file may contain any text."""
 
 
 def complete_name(context: click.Context, kind: str, incomplete: str) -> list[str]:
@@ -34,16 +34,18 @@ def complete_name(context: click.Context, kind: str, incomplete: str) -> list[st
         return []
     if resource.group == "metallb.io" or not resource.namespaced:
         objects = _read(context, resource, "")
-        return matching((text_at(one, "metadata", "name") for one in objects), incomplete)
+        return matching((text_at(obj, "metadata", "name") for obj in objects), incomplete)
     typed, chosen = incomplete.rpartition("/")[0], _asking(context).namespace
     objects = _read(context, resource, typed or chosen)
     if resource is SERVICES:
-        objects = [one for one in objects if text_at(one, "spec", "type") == "LoadBalancer"]
+        objects = [obj for obj in objects if text_at(obj, "spec", "type") == "LoadBalancer"]
     if kind == "address":
-        entries = (e for one in objects for e in array_at(one, "status", "loadBalancer", "ingress"))
+        entries = (
+            entry for obj in objects for entry in array_at(obj, "status", "loadBalancer", "ingress")
+        )
         return matching((text_at(entry, "ip") for entry in entries), incomplete)
     parts = ("name",) if chosen and not typed else ("namespace", "name")
-    names = ("/".join(text_at(one, "metadata", part) for part in parts) for one in objects)
+    names = ("/".join(text_at(obj, "metadata", part) for part in parts) for obj in objects)
     return matching(names, incomplete)
 
 
@@ -56,18 +58,20 @@ def complete_target(context: click.Context, _option: click.Parameter, incomplete
     """Complete `KIND/NAME`."""
     kind, slash, name = incomplete.partition("/")
     if not slash:
-        return matching((f"{one.lower()}/" for one in PLANNED), incomplete)
-    return [f"{kind}/{one}" for one in complete_name(context, kind, name)]
+        return matching((f"{planned.lower()}/" for planned in PLANNED), incomplete)
+    return [f"{kind}/{candidate}" for candidate in complete_name(context, kind, name)]
 
 
 def matching(names: Iterable[str], incomplete: str) -> list[str]:
-    """Return the names that begin like this, sorted."""
-    return sorted({one for one in names if one.startswith(incomplete) and _PLAIN.fullmatch(one)})
+    """Return the shell-safe names that begin with `incomplete`, sorted."""
+    return sorted(
+        {name for name in names if name.startswith(incomplete) and _PLAIN.fullmatch(name)}
+    )
 
 
 def _asking(context: click.Context) -> Asking:
     given = context.params
-    chosen = {one.name: given[one.name] for one in fields(Asking) if given.get(one.name)}
+    chosen = {field.name: given[field.name] for field in fields(Asking) if given.get(field.name)}
     return Asking(**chosen, is_attended=False)
 
 

@@ -1,4 +1,4 @@
-"""Where and how metrics are served: as the MetalLB version has it whose manifest runs us (C-26)."""
+"""The flags for serving metrics. Their defaults follow the manifest's MetalLB version (C-26)."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _LOOPBACK: Final = "127.0.0.1"
 _EVERYWHERE: Final = ""
 
 _OLDER_PORT: Final = 7472
-"""Of MetalLB up to 0.15: plain HTTP, which is also what its manifests probe."""
+"""The metrics port of MetalLB up to 0.15. It serves plain HTTP, which those manifests probe."""
 
 _OPTIONS: Final = (
     click.option(
@@ -43,7 +43,7 @@ _OPTIONS: Final = (
 
 
 def metrics_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Add the options to a command."""
+    """Add the metrics and TLS options to a command."""
     function = tls_options(function)
     for option in reversed(_OPTIONS):
         function = option(function)
@@ -53,7 +53,7 @@ def metrics_options(function: Callable[..., None]) -> Callable[..., None]:
 def metrics_of(
     flags: ProgramFlags, environment: Mapping[str, str]
 ) -> tuple[str, MetricsTls | None]:
-    """Return the address to serve metrics on, empty for all, and how; None is plain HTTP.
+    """Return the metrics address (empty: all) and the TLS settings (None: plain HTTP).
 
     Raises:
         click.ClickException: a value is not known; ends the command with 1.
@@ -78,6 +78,6 @@ def _is_in_pod(flags: ProgramFlags, environment: Mapping[str, str]) -> bool:
 
 
 def _is_older_manifest(flags: ProgramFlags) -> bool:
-    """Return whether MetalLB up to 0.15 is meant; the other flags came with 0.16."""
+    """Return whether the flags are those of a manifest of MetalLB 0.15 or older."""
     is_newer = flags.health_probe_port is not None or flags.metrics_cert_dir is not None
     return flags.port == _OLDER_PORT and not is_newer

@@ -23,9 +23,9 @@ def try_flags(
     # a Pod gets these two from the kubelet
     words = ["--namespace=any", *(["--node-name=any"] if program == "speaker" else [])]
     words += [
-        f"{one.opts[0]}={variables[one.envvar]}"
-        for one in command.params
-        if isinstance(one.envvar, str) and variables.get(one.envvar)
+        f"{option.opts[0]}={variables[option.envvar]}"
+        for option in command.params
+        if isinstance(option.envvar, str) and variables.get(option.envvar)
     ]
     if "\0" in "".join([*words, *arguments]):
         return "a flag or variable contains a NUL character", []
@@ -40,8 +40,9 @@ def try_flags(
     except click.ClickException as error:
         return error.format_message(), []
     return "", [
-        one.opts[0]
-        for one in command.params
-        if not one.expose_value
-        and context.get_parameter_source(one.name or "") is click.core.ParameterSource.COMMANDLINE
+        option.opts[0]
+        for option in command.params
+        if not option.expose_value
+        and context.get_parameter_source(option.name or "")
+        is click.core.ParameterSource.COMMANDLINE
     ]

@@ -20,7 +20,7 @@ _CONFIG_MAP: Final = r"([a-z0-9][a-z0-9-]{0,62}/)?[a-z0-9][a-z0-9.-]{0,252}"
 
 
 def observe_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Add the options to a command."""
+    """Add `--observe` and `--observe-summary` to a command."""
     function = click.option(
         "--observe-summary",
         default="",

@@ -43,9 +43,10 @@ def respond_about_past(
     ignore: tuple[str, ...] = (),
     fail_on: Severity,
 ) -> NoReturn:
-    """Print the answer and exit with its status.
+    """Print what the logs show for the time `at`, and exit with the answer's status.
 
-    `readings` takes the default namespace, and returns what may be meant: the first with records.
+    `readings` takes the default namespace, and returns the objects that the user may mean. The
+    first one that has log records is explained.
     """
     try:
         answer = asyncio.run(_ask(asking, at, readings, ignore))
@@ -70,15 +71,15 @@ async def _ask(
     else:
         subjects = readings("")
         logs, unknown = read_saved_logs(asking.saved)
-        if times := [one for log in logs for one in (log.first, log.last) if one]:
+        if times := [stamp for log in logs for stamp in (log.first, log.last) if stamp]:
             end = max(times)
             moment = parse_moment(at, now=now, find_zone=_find_zone, saved=(min(times), end))
     is_wide = asking.output != "text"
     answers = [
-        explain_past(logs, one, moment, unknown=unknown, is_wide=is_wide, ignore=ignore)
-        for one in subjects
+        explain_past(logs, subject, moment, unknown=unknown, is_wide=is_wide, ignore=ignore)
+        for subject in subjects
     ]
-    answer = next((one for one in answers if one.code != "notRecorded"), answers[-1])
+    answer = next((answer for answer in answers if answer.code != "notRecorded"), answers[-1])
     if end is not None and answer.footer:
         return replace(
             answer, footer=f"{answer.footer} Their last line is from {moment.full(end)}."
@@ -91,5 +92,5 @@ def _find_zone(name: str) -> tzinfo | None:
     for local, west_s in zip(time.tzname, (time.timezone, time.altzone), strict=True):
         if name.upper() == local:
             return timezone(timedelta(seconds=-west_s), local)
-    known = (one for one in zoneinfo.available_timezones() if one.lower() == name.lower())
+    known = (zone for zone in zoneinfo.available_timezones() if zone.lower() == name.lower())
     return next(map(zoneinfo.ZoneInfo, known), None)

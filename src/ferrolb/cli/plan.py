@@ -88,7 +88,7 @@ def command(  # noqa: PLR0913
             raise SurveyError("badArgument", f"--ignore takes one of {', '.join(CODES)}.")
         intent = Intent(
             applied=read_applied(files, kustomizations, is_recursive=recursive),
-            deleted=[parse_target(one) for one in delete],
+            deleted=[parse_target(target) for target in delete],
             drained=drain,
             namespace=asking.namespace,
         )

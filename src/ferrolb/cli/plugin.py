@@ -31,5 +31,5 @@ def complete() -> None:
     if len(values) < len(items):
         directive = _FILES
     else:
-        directive = _NO_SPACE if any(one.endswith("/") for one in values) else _NO_FILES
+        directive = _NO_SPACE if any(value.endswith("/") for value in values) else _NO_FILES
     click.echo("\n".join([*values, directive]))

@@ -1,4 +1,4 @@
-"""What controller and speaker take alike: the options, and what is done with the log's."""
+"""The options that controller and speaker share, and the set-up of their log."""
 
 from __future__ import annotations
 
@@ -61,13 +61,13 @@ def program_options(function: Callable[..., None]) -> Callable[..., None]:
 
 
 def probe_port(flags: ProgramFlags) -> int:
-    """Return where probes are answered; 0: nowhere."""
+    """Return the port of the health probes; 0 means off."""
     port = flags.health_probe_port
     return PROBE_PORT if port is None else port
 
 
 def start_log(ctx: click.Context, level: str, *, without_effect: Iterable[str]) -> None:
-    """Log as asked for, and say which of the flags given have no effect.
+    """Configure logging, and warn about each given flag that has no effect.
 
     Raises:
         click.ClickException: there is no such level; ends the command with 1.

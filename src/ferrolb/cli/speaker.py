@@ -31,7 +31,7 @@ _NOT_YET: Final = (
     "bgp-debounce-timeout",
     "pprof-bind-address",
 )
-"""Flags of BGP, and of profiling: without effect until those exist."""
+"""MetalLB's flags for BGP debouncing and profiling: accepted, without effect."""
 
 _MAX_INTERVAL_S: Final = 2**31 - 1
 
@@ -225,7 +225,7 @@ def command(ctx: click.Context, /, **_params: object) -> None:
 
 
 def speaker_options(flags: SpeakerFlags, environment: Mapping[str, str]) -> SpeakerOptions:
-    """Return what click has read as the program wants it.
+    """Convert the parsed flags and the environment into the speaker's options.
 
     Raises:
         click.ClickException: a value is missing or makes no sense; ends the command with 1.
@@ -268,7 +268,7 @@ def speaker_options(flags: SpeakerFlags, environment: Mapping[str, str]) -> Spea
 
 
 def _gossip_options(flags: SpeakerFlags, environment: Mapping[str, str]) -> GossipOptions | None:
-    """Return None where the selector or the address is empty: that switches gossip off."""
+    """Return the gossip's options; None (no gossip) if the selector or the address is empty."""
     from ferrolb.speaker import DEFAULT_GOSSIP_PORT, FailoverProfile, GossipOptions
 
     address, labels = flags.ml_bindaddr, flags.ml_labels

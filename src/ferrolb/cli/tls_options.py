@@ -20,12 +20,12 @@ _VERSIONS: Final = {
     "VersionTLS12": ssl.TLSVersion.TLSv1_2,
     "VersionTLS13": ssl.TLSVersion.TLSv1_3,
 }
-"""MetalLB takes the first two too; nothing below 1.2 is offered here."""
+"""The values of `--tls-min-version`. 1.0 and 1.1 are accepted as by MetalLB, but mean 1.2."""
 
 _ALWAYS: Final = frozenset(
     {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"}
 )
-"""Those of TLS 1.3, which cannot be chosen."""
+"""The cipher suites of TLS 1.3, which are always enabled."""
 
 _CIPHERS: Final = {
     "AES_128_CBC_SHA": "AES128-SHA",
@@ -43,7 +43,7 @@ _KEY_EXCHANGES: Final = {
     "TLS_ECDHE_RSA": "ECDHE-RSA-",
     "TLS_RSA": "",
 }
-"""Go's suites for TLS 1.2 are pairs of these, with OpenSSL's names."""
+"""OpenSSL's names for the two halves of Go's TLS 1.2 suite names, `<exchange>_WITH_<cipher>`."""
 
 SUITE_PATTERN: Final = "|".join(
     [*sorted(_ALWAYS), f"({'|'.join(_KEY_EXCHANGES)})_WITH_({'|'.join(_CIPHERS)})"]
@@ -59,7 +59,7 @@ CURVES: Final = {
     "4588": "",
     "4589": "",
 }
-"""By IANA's number. Python cannot ask for the last three, which are hybrids with ML-KEM."""
+"""OpenSSL's name of each curve, by IANA number. Python cannot select the hybrids with ML-KEM."""
 
 _OPTIONS: Final = (
     click.option(
@@ -82,14 +82,14 @@ _OPTIONS: Final = (
 
 
 def tls_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Add the options to a command."""
+    """Add the `--tls-*` options to a command."""
     for option in reversed(_OPTIONS):
         function = option(function)
     return function
 
 
 def tls_of(flags: ProgramFlags) -> TlsOptions:
-    """Return what the options say.
+    """Return the TLS settings that the `--tls-*` flags select.
 
     Raises:
         click.ClickException: a value is not known; ends the command with 1.

@@ -63,7 +63,7 @@ def command(*, asking: Asking, port: int, no_browser: bool) -> None:
 
 
 def _has_browser() -> bool:
-    """Without a desktop, Python would start a text browser in this terminal."""
+    """Return whether a graphical browser can open; else Python would start a text browser."""
     names = ("BROWSER", "DISPLAY", "WAYLAND_DISPLAY")
     return any(map(os.environ.get, names)) or sys.platform in {"darwin", "win32"}
 

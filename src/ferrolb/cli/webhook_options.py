@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.controller.webhook import WebhookOptions
 
 MODES: Final = ("enabled", "disabled", "onlywebhook")
-"""MetalLB's, in lower case only as there. The first two handle Services, the last does not."""
+"""The values of `--webhook-mode`, case-sensitive as in MetalLB. `onlywebhook` assigns nothing."""
 
 _OPTIONS: Final = (
     click.option(
@@ -61,14 +61,14 @@ _OPTIONS: Final = (
 
 
 def webhook_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Add the options to a command."""
+    """Add the webhook options to a command."""
     for option in reversed(_OPTIONS):
         function = option(function)
     return function
 
 
 def webhooks_of(flags: ControllerFlags) -> WebhookOptions | None:
-    """Return what the options say; None: no webhooks.
+    """Return the webhook settings that the flags select; None if webhooks are disabled.
 
     Raises:
         click.ClickException: there is no such mode; ends the command with 1.

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Checks:
-    """Follows `Cache.is_checked` of the caches that assignments depend on."""
+    """Blocks assignments until the caches have been listed again after a lost connection."""
 
     def __init__(self, caches: Sequence[Cache[Any]], on_checked: Callable[[], None]) -> None:
         """`on_checked` is called when all have been listed again, before any pass goes on."""

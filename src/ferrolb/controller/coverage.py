@@ -48,11 +48,11 @@ if TYPE_CHECKING:
     from ferrolb.platform.telemetry import UnannouncedGauge
 
 MAX_SUSPECTS: Final = 3
-"""Advertisements without effect that an event names."""
+"""At most so many ineffective advertisements are named in one event."""
 
 LOOK_S: Final = 2.0
-"""Seconds between two looks for speakers, one short request each; as often as a leader renews its
-lease. More seconds only delay the reports about them."""
+"""Seconds between two checks whether any speaker runs, one short request each; as often as a
+leader renews its Lease. A larger value only delays the warning."""
 
 
 class CoverageReporter:
@@ -68,7 +68,7 @@ class CoverageReporter:
         speakers: Speakers | None = None,
         gauge: UnannouncedGauge | None = None,
     ) -> None:
-        """Start with a view that holds what the flags say; no `speakers`: they count as there."""
+        """`view` holds the flags' settings. Without `speakers`, speakers are assumed to run."""
         self._watches = watches
         self._speakers = speakers
         self._gauge = gauge
@@ -113,7 +113,7 @@ class CoverageReporter:
             self._reload()
 
     async def run(self) -> None:
-        """Look at what has changed, until cancelled."""
+        """Check changed Services and send the warnings, until cancelled."""
         with nullcontext() if self._gauge is None else self._gauge.following(self._warner.reasons):
             await self._follow()
 
@@ -131,7 +131,7 @@ class CoverageReporter:
                 self._warner.tell()
 
     async def _wait(self) -> bool:
-        """Wait for something to do; return False while a reason may just be ending."""
+        """Wait for work; return False if warnings should wait because a speaker may be back."""
         if self._speakers is None:
             await self._warner.wait()
             return True
@@ -151,7 +151,7 @@ class CoverageReporter:
         self._reload()
 
     def _on_pool(self, change: Change[RawObject]) -> None:
-        """Of a pool the labels matter, which the pools in force do not show, and the protocol."""
+        """Reload if a pool's labels or spec changed; `set_pools` lacks labels and protocol."""
         if is_selected_anew(change):
             self._reload()
 
@@ -182,12 +182,12 @@ class CoverageReporter:
             members=self._members(),
             routed_pools=objects.routed_pools(),
         )
-        doubtful = {
+        unrouted = {
             pool
             for pool, reach in self._review.reach.items()
             if explain_unrouted(reach, self._view, None)
         }
-        self._view = replace(self._view, routed_pools=self._view.routed_pools - doubtful)
+        self._view = replace(self._view, routed_pools=self._view.routed_pools - unrouted)
         self._advice = _advice(self._review, watches.namespace)
         self._covered = self._view.covered_pools()
         services = zip(watches.services.keys(), watches.services.values(), strict=True)
@@ -211,14 +211,16 @@ class CoverageReporter:
 
 
 def _advice(review: Review, namespace: str) -> str:
-    """Return the remedy for a pool without advertisement, and those that may be meant for it."""
+    """Return the remedy for an unadvertised pool, naming advertisements that have no effect."""
     suspects = [
-        f"{one.object}: {one.message}"
-        for one in review.remarks
-        if one.object.kind != POOL_KIND
-        and one.path.startswith((NAMESPACE_PATH, "spec.ipAddressPool"))
+        f"{remark.object}: {remark.message}"
+        for remark in review.remarks
+        if remark.object.kind != POOL_KIND
+        and remark.path.startswith((NAMESPACE_PATH, "spec.ipAddressPool"))
     ]
-    invalid = (one.object for one in review.errors if one.object.kind == L2_ADVERTISEMENT_KIND)
+    invalid = (
+        error.object for error in review.errors if error.object.kind == L2_ADVERTISEMENT_KIND
+    )
     suspects += [f"{ref} is invalid; its events say why" for ref in dict.fromkeys(invalid)]
     text = f"; it needs an L2Advertisement or BGPAdvertisement in the namespace {quote(namespace)}"
-    return text + "".join(f" ({one})" for one in suspects[:MAX_SUSPECTS])
+    return text + "".join(f" ({suspect})" for suspect in suspects[:MAX_SUSPECTS])

@@ -19,10 +19,10 @@ if TYPE_CHECKING:
     from ferrolb.platform.runtime import DecisionLog
 
 BYTES_PER_DAY: Final = 1_600_000
-"""With the speaker of the same node, 5 MB."""
+"""The daily budget of the controller's decision log. With a speaker's, a node logs 5 MB."""
 
 _MAX_LISTED: Final = 8
-"""Pools, ranges of a pool, and holders of an address in a record."""
+"""The most pools, ranges of a pool, or holders of an address that one log record lists."""
 
 _MAX_TEXT: Final = 300
 
@@ -30,7 +30,7 @@ _LOSSES: Final = frozenset({"ClearAssignment", "AddressReplaced"})
 """Events that say why a Service has lost its address."""
 
 _NONE_FREE: Final = (Reason.NO_FREE_ADDRESS, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
-"""Why a pool has nothing to choose from, if the Service has requested no other one's address."""
+"""Reasons that mean that a pool is full, unless the Service requests another Service's address."""
 
 _REPEATABLE: Final = frozenset(
     {
@@ -47,11 +47,11 @@ _REPEATABLE: Final = frozenset(
         Reason.ADDRESS_IN_USE,
     }
 )
-"""Results that follow from the recorded inputs alone."""
+"""Reasons of decisions that can be replayed from the logged inputs alone."""
 
 
 class DecisionLogger:
-    """Follows the leader's decisions and changes none. Adopted addresses are not recorded."""
+    """Writes the leader's decisions to the decision log. Adopted addresses are not recorded."""
 
     def __init__(self, log: DecisionLog, engine: Engine, services: Cache[ServiceObject]) -> None:
         self._log = log
@@ -76,7 +76,7 @@ class DecisionLogger:
                 self._log.add("pool", name, state=state, text=_cut(", ".join(_ranges(pool))))
 
     def on_service(self, change: Change[ServiceObject]) -> None:
-        """Record the end of a load balancer; no outcome shows it, as nothing is left to remove."""
+        """Record that a Service was deleted or is no longer ours; no `Outcome` reports that."""
         if change.old is None or not (reason := _why_ended(change.old, change.new)):
             return
         service = service_from(change.old)
@@ -105,14 +105,14 @@ class DecisionLogger:
             service,
             outcome,
             pools=self._pools,
-            holders=[service_from(one) for one in holders if one is not None],
+            holders=[service_from(holder) for holder in holders if holder is not None],
             former=self._engine.former_addresses(service.key),
         )
         self._log.add_service(service.key, outcome.addresses, describe)
 
 
 def _why_ended(old: ServiceObject, new: ServiceObject | None) -> str:
-    """Return why a load balancer is none any more, or another one; empty if it goes on.
+    """Return why a Service stopped being this load balancer; empty if it still is.
 
     After a lost connection, one change can stand for several.
     """
@@ -139,7 +139,7 @@ def _describe(
     verdict, claim = outcome.verdict, claim_of(service)
     requested = address_request_of(service, pools)
     before, reason = addresses_of(service), reason_of(verdict)
-    loss = next((one.message for one in outcome.events if one.reason in _LOSSES), "")
+    loss = next((event.message for event in outcome.events if event.reason in _LOSSES), "")
     fields: dict[str, object] = {
         "kind": "address",
         "reason": reason.value,
@@ -148,10 +148,10 @@ def _describe(
         "before": [str(ip) for ip in before[: 2 * MAX_ADDRESS_COUNT]],
         "text": _cut(verdict.text or loss.rpartition("new IP assignment: ")[2]),
     }
-    considered = {one.pool: one.reason for one in verdict.pools}
+    considered = {candidate.pool: candidate.reason for candidate in verdict.pools}
     names = {*considered, requested.pool, outcome.pool}
     listed = [pools.pools[name] for name in sorted(filter(None, names)) if name in pools.pools]
-    sizes = (len(listed), len(holders), *(len(one.entries) for one in listed))
+    sizes = (len(listed), len(holders), *(len(pool.entries) for pool in listed))
     is_partial = (
         reason not in _REPEATABLE
         or requested.is_several
@@ -164,25 +164,27 @@ def _describe(
         "flags": "partial" if is_partial else "",
         "request": _request(service, has_terms=bool(holders)),
         "former": [str(ip) for ip in former if ip in outcome.addresses],
-        "holders": {str(one.key): _request(one, has_terms=True) for one in holders[:_MAX_LISTED]},
+        "holders": {
+            str(holder.key): _request(holder, has_terms=True) for holder in holders[:_MAX_LISTED]
+        },
         "pools": {
-            one.name: _without_empty(
-                ranges=_ranges(one),
-                manual=not one.auto_assign,
-                avoidsBuggy=one.avoid_buggy_ips,
-                pinned=one.allocation is not None,
-                priority=one.allocation and one.allocation.priority,
-                reserved=not is_compatible(one, claim),
-                full=not holders and considered.get(one.name) in _NONE_FREE,
+            pool.name: _without_empty(
+                ranges=_ranges(pool),
+                manual=not pool.auto_assign,
+                avoidsBuggy=pool.avoid_buggy_ips,
+                pinned=pool.allocation is not None,
+                priority=pool.allocation and pool.allocation.priority,
+                reserved=not is_compatible(pool, claim),
+                full=not holders and considered.get(pool.name) in _NONE_FREE,
             )
-            for one in listed[:_MAX_LISTED]
+            for pool in listed[:_MAX_LISTED]
         },
     }
     return fields | {"inputs": _without_empty(**inputs)}
 
 
 def _request(service: Service, *, has_terms: bool) -> dict[str, object]:
-    """Sharing key and selector are the user's text, and only their equality matters."""
+    """Describe a Service's address request for the log; sharing key and selector as checksums."""
     requested, claim = address_request_of(service), claim_of(service)
     terms = claim.terms
     return _without_empty(
@@ -191,15 +193,17 @@ def _request(service: Service, *, has_terms: bool) -> dict[str, object]:
         prefersIpv6=service.ip_families[:1] == ("IPv6",),
         pool=_cut(requested.pool or ""),
         ips=[str(ip) for ip in requested.ips],
-        ports=has_terms and [(one.protocol, one.port) for one in terms.ports],
+        ports=has_terms and [(port.protocol, port.port) for port in terms.ports],
         sharing=has_terms and zlib.crc32(terms.sharing.encode()),
         backend=has_terms and zlib.crc32(terms.backend.encode()),
     )
 
 
 def _ranges(pool: Pool) -> list[str]:
-    usable = (one.prefixes for one in pool.entries[:_MAX_LISTED] if one.prefixes)
-    return [f"{some[0].network_address}-{some[-1].broadcast_address}" for some in usable]
+    usable = (entry.prefixes for entry in pool.entries[:_MAX_LISTED] if entry.prefixes)
+    return [
+        f"{prefixes[0].network_address}-{prefixes[-1].broadcast_address}" for prefixes in usable
+    ]
 
 
 def _cut(text: str) -> str:

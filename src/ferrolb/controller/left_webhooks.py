@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import Cache, ServiceObject
 
 CONFIGURATION_NAME: Final = "metallb-webhook-configuration"
-"""What MetalLB's manifests and chart call it, in every release."""
+"""The name of the ValidatingWebhookConfiguration in every release of MetalLB."""
 
 
 def left_webhook_remarks(
@@ -31,8 +31,8 @@ def left_webhook_remarks(
     installation.
     """
     ref = ObjectRef(VALIDATING_WEBHOOK_CONFIGURATIONS.kind, "", CONFIGURATION_NAME)
-    for one in configurations:
-        called = sorted(set(_called(one, namespace)))
+    for configuration in configurations:
+        called = sorted(set(_called(configuration, namespace)))
         missing = [name for name in called if (namespace, name) not in services]
         if missing:
             message = (
@@ -44,11 +44,15 @@ def left_webhook_remarks(
 
 
 def _called(configuration: Json, namespace: str) -> Iterator[str]:
-    """Yield the names of the Services without which nothing is admitted."""
-    for one in array_at(configuration, "webhooks"):
-        service = object_at(one, "clientConfig").get("service")
+    """Yield the names of the Services in `namespace` that mandatory webhooks call."""
+    for webhook in array_at(configuration, "webhooks"):
+        service = object_at(webhook, "clientConfig").get("service")
         if not isinstance(service, dict) or service.get("namespace") != namespace:
             continue
         name = service.get("name")
-        if isinstance(name, str) and isinstance(one, dict) and one.get("failurePolicy") != "Ignore":
+        if (
+            isinstance(name, str)
+            and isinstance(webhook, dict)
+            and webhook.get("failurePolicy") != "Ignore"
+        ):
             yield name

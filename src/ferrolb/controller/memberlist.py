@@ -26,11 +26,11 @@ if TYPE_CHECKING:
     from ferrolb.platform.runtime import Health
 
 _KEY_BYTES: Final = 16
-"""AES-128, as the gossip protocol takes it; what MetalLB creates."""
+"""The length of the gossip key: AES-128, as MetalLB creates it."""
 
 
 RETRY_S: Final = 10.0
-"""Seconds between tries while the roles do not allow it."""
+"""Seconds between two tries to create the Secret while RBAC forbids it."""
 
 _STEP: Final = "memberlist secret"
 
@@ -45,7 +45,7 @@ class MemberlistSecret:
         self._deployment = deployment
 
     async def ensure(self) -> bool:
-        """Create it unless it is there; False where the roles do not allow that.
+        """Create the Secret unless it exists; return False if RBAC forbids that.
 
         Raises:
             StartupError: the Deployment that is to own it does not exist.
@@ -65,7 +65,7 @@ class MemberlistSecret:
         return True
 
     async def insist(self, health: Health) -> None:
-        """Keep retrying; addresses are assigned meanwhile, and the probes show the state."""
+        """Retry creating the Secret until it exists; the health probes report it meanwhile."""
         health.failing(_STEP, "the roles do not allow to look for it, or to create it")
         is_there = False
         while not is_there:
@@ -128,5 +128,5 @@ async def _owner(client: ApiClient, namespace: str, deployment: str) -> JsonObje
 
 
 def _new_key() -> bytes:
-    """Return the key as the speakers read it: its text is base64 without padding."""
+    """Return a random gossip key as the speakers read it: base64 without padding."""
     return base64.b64encode(secrets.token_bytes(_KEY_BYTES)).rstrip(b"=")

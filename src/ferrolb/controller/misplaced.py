@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 NAMESPACE_PATH: Final = "metadata.namespace"
 
 MAX_MISPLACED: Final = 100
-"""Objects that are reported. Any user with a namespace may be able to create them."""
+"""At most so many misplaced objects are reported; any user may be able to create them."""
 
 _WEBHOOK_SERVICE: Final = "metallb-webhook-service"
 
@@ -25,7 +25,7 @@ def misplaced_remarks(watches: Watches) -> list[ConfigRemark]:
     A second installation is recognised by the status of its pools or by its webhooks' Service.
     """
     pools = watches.elsewhere[IP_ADDRESS_POOLS].values()
-    served = {one.metadata.namespace for one in pools if one.content.get("status")}
+    served = {pool.metadata.namespace for pool in pools if pool.content.get("status")}
     served.add(watches.namespace)
     refs = sorted(
         ObjectRef(resource.kind, key.namespace, key.name)

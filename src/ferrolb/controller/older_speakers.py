@@ -24,7 +24,7 @@ PODS_S: Final = 5.0
 
 
 class OlderSpeakers:
-    """Compares the speakers' reports with their Pods."""
+    """Finds speakers too old for several addresses, by comparing their reports with the Pods."""
 
     def __init__(
         self, client: ApiClient, watches: Watches, *, engine: Engine, signals: Signals
@@ -38,7 +38,7 @@ class OlderSpeakers:
         self._are_known = False
 
     async def check(self, obj: ServiceObject | None) -> None:
-        """Bring the engine up to date, if that may matter to this Service.
+        """Tell the engine which speakers are too old, if this Service may want several addresses.
 
         Raises:
             ApiError: the Pods could not be listed; try again.

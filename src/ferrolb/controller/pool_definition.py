@@ -21,7 +21,7 @@ _PATH: Final = CUSTOM_RESOURCE_DEFINITIONS.path(name="ipaddresspools.metallb.io"
 
 
 async def check_pool_definition(client: ApiClient, watches: Watches) -> None:
-    """Assume so if there is no pool, and a Service with an address is older than the definition."""
+    """Mark the pools' CRD as replaced if no pool exists and an assigned Service is older."""
     if watches.pools:
         return
     created = [

@@ -45,7 +45,7 @@ class PoolStatusReconciler:
         self._overwrites: Overwrites[str] = Overwrites()
 
     async def reconcile(self, name: str) -> RequeueAfter | None:
-        """Make one pass over one pool."""
+        """Write one pool's counters if they differ; return a delay if it is too soon."""
         obj = self._pools.get((self._namespace, name))
         if obj is None:
             self._written.pop(name, None)
@@ -78,12 +78,12 @@ class PoolStatusTrigger:
         self._driver = driver
 
     def touched(self, names: Iterable[PoolName]) -> None:
-        """Look at these pools: what they gave has changed."""
+        """Queue these pools, whose assigned addresses have changed."""
         for name in names:
             self._driver.add(name)
 
     def changed(self, change: Change[RawObject]) -> None:
-        """Look at a pool object that came or changed."""
+        """Queue a pool that was created or changed."""
         self._driver.add(change.key.name)
 
 

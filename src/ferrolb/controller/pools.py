@@ -54,14 +54,14 @@ class PoolReconciler:
         self._said = ConfigurationLog(get_logger(controller="PoolReconciler"), metrics)
 
     async def reconcile(self, _key: str) -> RequeueAfter | None:
-        """Make one pass; only a failure to report is raised, and the pass repeated later."""
+        """Load the pools and report their errors. Raises only if the report fails."""
         config = self.load()
         return await self._report.tell(
             config.errors, config.remarks, self._watches.definitions.lines()
         )
 
     def load(self) -> PoolConfig:
-        """Put the configuration that the caches hold in force."""
+        """Parse the cached pools, pass them to the engine, and return the result."""
         self._metrics.updates.inc()
         config = self._watches.configuration_objects().load_pools(
             self._accepted,

@@ -52,7 +52,7 @@ insisted, they would swap the addresses back and forth for as long as they run."
 
 
 async def run_controller(options: ControllerOptions) -> None:
-    """Run until cancelled.
+    """Run the controller until cancelled.
 
     Raises:
         StartupError: there is no usable cluster configuration, a port is taken, or the memberlist
@@ -118,7 +118,7 @@ class _Controller:
 
     async def run(self) -> None:
         """Serve, and be a standby and the leader in turn."""
-        self._decisions.add("controller", state="standby")  # its log lacks nothing
+        self._decisions.add("controller", state="standby")  # so its log shows no gap
         with hold_identity(self._options.pod_name) as identity, closing(self._decisions):
             leadership = Leadership(
                 self._client,

@@ -77,14 +77,14 @@ class ConfigurationReviewer:
         await report_lasting(self._changed, find=self._find, report=self._report)
 
     def _on_object(self, change: Change[RawObject]) -> None:
-        before, after = (one and "status" in one.content for one in (change.old, change.new))
+        before, after = (obj and "status" in obj.content for obj in (change.old, change.new))
         if is_selected_anew(change) or before != after:
             self._changed.set()
 
     def _on_node(self, change: Change[NodeObject]) -> None:
         before, after = (
-            None if one is None else node_from(one, labels=self._node_labels).labels
-            for one in (change.old, change.new)
+            None if node is None else node_from(node, labels=self._node_labels).labels
+            for node in (change.old, change.new)
         )
         if before != after:
             self._changed.set()
@@ -127,7 +127,7 @@ class ConfigurationReviewer:
 
     def _report(self, findings: Sequence[Finding]) -> None:
         self._events.tell(findings)
-        remarks = [one for one in findings if isinstance(one, ConfigRemark)]
+        remarks = [finding for finding in findings if isinstance(finding, ConfigRemark)]
         if remarks != self._remarks:
             self._remarks = remarks
             self._on_remarks()

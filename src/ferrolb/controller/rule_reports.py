@@ -50,21 +50,21 @@ class RuleReports:
         self._has_delays = any(pool.rules.reuse_after_s for pool in pools.pools.values())
 
     async def wait(self) -> None:
-        """Wait until the notes of the last leader are known, if a pool may need them."""
+        """Wait until the last leader's freed addresses are read, if a pool delays their reuse."""
         if any(
-            PoolRule.REUSE_AFTER in own_annotations(one) for one in contents(self._watches.pools)
+            PoolRule.REUSE_AFTER in own_annotations(pool) for pool in contents(self._watches.pools)
         ):
             await self._watches.own_state.synced.wait()
 
     def lead(self) -> None:
-        """Give the engine the notes of the last leader, before anything is assigned."""
+        """Give the engine the last leader's freed addresses, before anything is assigned."""
         self._is_leading = True
         now, wall = clock.now(), datetime.now(UTC)
         for state in (self._deleted_state, *contents(self._watches.own_state)):
             self._engine.restore_freed(read_freed(state, wall=wall, now=now), now=now)
 
     def are_outdated(self) -> bool:
-        """Return whether Services have changed what was reported last."""
+        """Return whether freed addresses or broken rules have changed since the last report."""
         if self._engine.cooling.changes != self._changes:
             return True
         return bool(self._breaches) and self._engine.breaches() != self._breaches
@@ -74,11 +74,11 @@ class RuleReports:
         self._breaches, namespace = self._engine.breaches(), self._watches.namespace
         return [
             ConfigRemark(
-                object=ObjectRef(POOL_KIND, namespace, one.pool),
-                path=rule_path(one.rule),
-                message=f"annotation {one.rule}: {one.text}",
+                object=ObjectRef(POOL_KIND, namespace, breach.pool),
+                path=rule_path(breach.rule),
+                message=f"annotation {breach.rule}: {breach.text}",
             )
-            for one in self._breaches
+            for breach in self._breaches
         ]
 
     def conditions(self) -> list[Condition]:
@@ -95,7 +95,7 @@ class RuleReports:
             self._deleted_state = change.old.content
 
     def _on_service(self, change: Change[ServiceObject]) -> None:
-        """Note what the leader may not live to write down."""
+        """As a standby, note freed addresses: the leader may die before it stores them."""
         old, new = change.old, change.new
         if self._is_leading or not self._has_delays or old is None:
             return

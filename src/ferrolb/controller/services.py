@@ -81,7 +81,7 @@ class ServiceReconciler:
             self._signals.wake([key])
 
     async def reconcile(self, key: tuple[str, str]) -> RequeueAfter | None:
-        """Make one pass; an error of the API is raised, and the pass repeated later."""
+        """Decide a Service's addresses and write its status. API errors cause a retry."""
         service_key = ServiceKey(*key)
         self._metrics.updates.inc()
         obj = self._services.get(key)
@@ -164,7 +164,7 @@ class ServiceReconciler:
     def _record_events(
         self, obj: ServiceObject, outcome: Outcome, unconfirmed: Outcome | None
     ) -> None:
-        """Say what is new, and keep saying what lasts (C-10)."""
+        """Send the outcome's new events, and keep repeating those that stay true (C-10)."""
         subject = subject_of(obj)
         for note in _missed_events(obj, outcome, unconfirmed):
             self._recorder.record(subject, note)
@@ -186,7 +186,7 @@ class ServiceReconciler:
         self._count_pending(outcome.key, is_pending=is_pending)
 
     def _count_resolved(self) -> int:
-        """Count and return the duplicates that are new."""
+        """Add the newly resolved duplicate addresses to the metric, and return their number."""
         new = self._engine.duplicates_resolved - self._resolved
         self._metrics.duplicates_resolved.inc(new)
         self._resolved += new

@@ -16,8 +16,8 @@ class Signals:
     """Given to each reconciler, so that none needs to know the others."""
 
     wake: Callable[[Iterable[ServiceKey]], None]
-    """These Services must be looked at."""
+    """Queues these Services for reconciliation."""
     pools_touched: Callable[[Iterable[PoolName]], None]
-    """The counters of these pools may have changed."""
+    """Queues these pools, whose counters may have changed."""
     overruled: Callable[[], None] = lambda: None
-    """A controller outside the election insists on other assignments."""
+    """Called when a controller outside the election has overwritten our assignments."""

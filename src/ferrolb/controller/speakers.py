@@ -18,10 +18,10 @@ SELECTORS: Final = ("component=speaker", "app.kubernetes.io/component=speaker")
 """What the speakers' Pods are labelled with by MetalLB's manifests and ours, and by its chart."""
 
 PAGE_SIZE: Final = 10
-"""Pods asked for at once. One working Pod is all that is looked for; usually the first works."""
+"""Pods in one page of the list. One working Pod is enough, and usually the first works."""
 
 FORBIDDEN_S: Final = 60.0
-"""Seconds until Pods are asked for again that may not be listed: roles may be fixed by then."""
+"""Seconds until the next try after RBAC has refused to list Pods."""
 
 
 class Speakers:
@@ -38,11 +38,11 @@ class Speakers:
 
     @property
     def may_be_back(self) -> bool:
-        """Whether one works that may be about to crash again; the next check decides."""
+        """Whether a speaker runs again after all were gone; the next check confirms it."""
         return self.are_gone and self._was_at_work is True
 
     async def look(self) -> bool:
-        """Ask once; return whether `are_gone` has changed."""
+        """List the speakers' Pods once; return whether `are_gone` has changed."""
         now, before = clock.now(), self.are_gone
         if now < self._ask_at:
             return False
@@ -69,7 +69,7 @@ class Speakers:
         self._was_at_work = bool(is_at_work)
 
     async def _is_one_at_work(self) -> bool | None:
-        """Return whether one of the speakers' Pods is; None: there is no such Pod."""
+        """Return whether any speaker's Pod is working; None if there is no such Pod."""
         found: bool | None = None
         for selector in SELECTORS:
             pods = each_pod(

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class PoolReport:
-    """Reports in the ConfigurationState, and by events on the objects concerned."""
+    """Reports the pools' errors in the ConfigurationState, and by events on the objects."""
 
     def __init__(
         self,

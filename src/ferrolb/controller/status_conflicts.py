@@ -32,7 +32,7 @@ REASON: Final = "StatusOverwritten"
 _SETTLED: Final = EventNote(
     EventType.NORMAL, "StatusSettled", "no other program has overwritten the status for 15 minutes"
 )
-"""The Warning outlives its cause by up to an hour; this tells `ferrolb explain` of its end."""
+"""The event that tells `ferrolb explain` that a conflict is over; its Warning may stay an hour."""
 
 _ADVICE: Final = {
     WrittenField.ADDRESSES: "writes the status of this Service too, so what FerroLB writes there "
@@ -44,11 +44,11 @@ _ADVICE: Final = {
 
 
 ASKING_S: Final = 2.0
-"""How long a write waits for the other writer's name: the write matters more."""
+"""Time limit for looking up the other writer's name, which delays our status write."""
 
 MAX_SAID: Final = 8
-"""Events remembered of a Service. A write comes with two or three, which quote what the other
-wrote; a writer that writes ever new addresses is quoted each time."""
+"""How many sent events are remembered for a Service, so that they are not repeated. A write
+comes with two or three."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,9 +58,9 @@ class _Quarrel:
     subject: EventSubject
     uid: str
     name: str
-    """Of the other; empty while unknown."""
+    """The other writer's field manager; empty while unknown."""
     said: tuple[EventNote, ...] = ()
-    """Events of the last writes; no news when the next write comes with the same."""
+    """The events sent with the last writes, which the next write does not repeat."""
 
 
 class StatusConflicts:
@@ -73,7 +73,7 @@ class StatusConflicts:
         self._quarrels: dict[ServiceKey, _Quarrel] = {}
 
     async def admit(self, obj: ServiceObject, outcome: Outcome) -> Outcome | RequeueAfter:
-        """Return the outcome to write now, without events that repeat themselves, or when to."""
+        """Return the outcome to write now, without repeated events, or else how long to wait."""
         key, need, now = outcome.key, _need(obj, outcome), _now()
         wait_s = self._overwrites.wait_s(key, need, now=now)
         if wait_s:
@@ -99,7 +99,7 @@ class StatusConflicts:
             self._quarrels[outcome.key] = replace(quarrel, said=said)
 
     def rest(self, key: ServiceKey) -> RequeueAfter | None:
-        """Release the Warning once what was written has lasted, else return when to ask again."""
+        """End the Warning if our status has lasted; otherwise return when to check again."""
         if key not in self._quarrels:
             return None
         calm_in_s = self._overwrites.calm_in_s(key, now=_now())
@@ -140,8 +140,10 @@ class StatusConflicts:
 
 
 def _note(name: str, field: WrittenField) -> EventNote:
-    who = "another FerroLB" if name == OWN_MANAGER else quote(name) if name else "another program"
-    return EventNote(EventType.WARNING, REASON, f"{who} {_ADVICE[field]}")
+    writer = (
+        "another FerroLB" if name == OWN_MANAGER else quote(name) if name else "another program"
+    )
+    return EventNote(EventType.WARNING, REASON, f"{writer} {_ADVICE[field]}")
 
 
 def _contested(obj: ServiceObject, outcome: Outcome) -> WrittenField:
@@ -159,7 +161,7 @@ def _shown(obj: ServiceObject) -> object:
 
 
 def _asked_for(obj: ServiceObject) -> int:
-    """Return a digest of what people say in a Service; the rest of it is written by programs."""
+    """Return a hash of the fields that users set in a Service: its spec and annotations."""
     marks = obj.metadata.annotations
     annotations = {
         name: value

@@ -58,15 +58,16 @@ class Watches(ConfigurationCaches):
     """
 
     namespace: str
-    """The own one."""
+    """The controller's own namespace."""
     services: Cache[ServiceObject] = field(default_factory=Cache)
     namespaces: Cache[NamespaceObject] = field(default_factory=Cache)
     nodes: Cache[NodeObject] = field(default_factory=Cache)
-    """If these may not be read, their addresses are unknown, and nothing is reported of what may
-    be announced."""
+    """All Nodes. If RBAC forbids them, their addresses are not avoided, and no Service is
+    reported as unannounced."""
     elsewhere: Mapping[Resource, Cache[RawObject]] = field(
         default_factory=lambda: {
-            one: Cache() for one in (IP_ADDRESS_POOLS, L2_ADVERTISEMENTS, BGP_ADVERTISEMENTS)
+            resource: Cache()
+            for resource in (IP_ADDRESS_POOLS, L2_ADVERTISEMENTS, BGP_ADVERTISEMENTS)
         }
     )
     """Objects in other namespaces, only to report them. Not BGPPeers: they may hold passwords."""
@@ -140,11 +141,11 @@ class Watches(ConfigurationCaches):
         return (self.services, self.namespaces, self.pools, self.legacy_pools)
 
     def for_coverage(self) -> tuple[Cache[NodeObject] | Cache[RawObject], ...]:
-        """Return the caches that only show what may be announced."""
+        """Return the caches that are needed only to check whether an address can be announced."""
         return (self.nodes, self.l2_advertisements, self.bgp_advertisements)
 
     def steps(self) -> dict[str, asyncio.Event]:
-        """Return, by name, what is set once that resource has been listed."""
+        """Return for each resource's name the event that is set once it has been listed."""
         return {
             "services": self.services.synced,
             "namespaces": self.namespaces.synced,

@@ -30,10 +30,10 @@ if TYPE_CHECKING:
     from ferrolb.controller.leader_election.lease_store import LeaseStore
 
 RELEASE_S: Final = 1.0
-"""For handing over at the end; a program has 1.8 s to stop."""
+"""Time limit for releasing the Lease at shutdown; a program has 1.8 s to stop."""
 
 REFUSED_RETRY_S: Final = 60.0
-"""Longest wait until an object that may not be used is tried again."""
+"""The longest pause between two tries while the API refuses the Lease or Secret."""
 
 _REFUSALS: Final = (BadRequestError, ForbiddenError, InvalidError, NotFoundError)
 
@@ -77,7 +77,7 @@ class Candidate:
 
     @property
     def holder(self) -> str:
-        """The holder as last seen."""
+        """The identity of the leader as last read; empty if there is none."""
         return "" if self._election.record is None else self._election.record.holder
 
     @property
@@ -87,7 +87,7 @@ class Candidate:
         return self.term is not None and (is_idle or self._election.is_active(now=clock.now()))
 
     def hasten(self) -> None:
-        """Try again now."""
+        """Make the next step of the election now, without waiting for its timer."""
         self._wake.set()
 
     async def is_still_refused(self, *, since: float) -> bool:
@@ -102,7 +102,7 @@ class Candidate:
         return not self.joined.is_set()
 
     async def run(self) -> None:
-        """Take part until cancelled; then hand over."""
+        """Take part in the election until cancelled; then release the Lease."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._watch(), name="lease watch")
             try:
@@ -185,7 +185,7 @@ class Candidate:
         self._on_answer()
 
     async def _write(self, proposal: LeaseRecord) -> bool:
-        """Return False, and read the object, if another client changed it first."""
+        """Write the record. If another client was first, read the object and return False."""
         self._is_known = False
         self._on_write()
         sent_at, before = clock.now(), self._election.record
@@ -218,7 +218,7 @@ class Candidate:
         self.error = error
 
     async def _release(self) -> None:
-        """Hand over without waiting for unfinished writes: the successor fences them."""
+        """Release the Lease without waiting for unfinished writes: the successor fences them."""
         election, term, self.term = self._election, self.term, None
         if term is not None:
             term.end()

@@ -19,12 +19,12 @@ class InFlight:
 
     all: bool = False
     waiting: bool = False
-    """All that have no address."""
+    """Whether all Services without an address are included."""
     services: frozenset[str] = frozenset()
-    """As `namespace/name`."""
+    """The Services that are included by name, as `namespace/name`."""
 
     def covers(self, name: str, *, is_waiting: bool) -> bool:
-        """Return whether the Service is among them."""
+        """Return whether a late write may still change this Service."""
         return self.all or (self.waiting and is_waiting) or name in self.services
 
 
@@ -57,12 +57,13 @@ class LeaderElection:
         self.deadline_s = duration_s * 2 / 3
         """How long a renewal lets the leader act."""
         self.retry_s = duration_s * 2 / 15
-        """Between renewals, and between tries."""
+        """Seconds between two renewals of the Lease, and between two tries to acquire it."""
         self.record: LeaseRecord | None = None
-        """As last seen; None until there has been a Lease."""
+        """The Lease's content as last seen; None until there has been a Lease."""
         self.term: int | None = None
-        """The own term. It outlasts an outage in which no other candidate took over."""
-        # the same, as it was stored
+        """The number of this candidate's term as leader; None for a standby. It outlasts an
+        outage in which no other candidate took over."""
+        # `record` as the API server stored it
         self._stored: LeaseRecord | None = None
         self._seen_at = 0.0
         self._is_vacant = True
@@ -72,12 +73,12 @@ class LeaderElection:
         self._declared: set[InFlight] = set()
 
     def is_active(self, *, now: float) -> bool:
-        """Return whether no other candidate can be the leader now."""
+        """Return whether this candidate leads, with a renewal so recent that no other can."""
         return self.term is not None and now < self._renewed_at + self.deadline_s
 
     def is_declared(self, name: str, *, is_waiting: bool) -> bool:
         """Return whether a successor is sure to fence this Service."""
-        return all(one.covers(name, is_waiting=is_waiting) for one in self._declared)
+        return all(declared.covers(name, is_waiting=is_waiting) for declared in self._declared)
 
     def on_read(self, record: LeaseRecord, *, now: float, is_holder_dead: bool = False) -> None:
         """Take the Lease as it was read; `is_holder_dead` needs proof, not a time-out."""
@@ -98,7 +99,7 @@ class LeaderElection:
         self._is_vacant = is_unheld and not record.is_edited
 
     def on_absent(self, *, now: float) -> None:
-        """There is no Lease. An active leader creates it again; the others leave it the time."""
+        """Note that there is no Lease. Standbys give an active leader time to create it again."""
         if self.record is None:
             return
         self._stored = None
@@ -152,7 +153,7 @@ class LeaderElection:
         return replace(record, holder="", in_flight=in_flight or record.in_flight)
 
     def on_written(self, record: LeaseRecord, *, sent_at: float, now: float) -> None:
-        """Take the answer to a write."""
+        """Note a successful write of the Lease, which may begin or extend the own term."""
         self.on_read(record, now=now)
         if record.holder == self._identity and not record.is_challenged:
             self.term = record.term

@@ -31,7 +31,7 @@ time, so also those of the earlier leader."""
 async def fence_services(
     term: Term, services: Cache[ServiceObject], writer: StatusWriter, *, lb_class: str
 ) -> int:
-    """Fence what the term has inherited, and return how many; `services` must be newly listed."""
+    """Fence the Services with inherited writes; return how many. `services` must be current."""
     left = _exposed(term.inherited, services, lb_class)
     count = len(left)
     # not the term's number, which a new Lease repeats: writing the same value changes no version

@@ -54,7 +54,7 @@ def lease_name(lb_class: str) -> str:
 
 
 class Leadership:
-    """Hands out the terms of this process, while a task is in `run`."""
+    """Runs the leader election, and provides a `Term` whenever this process becomes leader."""
 
     def __init__(
         self,
@@ -111,7 +111,7 @@ class Leadership:
         return self.term
 
     def hasten(self) -> None:
-        """The API is back after an outage."""
+        """Retry a failed step of the election now, because the API is back after an outage."""
         if (candidate := self._current()).error is not None:
             candidate.hasten()
 
@@ -197,7 +197,7 @@ class Leadership:
             self._needs_right_at = clock.now() + ROLLOUT_DURATIONS * self._options.lease_duration_s
 
     def _report_right(self) -> None:
-        """Report the right as missing where that has an effect; a single controller needs none."""
+        """Report a missing right to the Lease if it matters; a single controller needs none."""
         error = self._lease.error
         right = error.right if isinstance(error, ForbiddenError) else None
         is_needed = self._lease.joined.is_set() or clock.now() >= self._needs_right_at

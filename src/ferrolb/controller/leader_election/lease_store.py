@@ -37,7 +37,7 @@ _RECORD: Final = "ferrolb.io/election"
 
 
 class LeaseStore:
-    """One object. Every method that sends a request may raise `ApiError`."""
+    """Reads, writes and watches one Lease or Secret. Every request may raise `ApiError`."""
 
     def __init__(self, client: ApiClient, resource: Resource, *, namespace: str, name: str) -> None:
         self._client = client
@@ -48,7 +48,7 @@ class LeaseStore:
 
     @property
     def subject(self) -> EventSubject:
-        """The object, for events."""
+        """The Lease or Secret, as the subject of Kubernetes events."""
         return EventSubject(
             api_version=self.resource.api_version,
             kind=self.resource.kind,
@@ -60,7 +60,9 @@ class LeaseStore:
     async def watch(self, on_version: Callable[[str], None]) -> None:
         """Report each new version, and "" for a deletion or a lost connection, until cancelled."""
         cache: Cache[RawObject] = Cache()
-        cache.subscribe(lambda one: on_version(one.new.metadata.resourceVersion if one.new else ""))
+        cache.subscribe(
+            lambda change: on_version(change.new.metadata.resourceVersion if change.new else "")
+        )
         cache.subscribe_to_checks(lambda: on_version(""))
         options = ReflectorOptions(
             namespace=self._namespace, field_selector=f"metadata.name={self._name}", optional=True

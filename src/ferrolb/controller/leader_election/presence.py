@@ -32,7 +32,7 @@ def hold_identity(pod_name: str) -> Iterator[str]:
 
 
 def has_ended(holder: str, *, own: str) -> bool:
-    """Return whether the holder certainly runs no more."""
+    """Return whether the process that holds the Lease has provably ended."""
     if holder.rpartition("-")[0] != own.rpartition("-")[0]:
         return False
     try:

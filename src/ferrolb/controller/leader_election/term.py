@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ServiceObject
 
 MAX_NAMED: Final = 128
-"""Services that the Lease names, at most 17 kB. With more, it says "all"."""
+"""The most Services that the Lease names as in flight (17 kB). With more, it says "all"."""
 
 
 class Term:
@@ -46,7 +46,8 @@ class Term:
         self._election = election
         self._renew = renew
         self.inherited = InFlight() if election is None else inherited
-        """What the predecessor left; None if there was no Lease."""
+        """The Services that the previous leader's late writes may change; None if there was no
+        Lease."""
         self.ended = asyncio.Event()
         self._renewed = asyncio.Event()
         self._is_fenced = False
@@ -80,7 +81,9 @@ class Term:
             inherited = self.inherited or InFlight(waiting=True)
             return replace(inherited, waiting=inherited.waiting or is_open)
         # a failed write may land as long as its Service has the same version
-        self._failed = {k: obj for k, obj in self._failed.items() if self._services.get(k) == obj}
+        self._failed = {
+            key: obj for key, obj in self._failed.items() if self._services.get(key) == obj
+        }
         writes = self._failed | self._writing
         waiting = is_open or len(writes) > MAX_NAMED
         names = frozenset(str(key) for key, obj in writes.items() if obj.ingress or not waiting)

@@ -36,13 +36,14 @@ Assigned: TypeAlias = "Callable[[], Mapping[ServiceKey, Sequence[str]]]"
 CONVERT_PATH: Final = "/convert"
 
 MAX_BODY_BYTES: Final = 16 * 1024 * 1024
-"""An object has 1.5 MB at most, and comes twice; a list to convert may hold thousands of peers."""
+"""The largest request body. An object has at most 1.5 MB and comes twice; a list to convert may
+hold thousands of peers."""
 
 MAX_BODIES_BYTES: Final = 64 * 1024 * 1024
-"""The same for all bodies that are held at one time; any Pod or node may send some."""
+"""The limit for all request bodies in memory together; any Pod or node may send requests."""
 
 BODY_S: Final = 5.0
-"""Until a body is there; the API server sends it at once."""
+"""Time limit for receiving a request's body; the API server sends it at once."""
 
 VALIDATION_S: Final = 4.0
 """Time limit for validating an object. The API server waits 10 s, which includes our reads."""
@@ -61,7 +62,7 @@ class _Unread:
 
 
 class WebhookApp:
-    """Answers the API server."""
+    """The ASGI application that serves admission and conversion requests."""
 
     def __init__(
         self,
@@ -100,7 +101,7 @@ class WebhookApp:
             await _send(send, 200, msgspec.json.encode(content), "application/json")
 
     async def _receive(self, receive: Receive, chunks: list[bytes]) -> _Unread | None:
-        """Read the body into `chunks`; return what to say instead of reading it."""
+        """Read the body into `chunks`; return an HTTP error if it is too large, late or cut off."""
         size = 0
         try:
             async with asyncio.timeout(BODY_S):
@@ -148,7 +149,7 @@ class WebhookApp:
         return answer(review, decision)
 
     async def _validate(self, work: Callable[[], Decision]) -> Decision:
-        """Decide in a thread: a Service that waits for an address does not wait for this.
+        """Run a validation in a thread, so that it does not delay the assignment of addresses.
 
         What takes too long is allowed: the controller checks it again, and nothing depends on us.
         """

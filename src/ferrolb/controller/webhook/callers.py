@@ -49,7 +49,7 @@ DEFINITIONS: Final = ("bgppeers.metallb.io", "addresspools.metallb.io")
 """Definitions whose versions are converted by a webhook, each in some of MetalLB's versions."""
 
 MAX_PAUSE_S: Final = 60.0
-"""Longest pause where another client goes on overwriting what is written here."""
+"""The longest pause between patches while another client keeps overwriting the `caBundle`."""
 
 _FORMER_SERVICES: Final = {"metallb-webhook-service": "webhook-service"}
 """The Service's default name, and the one in MetalLB 0.13's manifests, which pass no flag."""
@@ -156,14 +156,14 @@ def decode_configuration(data: bytes | msgspec.Raw) -> Caller:
     """
     obj = _configuration.decode(data)
     calls = (
-        Call(path=f"/webhooks/{index}/clientConfig", config=one.clientConfig)
-        for index, one in enumerate(obj.webhooks or ())
+        Call(path=f"/webhooks/{index}/clientConfig", config=webhook.clientConfig)
+        for index, webhook in enumerate(obj.webhooks or ())
     )
     return Caller(metadata=obj.metadata, calls=tuple(calls))
 
 
 def decode_definition(data: bytes | msgspec.Raw) -> Caller:
-    """Decode a CustomResourceDefinition; it has no place if no webhook converts its versions.
+    """Decode a CustomResourceDefinition; without a conversion webhook it has no `calls`.
 
     Raises:
         msgspec.DecodeError: not JSON, or a field has a type that the API does not allow.
@@ -187,7 +187,7 @@ class _Watched:
 
 
 class Callers:
-    """Follows these objects, and makes them trust our certificate where they lead to us."""
+    """Watches the objects that call webhooks, and writes our CA into those that call ours."""
 
     def __init__(self, client: ApiClient, options: WebhookOptions, *, namespace: str) -> None:
         self._client = client
@@ -207,34 +207,38 @@ class Callers:
         self._patched_at = float("-inf")
         self._pause_s = 0.0
         self.changed = asyncio.Event()
-        """Set by every change of one of them; others may set it as well."""
+        """Set whenever a watched object changes; other code may set it to end `wait`."""
 
     async def run(self) -> None:
-        """Follow them until cancelled."""
+        """Watch the webhook configuration and the CRDs until cancelled."""
         async with asyncio.TaskGroup() as group:
-            for one in self._watched:
-                one.cache.subscribe(lambda _: self._on_change())
+            for watched in self._watched:
+                watched.cache.subscribe(lambda _: self._on_change())
                 options = ReflectorOptions(
-                    field_selector=f"metadata.name={one.name}", optional=True
+                    field_selector=f"metadata.name={watched.name}", optional=True
                 )
                 reflector = Reflector(
-                    self._client, one.resource, one.cache, decode=one.decode, options=options
+                    self._client,
+                    watched.resource,
+                    watched.cache,
+                    decode=watched.decode,
+                    options=options,
                 )
-                group.create_task(reflector.run(), name=f"reflector {one.name}")
+                group.create_task(reflector.run(), name=f"reflector {watched.name}")
 
     async def wait(self, longest_s: float | None = None) -> None:
-        """Wait for a change, but no longer than this."""
+        """Wait until `changed` is set, for at most `longest_s`."""
         with suppress(TimeoutError):
             async with asyncio.timeout(longest_s):
                 await self.changed.wait()
         self.changed.clear()
 
     def hosts(self) -> set[str]:
-        """Return the names under which the API server asks us; empty if it does not."""
+        """Return the host names by which the API server calls our webhooks, if any."""
         return {call.config.host for call in self._calls() if self._is_own(call)} - {""}
 
     def _calls(self) -> list[Call]:
-        callers = (caller for one in self._watched for caller in one.cache.values())
+        callers = (caller for watched in self._watched for caller in watched.cache.values())
         return [call for caller in callers for call in caller.calls]
 
     def _is_own(self, call: Call) -> bool:
@@ -254,23 +258,25 @@ class Callers:
             ApiError: not all objects could be updated.
         """
         bundle = base64.b64encode(authorities).decode()
-        for one in self._watched:
-            for caller in list(one.cache.values()):
+        for watched in self._watched:
+            for caller in list(watched.cache.values()):
                 stale = (call for call in caller.calls if call.config.bundle != bundle)
                 own = filter(self._is_own, stale)
                 if steps := [step for call in own for step in call.patch(bundle)]:
                     await self._give_way()
                     answer = await self._client.patch(
-                        one.resource.path(name=one.name),
+                        watched.resource.path(name=watched.name),
                         msgspec.json.encode(steps),
                         content_type=PatchType.JSON,
                         params={"fieldManager": FIELD_MANAGER},
                     )
-                    one.cache.put_written(decode_answer(answer, one.decode, what=one.name))
-                    get_logger().info("webhook authority written", object=one.name)
+                    watched.cache.put_written(
+                        decode_answer(answer, watched.decode, what=watched.name)
+                    )
+                    get_logger().info("webhook authority written", object=watched.name)
 
     async def _give_way(self) -> None:
-        """Write ever more slowly while another client goes on overwriting it."""
+        """Pause before a patch, longer each time while another client overwrites the `caBundle`."""
         now = clock.now()
         is_fight = now - self._patched_at < 2 * MAX_PAUSE_S
         self._pause_s = min(max(0.1, 2 * self._pause_s), MAX_PAUSE_S) if is_fight else 0.0

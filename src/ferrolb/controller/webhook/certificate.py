@@ -39,14 +39,14 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ApiClient
 
 LOOK_S: Final = 2.0
-"""Seconds between two looks at the time, and until what failed is tried again. A look costs no
-request."""
+"""Seconds between two checks of the certificate's expiry, and until a failed step is retried. A
+check costs no request."""
 
 PATIENCE_S: Final = 60.0
-"""The same where the roles do not allow it."""
+"""Seconds until a step is retried that RBAC has refused."""
 
 SPREAD_S: Final = 1.0
-"""Seconds that API servers have to learn of a new authority, before the first certificate of it."""
+"""Seconds between publishing a new CA and serving its first certificate, so API servers know it."""
 
 
 class SecretObject(msgspec.Struct, frozen=True):
@@ -83,10 +83,10 @@ class CertificateKeeper:
         self._is_refused = False
         self._is_overtaken = False
         self.is_shown = asyncio.Event()
-        """Set once there is a certificate."""
+        """Set once a certificate is loaded into the TLS context."""
 
     async def run(self) -> None:
-        """Keep all of it right until cancelled."""
+        """Keep the certificate, its Secret and the CA bundles current, until cancelled."""
         options = ReflectorOptions(
             namespace=self._namespace,
             field_selector=f"metadata.name={self._options.secret}",
@@ -111,8 +111,8 @@ class CertificateKeeper:
         names = {*hosts, f"{self._options.service}.{self._namespace}.svc"}
         now = self._client.server_time or datetime.now(UTC)
         kept = self._kept()
-        known = [one for one in (kept, self._identity) if one is not None]
-        lasting = (one for one in known if one.is_lasting(names, now=now))
+        known = [identity for identity in (kept, self._identity) if identity is not None]
+        lasting = (identity for identity in known if identity.is_lasting(names, now=now))
         identity = next(lasting, None) or renewed(known[0] if known else None, names, now=now)
         self._identity = identity
         failures = []
@@ -131,11 +131,11 @@ class CertificateKeeper:
         self._log_failures(failures)
 
     async def _try(self, step: Coroutine[object, object, None]) -> list[str]:
-        """Do one step; a failure must not keep the next one from being done."""
+        """Run one step, and return its API error as text, so that the next step still runs."""
         try:
             await step
         except ApiError as error:
-            # that it exists comes as a surprise only where it may not be read
+            # AlreadyExists is unexpected only if RBAC forbids reading the Secret
             self._is_refused |= isinstance(error, (AlreadyExistsError, ForbiddenError))
             is_conflict = isinstance(error, (AlreadyExistsError, ConflictError))
             self._is_overtaken = is_conflict and not self._secrets.is_absent

@@ -31,8 +31,8 @@ if TYPE_CHECKING:
 
 _RESOURCES: Final[Mapping[str, Resource]] = MappingProxyType(
     {
-        one.kind: one
-        for one in (
+        resource.kind: resource
+        for resource in (
             ADDRESS_POOLS,
             BFD_PROFILES,
             BGP_ADVERTISEMENTS,
@@ -45,7 +45,7 @@ _RESOURCES: Final[Mapping[str, Resource]] = MappingProxyType(
 )
 
 PATIENCE_S: Final = 4.0
-"""Until the objects must be there: an API server waits 10 s for the whole answer by default."""
+"""Time limit for reading the objects; by default an API server waits 10 s for our response."""
 
 _RETRY_S: Final = 0.2
 

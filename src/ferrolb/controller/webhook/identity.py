@@ -23,13 +23,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 RENEW_BEFORE: Final = timedelta(days=90)
-"""As MetalLB. It is also how far an API server's clock may be ahead."""
+"""How long before its expiry a certificate is renewed, as in MetalLB. An API server's clock may
+be ahead by as much."""
 
 BACKDATE: Final = timedelta(days=365)
-"""How far an API server's clock may be behind that of the one whose time we took."""
+"""How long before its creation a certificate is valid, for API servers whose clock is behind."""
 
 MAX_AUTHORITIES: Final = 3
-"""The newest and those before it; an old one is trusted until every API server has the new."""
+"""The most CAs in the bundle. Older ones stay trusted while API servers learn the newest."""
 
 _NAME: Final = "metallb-webhook"
 
@@ -39,9 +40,9 @@ class Identity:
     """The certificate, key and authorities, all in PEM."""
 
     authorities: bytes
-    """The newest first; what the API server is configured to trust."""
+    """The CA certificates that the API server is to trust, the newest first."""
     authority_key: bytes = field(repr=False)
-    """Of the newest."""
+    """The private key of the newest CA."""
     certificate: bytes
     key: bytes = field(repr=False)
 
@@ -54,17 +55,20 @@ class Identity:
             authorities = x509.load_pem_x509_certificates(self.authorities)
         except (ValueError, TypeError, x509.ExtensionNotFound):
             return False
-        names_covered = {str(one.value) for one in covered.value}
+        names_covered = {str(name.value) for name in covered.value}
         return (
             certificate.public_key() == key.public_key()
             and set(names) <= names_covered
             and _is_valid(certificate, now)
-            and any(_is_valid(one, now) and _has_signed(one, certificate) for one in authorities)
+            and any(
+                _is_valid(authority, now) and _has_signed(authority, certificate)
+                for authority in authorities
+            )
         )
 
     def is_lasting(self, names: Iterable[str], *, now: datetime) -> bool:
-        """Return whether it is good, and need not be renewed yet."""
-        return all(self.is_good(names, now=one) for one in (now, now + RENEW_BEFORE))
+        """Return whether the certificate is valid for these names, and not yet due for renewal."""
+        return all(self.is_good(names, now=moment) for moment in (now, now + RENEW_BEFORE))
 
 
 _KEYS: Final = {
@@ -73,11 +77,11 @@ _KEYS: Final = {
     "certificate": "tls.crt",
     "key": "tls.key",
 }
-"""Under which keys the Secret has them."""
+"""For each field of `Identity`, its key in the Secret."""
 
 
 def identity_from(data: Mapping[str, str]) -> Identity | None:
-    """Read `data` of a Secret; None where a part is missing. Whether it is any good, it says."""
+    """Decode the `data` of a Secret, without validating it; None if a part is missing."""
     try:
         parts = {
             name: base64.b64decode(data.get(key, ""), validate=True) for name, key in _KEYS.items()
@@ -88,7 +92,7 @@ def identity_from(data: Mapping[str, str]) -> Identity | None:
 
 
 def secret_data(identity: Identity) -> dict[str, str]:
-    """Return `data` of the Secret."""
+    """Encode an identity as the `data` of a Secret."""
     return {key: base64.b64encode(getattr(identity, name)).decode() for name, key in _KEYS.items()}
 
 
@@ -134,8 +138,8 @@ def _bundle(newest: KeyPair, known: bytes, *, now: datetime) -> bytes:
         before = x509.load_pem_x509_certificates(known) if known else []
     except ValueError:
         before = []
-    kept = [one for one in before if _is_valid(one, now)][: MAX_AUTHORITIES - 1]
-    texts = [one.public_bytes(serialization.Encoding.PEM) for one in kept]
+    kept = [authority for authority in before if _is_valid(authority, now)][: MAX_AUTHORITIES - 1]
+    texts = [authority.public_bytes(serialization.Encoding.PEM) for authority in kept]
     return b"".join([newest.certificate_pem, *texts])
 
 

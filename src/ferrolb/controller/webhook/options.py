@@ -14,13 +14,14 @@ class WebhookOptions:
 
     port: int = 9443
     host: str = ""
-    """Empty: every interface, since the API server asks from its node."""
+    """The address to listen on. Empty: every interface, since the API server connects from its
+    node."""
     secret: str = "metallb-webhook-cert"  # noqa: S105 - the name of an object
     """Secret that keeps the certificate."""
     service: str = "metallb-webhook-service"
     """Service under whose name the API server reaches the webhooks."""
     cert_dir: Path = Path("/tmp/k8s-webhook-server/serving-certs")  # noqa: S108 - where it is mounted
-    """Holds `tls.crt` and `tls.key`; read only if they are not ours to renew."""
+    """The folder with `tls.crt` and `tls.key`; read only if `is_rotated` is false."""
     is_rotated: bool = True
     """Whether the certificate is made, renewed and published to the API server here."""
     tls: TlsOptions = field(default_factory=TlsOptions)

@@ -25,11 +25,11 @@ if TYPE_CHECKING:
     from ferrolb.platform.runtime import Health
 
 KEEP_ALIVE_S: Final = 120
-"""Longer than the 90 s for which an API server keeps an idle connection: were it closed here, the
-request that is just being sent would fail, and the user's object be refused."""
+"""How long an idle connection stays open. It exceeds the API server's 90 s: if we closed first,
+a request under way would fail, and the user's object be refused."""
 
 RETRY_S: Final = 2.0
-"""Seconds until what failed is tried again."""
+"""Seconds until the webhook server is started again after a failure."""
 
 _STEP: Final = "webhooks"
 
@@ -42,7 +42,7 @@ async def run_webhooks(
     health: Health | None = None,
     assigned: Assigned = dict,
 ) -> None:
-    """Serve until cancelled; raises nothing, so that what else the program does goes on.
+    """Serve the webhooks until cancelled. Failures are logged and retried, never raised.
 
     Nothing is served, made or written before some object makes the API server call this program.
     `health`, if given, says whether it can be called.
@@ -79,7 +79,7 @@ class _Webhooks:
             await serve_http(app, listener, tls=self._context, keep_alive_s=KEEP_ALIVE_S)
 
     async def _keep_certificate(self, group: asyncio.TaskGroup) -> asyncio.Event:
-        """Start what keeps the certificate, once it is wanted; return what it sets when shown."""
+        """Start the task that provides the certificate; return an event set once it is loaded."""
         if not self._options.is_rotated:
             is_shown = asyncio.Event()
             files = follow_certificate(self._context, self._options.cert_dir, is_shown)

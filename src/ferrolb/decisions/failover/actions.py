@@ -37,7 +37,7 @@ class CheckApi:
 
 @dataclass(frozen=True, slots=True)
 class ReadMarks:
-    """A speaker has published another mark with its facts."""
+    """Read the speakers' marks (metadata for the election) again: one of them has changed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,9 +62,9 @@ class Echo:
 
     node: NodeName
     address: IPAddress | None
-    """None: the address of its speaker in the gossip, or else that of its Node."""
+    """The echo's destination. None: the speaker's gossip address, or else that of its Node."""
     with_ping: bool
-    """The node has never answered one, so send the gossip's ping as well."""
+    """Whether to send a gossip ping too, because the node has never answered an echo."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""What events have left to do, until the machine's caller takes it."""
+"""The actions that the failover machine has queued for its caller."""
 
 from __future__ import annotations
 

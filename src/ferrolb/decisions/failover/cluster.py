@@ -23,11 +23,11 @@ NEIGHBOURS: Final = 2
 """So many speakers watch each owner, and so many stand in for it on each segment."""
 
 MAX_VIEWS: Final = 64
-"""Derived views that are kept; one is needed for each absent owner."""
+"""The most cached views of the cluster; one is needed for each absent owner."""
 
 
 class Cluster:
-    """Answers from the members and their facts, cached until `on_changed`."""
+    """Holds elections and looks up nodes, by the members' facts; cached until `on_changed`."""
 
     def __init__(
         self,
@@ -48,11 +48,11 @@ class Cluster:
         self._stands_in: dict[tuple[NodeName, str], int] = {}
 
     def on_changed(self) -> None:
-        """The members or their facts have changed."""
+        """Drop all cached results, because the members or their facts have changed."""
         self._views, self._by_mac, self._stands_in = {}, None, {}
 
     def on_macs_changed(self) -> None:
-        """Only the MAC addresses in some facts may have changed."""
+        """Drop the index of MAC addresses, because some facts may name other ones now."""
         self._by_mac = None
 
     def elect(
@@ -93,15 +93,15 @@ class Cluster:
     def node_at(self, mac: MacAddress) -> NodeName | None:
         """Return the node that has a MAC address, if that is known."""
         if self._by_mac is None:
-            every = self._facts.items()
-            self._by_mac = {known: name for name, facts in every for known in facts.macs}
-            self._by_mac |= {port.mac: name for name, facts in every for port in facts.ports}
+            published = self._facts.items()
+            self._by_mac = {known: name for name, facts in published for known in facts.macs}
+            self._by_mac |= {port.mac: name for name, facts in published for port in facts.ports}
         return self._by_mac.get(mac) or self._look_up(mac)
 
     def shared_segments(
         self, ports: Sequence[Port], node: NodeName, rule: InterfaceRule, ip: IPAddress
     ) -> Iterator[tuple[Port, Port]]:
-        """Yield the interfaces through which a node answers, each after one of these beside it."""
+        """Yield pairs on one segment: one of `ports`, and a port by which `node` answers."""
         others, usable = self._ports(node), answering_ports(ports, InterfaceRule(), ip)
         for other in answering_ports(others, rule, ip):
             there = _segments(other, others)
@@ -138,7 +138,7 @@ class Cluster:
 
 
 def _segments(port: Port, ports: Sequence[Port]) -> frozenset[IPNetwork | str]:
-    """Return the subnets of a port and its twins, or else their names."""
+    """Return the subnets of a port and those stacked with it, or else their names."""
     if not port.group:
         return port.segments
     twins = [twin for twin in ports if twin.group == port.group]

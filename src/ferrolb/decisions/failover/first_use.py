@@ -21,17 +21,17 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Port
 
 NEIGHBOURS: Final = 3
-"""Addresses nearby that are probed too, once a host has answered. A host that answers for all of
-them is a proxy (RFC 1027), and has none."""
+"""How many nearby addresses are probed too once a host has answered. A host that answers for all
+of them is an ARP proxy (RFC 1027), and owns none."""
 
 
 class FirstUse:
-    """Clears the `unchecked` addresses of parts."""
+    """Probes a part's `unchecked` addresses, and clears those that no foreign host has."""
 
     def __init__(
         self, parts: Parts, prober: Prober, *, node_at: Callable[[MacAddress], NodeName | None]
     ) -> None:
-        """A node's kernel may answer for what its service proxy knows, so `node_at` excuses it."""
+        """`node_at` recognises nodes, whose kernels may answer without being foreign hosts."""
         self._parts = parts
         self._prober = prober
         self._node_at = node_at

@@ -1,4 +1,4 @@
-"""What follows from the frames of other hosts, and from the messages of other speakers."""
+"""Handles the frames of other hosts and the messages of other speakers."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ class Inbox:
     def on_frame(
         self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
     ) -> None:
-        """Another host has an address. A switch may give an answer for it, but makes no claim."""
+        """Note that another host has an address. An answer is no claim: a switch may send it."""
         parts = self._parts.having(ip)
         self._prober.on_answer(interface, ip, mac, now=now)
         if is_answer or not parts:
@@ -138,7 +138,7 @@ class Inbox:
         self._agenda.decide_again((part.key,))
 
     def on_entry(self, sender: NodeName, entry: Entry | FactsChanged, now: float) -> None:
-        """Take one piece of news from another speaker."""
+        """Handle one entry of another speaker's datagram."""
         match entry:
             case Record(ip):
                 self.on_record(ip)
@@ -160,7 +160,9 @@ class Inbox:
                     self._agenda.decide_again((part.key,))
             case Withdrawn(ip):
                 parts = self._parts.of_record(ip)
-                self._agenda.add(*(AnnounceAgain(p.addresses) for p in parts if p.answering))
+                self._agenda.add(
+                    *(AnnounceAgain(part.addresses) for part in parts if part.answering)
+                )
             case _:
                 pass  # a report about this node, or the end of a routine exchange
 

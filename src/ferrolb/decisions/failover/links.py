@@ -29,11 +29,11 @@ CATCH_UP_S: Final = 2.0
 """How long a connected interface waits for the records. The other speakers may be gone."""
 
 MAX_LOST: Final = 64
-"""Interfaces that are remembered as lost; those of Pods never return."""
+"""At most so many lost interfaces are remembered; those of Pods never return."""
 
 
 class Links:
-    """The working interfaces by name. `now` is monotonic seconds."""
+    """Tracks which interfaces work and which are muted. `now` is monotonic seconds."""
 
     def __init__(self) -> None:
         self.ports: dict[str, Port] = {}
@@ -61,9 +61,11 @@ class Links:
             [entry for entry in lost.items() if entry[0] not in self.ports][-MAX_LOST:]
         )
         self._returned_at = {
-            n: at for n, at in sorted(self._returned_at.items()) if n in self.ports
+            name: at for name, at in sorted(self._returned_at.items()) if name in self.ports
         }
-        self._clients = {n: ip for n, ip in self._clients.items() if n in self.ports or n in lost}
+        self._clients = {
+            name: ip for name, ip in self._clients.items() if name in self.ports or name in lost
+        }
 
     def on_client(self, interface: str, ip: IPAddress) -> bool:
         """A client has asked for a Service's address; return whether that is news."""
@@ -74,14 +76,16 @@ class Links:
         return is_first or interface in self._heard
 
     def published(self) -> tuple[Port, ...]:
-        """Return the interfaces with an address, a twin or a client. Others may lead to Pods."""
+        """Return the interfaces to tell other speakers of: stacked, with an address or a client."""
         ports = self.ports.values()
-        return tuple(p for p in ports if p.addresses or p.group or p.name in self._clients)
+        return tuple(
+            port for port in ports if port.addresses or port.group or port.name in self._clients
+        )
 
     def admitted(self, rule: InterfaceRule, *ips: IPAddress) -> list[Port]:
         """Return the interfaces through which this node would answer for any of these addresses."""
-        every = (port for ip in ips for port in answering_ports(self.ports.values(), rule, ip))
-        return [*{port.name: port for port in every}.values()]
+        ports = (port for ip in ips for port in answering_ports(self.ports.values(), rule, ip))
+        return [*{port.name: port for port in ports}.values()]
 
     def witness(self, interface: str) -> IPAddress | None:
         """Return a host that should answer through an interface: its gateway, or a client."""
@@ -94,7 +98,7 @@ class Links:
         neighbour: Callable[[Port], IPAddress | None],
         now: float,
     ) -> list[Question]:
-        """Return the questions of each interface that has returned and is not yet connected.
+        """Return the probes that test whether interfaces are connected after regaining carrier.
 
         `neighbour` returns the address of another node on the segment of an interface. It is
         asked beside a client, which may be gone.
@@ -137,9 +141,13 @@ class Links:
     def _twins(self, name: str) -> list[Port]:
         """Return the working interfaces on the segment of this one, the preferred one first."""
         group = self.ports[name].group if name in self.ports else 0
-        return [p for p in self.ports.values() if p.name == name or (group and p.group == group)]
+        return [
+            port
+            for port in self.ports.values()
+            if port.name == name or (group and port.group == group)
+        ]
 
     def _asker(self, name: str) -> str | None:
-        """Return which of the twins that have returned together asks for all."""
+        """Return the interface that probes for a stack whose carrier has returned."""
         twins = (twin for twin in self._twins(name) if twin.name in self._returned_at)
         return next((twin.name for twin in twins if not is_virtual_router(twin.mac)), None)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Owner:
-    """The state of a node that has an address."""
+    """A decision's dependency on the state of the node that owns its address."""
 
     node: NodeName
 
@@ -32,7 +32,7 @@ class Hail:
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Echoes to a node; `address` is as in `Echo`."""
+    """A node to watch by ICMP echoes; `address` is as in `Echo`."""
 
     node: NodeName
     address: IPAddress | None = None
@@ -45,8 +45,8 @@ class Question:
     interface: str
     about: IPAddress | MacAddress
     since: float | None = None
-    """With another time it is another question, so earlier probes do not count. None: a foreign
-    host is sought, with longer and longer pauses, until none answers."""
+    """When the question arose; earlier probes do not count. None: a foreign host is sought, with
+    growing pauses, until none answers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +60,7 @@ Need: TypeAlias = Owner | Hail | Target | Question | Takeover
 
 
 class Needs:
-    """The needs of each Service. The key None has those of the speaker itself."""
+    """Tracks what each Service's decision depends on. The key None is the speaker itself."""
 
     def __init__(self, *, begin: Callable[[Need], None], end: Callable[[Need], None]) -> None:
         """The callbacks get each need when its first user comes, and when its last one goes."""
@@ -87,5 +87,5 @@ class Needs:
                     self._end(need)
 
     def users(self, need: Need) -> list[ServiceKey]:
-        """Return the Services with a need."""
+        """Return the Services whose decisions depend on `need`."""
         return [key for key in self._users.get(need, ()) if key is not None]

@@ -40,7 +40,7 @@ class StandIn(NamedTuple):
     owner: NodeName
     addresses: tuple[IPAddress, ...]
     interfaces: InterfaceRule
-    """Those through which the owner announces."""
+    """The interfaces through which the owner announces."""
     macs: Mapping[str, Mapping[IPAddress, MacAddress]]
     """The owner's MAC address for each address, by this node's interface on the same segment."""
     is_reporting: bool
@@ -62,30 +62,30 @@ class Part:
     key: ServiceKey
     addresses: tuple[IPAddress, ...]
     unchecked: set[IPAddress]
-    """Those that a foreign host may have."""
+    """The addresses that probes have not yet shown to be free of foreign hosts."""
     has_candidates: bool = False
     """Whether any node may announce it. A Service without endpoints may share its address."""
     answering: Announce | None = None
     """The last decision, if it was to announce."""
     leaving_since: float = inf
-    """Since when this node answers only until another one does."""
+    """Since when this node has been answering only to bridge the time until its successor does."""
     able_since: float = inf
-    """Since when this node could keep the addresses."""
+    """Since when this node has been able to serve the addresses; failback counts from then."""
     outbid_since: float = inf
     """Since when the plain rule elects this node, while the record names another."""
     asked_at: float = -inf
-    """When this node last asked for them."""
+    """When this node last asked the owner to hand the addresses over."""
     consent: int | None = None
-    """The term whose owner has consented."""
+    """The term of the record whose owner has consented to hand the addresses to this node."""
     asks: dict[NodeName, tuple[Ask, float]] = field(default_factory=dict)
-    """Those of other speakers, each with its time."""
+    """Other speakers' requests for the addresses, each with its time of arrival."""
     consented_to: NodeName | None = None
     """The node that may take the addresses from this one."""
     stand_in: StandIn | None = None
     may_be_announced: bool = False
     """Whether routers, or a speaker without records, may have announced its new addresses."""
     contradiction: Claim | None = None
-    """The last claim since the record changed, unless it was the owner's."""
+    """The last gratuitous frame since the record changed, if its sender was not the owner."""
     claimed_at: float = -inf
     """When another host last claimed an address."""
     rival: Claim | None = None
@@ -93,7 +93,7 @@ class Part:
 
     @property
     def ip(self) -> IPAddress:
-        """The address of its election and its record."""
+        """The part's first address, which is the key of its election and its record."""
         return self.addresses[0]
 
 

@@ -1,4 +1,4 @@
-"""Chooses nodes by what they have already: for a Service's several addresses, and for `spread`.
+"""Balances addresses over nodes: for a Service's several addresses, and for `spread`.
 
 The plan is a function of the records and the nodes that are able to serve, so all speakers come to
 the same one. If two differ for a moment, the records decide, and the next plans agree.
@@ -25,10 +25,11 @@ if TYPE_CHECKING:
 
 QUIET_S: Final = 0.005
 LONGEST_WAIT_S: Final = 0.1
-"""A plan is made once the inputs have rested, since one event changes them for many addresses."""
+"""A plan is made once its inputs have been unchanged for `QUIET_S`, but after `LONGEST_WAIT_S`
+at the latest: one event changes the inputs of many addresses."""
 
 REST_S: Final = 50e-6
-"""Between two plans, for each address: several times what a plan costs."""
+"""The least pause between two plans, per address: several times what planning costs."""
 
 
 class Urgency(Enum):
@@ -46,18 +47,20 @@ class Placed:
 
     ip: IPAddress
     service: IPAddress | None
-    """The first address of its Service, if it has siblings."""
+    """The first address of its Service, if that has several to place; otherwise None."""
     spread: str
     """The L2Advertisement whose addresses are spread evenly."""
     able: tuple[NodeName, ...]
     """The nodes that may take it, in the order of its election."""
     owner: NodeName | None
-    """None if it has none that can keep it."""
+    """The node that has the address; None if there is none, or it cannot keep it."""
     urgency: Urgency = Urgency.NONE
     may_part: bool = False
-    """It may leave a working owner that has two more of its Service than another node."""
+    """Whether it may move from a working owner that has at least two more of its Service's
+    addresses than another node."""
     may_even_out: bool = False
-    """The same for two more of its L2Advertisement."""
+    """Whether it may move from a working owner that has at least two more of its
+    L2Advertisement's addresses than another node."""
 
 
 def placed(
@@ -85,29 +88,29 @@ def settle(
     addresses: Mapping[IPAddress, tuple[NodeVerdicts, NodeName | None]],
 ) -> dict[IPAddress, NodeName]:
     """Return where the addresses with a `placing` go, given each one's election and owner."""
-    every = [
+    planned = [
         placed(ip, verdict.order, placing, owner=owner if owner in placing.able else None)
         for ip, (verdict, owner) in addresses.items()
         if (placing := verdict.placing) is not None
     ]
-    return {address.ip: address.owner for address in every if address.owner} | next_nodes(every)
+    return {address.ip: address.owner for address in planned if address.owner} | next_nodes(planned)
 
 
 def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
     """Return where each address goes next, without those that stay."""
-    every = sorted(addresses, key=lambda address: (address.ip.version, int(address.ip)))
+    ordered = sorted(addresses, key=lambda address: (address.ip.version, int(address.ip)))
     loads: _Loads = defaultdict(Counter)
-    for address in every:
+    for address in ordered:
         _count(address, address.owner, loads, 1)
-    chosen = _choose([address for address in every if address.owner is None], loads)
-    working = [address for address in every if address.owner and address.urgency is Urgency.NONE]
+    chosen = _choose([address for address in ordered if address.owner is None], loads)
+    working = [address for address in ordered if address.owner and address.urgency is Urgency.NONE]
     for address in sorted(working, key=lambda address: address.able[0] == address.owner):
         if (node := _better_node(address, loads)) is not None:
             chosen[address.ip] = node
             _count(address, address.owner, loads, -1)
             _count(address, node, loads, 1)
     for urgency in (Urgency.NOW, Urgency.IN_RESERVE):
-        chosen |= _choose([address for address in every if address.urgency is urgency], loads)
+        chosen |= _choose([address for address in ordered if address.urgency is urgency], loads)
     return chosen
 
 
@@ -142,7 +145,7 @@ def _choose(addresses: Sequence[Placed], loads: _Loads) -> dict[IPAddress, NodeN
 
 
 def _better_node(address: Placed, loads: _Loads) -> NodeName | None:
-    """Return where an address would part siblings, or even the spread out without joining them."""
+    """Return a node that would balance the Service's addresses or the spread better, or None."""
     if address.owner is None or not (address.may_part or address.may_even_out):
         return None
     siblings = loads[address.service] if address.service else Counter({address.owner: 1})
@@ -154,7 +157,7 @@ def _better_node(address: Placed, loads: _Loads) -> NodeName | None:
 
 
 class Plan:
-    """Keeps `next_nodes` current. `now` is monotonic seconds."""
+    """Caches where each address goes next, and plans again after changes. `now` is monotonic."""
 
     def __init__(self) -> None:
         self._addresses: dict[IPAddress, Placed] = {}
@@ -163,7 +166,7 @@ class Plan:
         self._rests_until = -inf
 
     def put(self, address: Placed, *, now: float) -> NodeName | None:
-        """Return where an address goes next; None if it stays, or waits for the next plan."""
+        """Update an address; return its next node, or None if it stays or is not planned yet."""
         if self._addresses.get(address.ip) != address:
             self._addresses[address.ip] = address
             self._next.pop(address.ip, None)
@@ -171,7 +174,7 @@ class Plan:
         return self._next.get(address.ip)
 
     def discard(self, ip: IPAddress, *, now: float) -> None:
-        """Plan without an address."""
+        """Remove an address from the plan."""
         if self._addresses.pop(ip, None) is not None:
             self._outdate(now)
 

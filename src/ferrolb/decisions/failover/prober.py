@@ -18,24 +18,26 @@ if TYPE_CHECKING:
 
 TRIES: Final = 3
 TRY_S: Final = 0.03
-"""A question counts as unanswered after so many probes, each with this time for its answer."""
+"""A question counts as unanswered after `TRIES` probes, each with `TRY_S` for its answer."""
 
 TRIES_AFTER_ANSWER: Final = 12
-"""The same for a speaker that has answered before: now lost frames are the likelier cause."""
+"""Unanswered probes until a speaker that has answered before counts as silent. It is more than
+`TRIES`, because lost frames are the likelier cause."""
 
 REPEAT_S: Final = 1.0
 REPEAT_MAX_S: Final = 30.0
-"""Between two results of one question. For a foreign host it doubles up to the second value."""
+"""The pause before a question is probed again. For a foreign host it doubles from `REPEAT_S` up
+to `REPEAT_MAX_S`."""
 
 
 @dataclass(slots=True)
 class Inquiry:
-    """The state of a question."""
+    """The progress and the result of the probes for one `Question`."""
 
     is_pending: bool = True
     """It has no result yet."""
     answer: MacAddress | None = None
-    """Who answers. It is kept until the question counts as unanswered again."""
+    """The MAC address that answered; kept until the question counts as unanswered again."""
     answered_at: float | None = None
     answers: int = 0
     """How many results in a row have had this answer."""
@@ -47,7 +49,7 @@ _NOT_ASKED: Final = Inquiry()
 
 
 class Prober:
-    """Asks each question until it ends. `now` is monotonic seconds."""
+    """Repeats the ARP or NDP probes of each question until `end`. `now` is monotonic seconds."""
 
     def __init__(
         self, budget: ArpBudget, *, addresses_of: Callable[[Question], list[IPAddress]]
@@ -60,20 +62,20 @@ class Prober:
         self._due: DueQueue[Question] = DueQueue()
         self._single: DueQueue[Probe] = DueQueue()
         self.changed: list[Question] = []
-        """Those with a new result; the caller empties it."""
+        """The questions with a new result; the caller empties the list."""
 
     def __getitem__(self, question: Question) -> Inquiry:
         return self._inquiries.get(question, _NOT_ASKED)
 
     def begin(self, question: Question, *, now: float) -> None:
-        """Ask from now on."""
+        """Start probing for a question."""
         self._inquiries[question] = Inquiry()
         subject = Question(question.interface, question.about)
         self._by_subject.setdefault(subject, {})[question] = None
         self._due.set(question, now)
 
     def end(self, question: Question) -> None:
-        """Ask no more."""
+        """Stop probing for a question, and forget its result."""
         del self._inquiries[question]
         subject = Question(question.interface, question.about)
         del self._by_subject[subject][question]

@@ -11,8 +11,9 @@ REPEAT_S: Final = 3.0
 """A request within this time of the last one is a repetition; hosts retry after 1 or 2 s."""
 
 POLLING_S: Final = 0.2
-"""A host retries at most once a second (RFC 1122 section 2.3.2.1, RFC 4861 section 7.2.2). What
-follows a request this closely is a monitor's, a copy or a flood, and no sign of a lost answer."""
+"""A request that follows the last one this closely is a monitor's, a copy or a flood, and no
+sign of a lost answer: a host retries at most once a second (RFC 1122 section 2.3.2.1, RFC
+4861 section 7.2.2)."""
 
 UNHEARD: Final = 6
 UNHEARD_S: Final = 10.0
@@ -23,7 +24,7 @@ MAX_CLIENTS: Final = 4096
 
 
 class Asked(NamedTuple):
-    """What a broadcast request shows."""
+    """Whether a client is repeating its request, and whether it seems to get no answer at all."""
 
     is_repeated: bool
     is_unheard: bool

@@ -38,29 +38,30 @@ SUCCESSORS: Final = 3
 """So many nodes watch a doubted owner and each other, so that two may die together."""
 
 ASK_S: Final = 1.0
-"""Between two requests for an address. The owner remembers one for twice as long."""
+"""Seconds between two requests to an owner for its address. It remembers one for twice as long."""
 
 FORBIDDEN_S: Final = 1.0
 """Longest time that a node answers for an address that it may not announce any more."""
 
 YIELD_S: Final = 5.0
-"""By the plain rule, the same for a node that is still eligible."""
+"""Longest time that a node which is still eligible answers for an address after the plain rule
+has elected another."""
 
 DISPUTE_S: Final = 1.0
-"""Time for the records to settle a double announcement, before the segment has to."""
+"""Time for the records to end a double announcement, before probes and `rank` decide it."""
 
 _UNREACHABLE: Final = frozenset({NodeRule.NETWORK_UNAVAILABLE, NodeRule.NO_ENDPOINT})
-"""Traffic that comes to such a node is lost, so silence is better."""
+"""Exclusions under which a node loses the traffic that it gets, so it stops answering at once."""
 
 
 def rank(node: NodeName, ip: IPAddress) -> bytes:
-    """Return what decides between two nodes whatever their views are; the lower value wins."""
+    """Return the hash that breaks a tie between nodes for an address; the lower value wins."""
     return digest(node, address_text(ip))
 
 
 @dataclass(kw_only=True)
 class Rules:
-    """Decides with the machine's components. What a decision depends on is added to its pass."""
+    """Decides whether this node announces a part, and adds each dependency to the `Pass`."""
 
     node: NodeName
     parts: Parts
@@ -81,14 +82,14 @@ class Rules:
     has_decided: bool = False
     """Whether this speaker has seen every Service."""
     may_acquire: bool = False
-    """Whether it has, and is not about to stop."""
+    """Whether it may take addresses: it has seen every Service, and is not about to stop."""
 
     def __post_init__(self) -> None:
         # what a speaker without facts has claimed last; such a speaker is not in the gossip
         self.claims: dict[NodeName, Claim] = {}
 
     def by_record(self, run: Pass) -> Announce | Withhold:
-        """Decide while all speakers keep records."""
+        """Decide by the ownership record whether to announce; used while all speakers keep them."""
         part = run.part
         record = self.replica.records.get(part.ip)
         owner = None if record is None else record.node
@@ -240,7 +241,7 @@ class Rules:
         run.has_come(run.now + DISPUTE_S)
         return False
 
-    # Another node has it
+    # Another node has the record
 
     def _as_other(self, run: Pass, record: Record, election: Judgement) -> Announce | Withhold:
         owner, part, speakers = record.node, run.part, self.speakers
@@ -287,7 +288,7 @@ class Rules:
     def _as_successor(
         self, run: Pass, record: Record, election: Judgement, *, is_out: bool
     ) -> Announce | Withhold:
-        """The owner's speaker is absent, or its node is doubted."""
+        """Decide whether to take over from an owner whose speaker is absent or node is doubted."""
         owner, watch = record.node, self.watch
         can_keep = _is_able(owner, election.verdict)
         succession, first, line = self._succession(run, owner, election, is_out=is_out)
@@ -352,7 +353,7 @@ class Rules:
         return succession, first, line
 
     def _is_locating(self, run: Pass, owner: NodeName, ports: list[Port]) -> bool:
-        """Ask the segment for an owner that has sent no facts; return whether that lasts."""
+        """Probe for the MAC address of an owner without facts; return whether that is pending."""
         if owner in self.claims or owner in self.replica.facts:
             return False
         questions = [Question(port.name, run.part.ip) for port in ports]
@@ -366,7 +367,7 @@ class Rules:
     def _vetoes(
         self, run: Pass, owner: NodeName, ways: list[tuple[Port, Port]]
     ) -> list[tuple[str, MacAddress]]:
-        """Return whom to probe before a takeover, each after an interface of this node."""
+        """Return whom to probe before a takeover, as pairs of own interface and MAC address."""
         vetoes = [(own.name, other.mac) for own, other in ways]
         if not vetoes and (claim := self.claims.get(owner)):
             vetoes = [(claim.interface, claim.mac)]
@@ -393,12 +394,12 @@ class Rules:
         return run.has_come(part.asked_at + ASK_S)
 
     def _ways(self, election: Judgement, owner: NodeName, ip: IPAddress) -> list[tuple[Port, Port]]:
-        """Return the interfaces through which the owner announces, each after one of this node."""
+        """Return pairs on one segment: an own interface, and one by which the owner announces."""
         rule = interfaces_of(election.advertisements, owner)
         ways = self.cluster.shared_segments([*self.links.ports.values()], owner, rule, ip)
         return sorted(ways, key=lambda way: way[1].address_beside(ip) is None)
 
-    # Both
+    # Whichever node has the record
 
     def _next_node(
         self,

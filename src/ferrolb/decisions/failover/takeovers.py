@@ -27,18 +27,19 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Port
 
 WITNESS_S: Final = 0.05
-"""Time for a witness to answer."""
+"""How long a takeover waits for any host to answer, which shows that this node is connected."""
 
 CUT_OFF_S: Final = 10.0
-"""The same where a gateway should answer. While that is silent too, this node is probably cut off,
-and its frames would pull clients from a working node at the moment when it returns."""
+"""How long a takeover waits for a witness if this node has a gateway. While that is silent too,
+this node is probably cut off, and its frames would pull clients from a working node at the
+moment when it returns."""
 
 WITNESSES: Final = 2
-"""Nodes that are asked."""
+"""How many other nodes get echoes before a takeover, to show that this one is connected."""
 
 
 class Finding(Enum):
-    """The result of the checks so far."""
+    """Whether the checks allow a takeover yet, and whether a witness has answered."""
 
     WAIT = auto()
     FREE = auto()
@@ -53,7 +54,7 @@ class _Checks:
 
 
 class Takeovers:
-    """The running checks, by owner. `now` is monotonic seconds."""
+    """The running witness and veto checks, by owner. `now` is monotonic seconds."""
 
     def __init__(self, links: Links, watch: Watch, prober: Prober) -> None:
         self._links = links
@@ -62,7 +63,7 @@ class Takeovers:
         self._checks: dict[NodeName, _Checks] = {}
 
     def end(self, owner: NodeName) -> None:
-        """No decision needs these checks any more."""
+        """Drop the checks for an owner, which no decision needs any more."""
         del self._checks[owner]
 
     def on_echo_reply(self, *, now: float) -> list[NodeName]:
@@ -82,7 +83,7 @@ class Takeovers:
         others: Iterable[NodeName] | None,
         vetoes: Iterable[tuple[str, MacAddress]],
     ) -> Finding:
-        """Return the result, and add what it needs to the pass.
+        """Return whether this node may take over, and add the necessary probes to the pass.
 
         Args:
             owner: the node that has the address.
@@ -111,7 +112,7 @@ class Takeovers:
     def _seek_witness(
         self, owner: NodeName, run: Pass, ports: Sequence[Port], others: Iterable[NodeName] | None
     ) -> bool:
-        """Return whether one has answered, or has had its time."""
+        """Probe for a witness; return whether one has answered, or the wait is over."""
         since = self._checks[owner].since
         hosts = ((port.name, self._links.witness(port.name)) for port in ports)
         questions = [Question(name, host, since) for name, host in hosts if host is not None]

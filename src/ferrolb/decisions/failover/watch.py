@@ -15,24 +15,26 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 BEAT_S: Final = 0.1
-"""Between two echoes to a node that answers. A miss is noticed at the next one."""
+"""Seconds between two echoes to a node that answers. A miss is noticed at the next one."""
 
 RETRY_S: Final = 0.006
 MISSES: Final = 30
-"""After a miss, echoes follow densely, and so many in a row must go unanswered. With 20 % loss on
-every port, 59 % of all exchanges fail; 30 in a row do once in seven million times."""
+"""After a miss, echoes follow every `RETRY_S`; a node is silent once `MISSES` in a row are
+unanswered. With 20 % loss on every port, 59 % of all exchanges fail; 30 in a row do once in
+seven million times."""
 
 DOUBT_MISSES: Final = 10
-"""After so many, a watcher tells all speakers. A successor sends the other 20 itself."""
+"""Missed echoes after which a watcher doubts a node and tells all speakers. A successor sends
+the other 20 itself."""
 
 DOUBT_S: Final = BEAT_S + (DOUBT_MISSES - 1) * RETRY_S
-"""How long the node has been silent by then."""
+"""How long a node has been silent when it has missed `DOUBT_MISSES` echoes."""
 
 LEAD_S: Final = 0.15
 """So long before the failover time ends, a successor begins its checks."""
 
 REPORT_S: Final = 1.0
-"""A watcher repeats its report this often. A report counts for twice as long."""
+"""Seconds between a watcher's reports of a doubted node. A report counts for twice as long."""
 
 
 class Health(IntEnum):
@@ -51,7 +53,7 @@ class _Watched:
     """When the first unanswered echo was sent."""
     misses: int = 0
     pongs: int = 0
-    """Answers to pings."""
+    """How many gossip pings the node's speaker has answered."""
     sent_at: float = -inf
     answered_at: float = -inf
     health: Health = Health.ANSWERING
@@ -59,7 +61,7 @@ class _Watched:
 
 
 class Watch:
-    """The echoes of one speaker. `now` is monotonic seconds."""
+    """Schedules ICMP echoes to nodes, and rates their health. `now` is monotonic seconds."""
 
     def __init__(self, *, failover_s: float) -> None:
         self._failover_s = failover_s
@@ -70,17 +72,17 @@ class Watch:
         self.silent: set[NodeName] = set()
         """The nodes whose health is SILENT."""
         self.changed: list[Target] = []
-        """Those whose health has changed; the caller empties it."""
+        """The targets whose health has changed; the caller empties the list."""
 
     def begin(self, target: Target, *, now: float) -> None:
-        """Send echoes from now on."""
+        """Start sending echoes to a target."""
         self._watched[target] = _Watched()
         self._due.set(target, now)
         if target.address is None and target.node in self._reports:
             self._believe(target, now)
 
     def end(self, target: Target) -> None:
-        """Send them no more."""
+        """Stop sending echoes to a target."""
         self._set_health(target, Health.ANSWERING)
         del self._watched[target]
         self._due.discard(target)
@@ -111,7 +113,7 @@ class Watch:
         return sorted(target.node for target in pinged if target not in self._kernels)
 
     def proven_health(self, target: Target) -> Health:
-        """As `health`, but silence counts only after an answer; so no firewall is the cause."""
+        """Like `health`, but ANSWERING if it never answered an echo: a firewall may drop them."""
         return self.health(target) if target in self._kernels else Health.ANSWERING
 
     def on_reply(self, target: Target, *, by_kernel: bool, now: float) -> None:
@@ -138,7 +140,7 @@ class Watch:
             self._believe(target, now)
 
     def recount(self, node: NodeName, *, now: float) -> None:
-        """This node may have been cut off until now, so its unanswered echoes prove little."""
+        """Reset a node's misses to `DOUBT_MISSES`, since this node may have been cut off."""
         for target, watched in self._watched.items():
             if target.node == node and watched.misses > DOUBT_MISSES:
                 watched.misses = DOUBT_MISSES

@@ -28,7 +28,7 @@ class CredentialsError(KubeError):
 
 
 class ApiError(KubeError):
-    """A request did not succeed: retry later unless a child of this says otherwise."""
+    """An API request failed: retry later, unless a subclass says otherwise."""
 
     default_reason: ClassVar[str] = ""
 
@@ -105,7 +105,7 @@ class ForbiddenError(ApiError):
 
     default_reason = "Forbidden"
     right: Right | None = None
-    """What the roles do not grant; None where admission refused it."""
+    """The right that RBAC does not grant; None if admission control refused the request."""
 
 
 class NotFoundError(ApiError):
@@ -148,7 +148,7 @@ class TooManyRequestsError(ApiError):
 
 
 class ServerError(ApiError):
-    """5xx: the server could not; repeat later, after `retry_after_s` if it said so."""
+    """5xx: the server failed; retry later, after `retry_after_s` if that is set."""
 
     default_reason = "InternalError"
 
@@ -231,7 +231,7 @@ def error_from_status(code: int, status: Status, *, retry_after_s: float = 0.0) 
 
 
 def status_from(body: bytes) -> Status:
-    """Read a `Status`; of a body that is none, keep the beginning as its message."""
+    """Decode a `Status`; if the body is something else, its beginning becomes the message."""
     try:
         return _STATUS.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError):

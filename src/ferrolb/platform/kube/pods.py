@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.api.client import ApiClient
 
 _PAGE_SIZE: Final = 500
-"""Pods a page, some MB of JSON."""
+"""Pods in one page of a list: some MB of JSON."""
 
 _MAX_PAGES: Final = 100
-"""More than 5,000 nodes, the most that Kubernetes supports, ever need; a server that goes on for
-ever must not keep us."""
+"""The most pages of Pods that are read, in case a server never ends the list. It is more than
+5,000 nodes need, the most that Kubernetes supports."""
 
 
 class _Meta(msgspec.Struct):

@@ -115,7 +115,7 @@ TOKEN_REVIEWS: Final = Resource(
 
 IP_ADDRESS_POOLS: Final = _metallb("ipaddresspools", "IPAddressPool")
 ADDRESS_POOLS: Final = _metallb("addresspools", "AddressPool")
-"""The form before IPAddressPool; its definition may be absent."""
+"""MetalLB's legacy pool resource, which IPAddressPool replaced; its CRD may be absent."""
 COMMUNITIES: Final = _metallb("communities", "Community")
 L2_ADVERTISEMENTS: Final = _metallb("l2advertisements", "L2Advertisement")
 BGP_ADVERTISEMENTS: Final = _metallb("bgpadvertisements", "BGPAdvertisement")
@@ -136,6 +136,6 @@ FRR_NODE_STATES: Final = Resource(
     kind="FRRNodeState",
     namespaced=False,
 )
-"""What that program says of it, one for each node."""
+"""The resource in which frr-k8s reports whether it has applied each node's configuration."""
 SERVICE_L2_STATUSES: Final = _metallb("servicel2statuses", "ServiceL2Status")
 SERVICE_BGP_STATUSES: Final = _metallb("servicebgpstatuses", "ServiceBGPStatus")

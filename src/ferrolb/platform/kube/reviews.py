@@ -25,7 +25,7 @@ class UserInfo(msgspec.Struct, frozen=True):
 
 
 class _Status(msgspec.Struct, frozen=True):
-    """What either review answers."""
+    """The `status` of a TokenReview or a SubjectAccessReview."""
 
     authenticated: bool = False
     user: UserInfo | None = None

@@ -67,8 +67,8 @@ _HEADERS: Final = (
 )
 
 _OF_LISTS: Final = {"accept-encoding": "gzip"}
-"""The server compresses answers above 128 KiB. Lists shrink to a tenth or less, which saves
-both sides more CPU time than it costs."""
+"""The extra header of list requests. The server compresses responses above 128 KiB. Lists shrink
+to a tenth or less, which saves both sides more CPU time than it costs."""
 
 _CONNECTING: Final = 0.5
 """The part of a request's time that connecting may take."""
@@ -77,7 +77,7 @@ _MAX_RETRY_AFTER_S: Final = 60.0
 """A request fails at once if the server asks for a longer wait; API servers ask for up to 32 s."""
 
 _parsed_url: Final = lru_cache(maxsize=32)(httpx2.URL)
-"""Parsing a URL is a tenth of a request's cost, and objects are created under a few paths."""
+"""Parses URLs, with a cache: parsing is a tenth of a request's cost, and few paths recur."""
 
 
 class PatchType(StrEnum):
@@ -94,16 +94,16 @@ class ClientSettings:
     """Limits of one client."""
 
     request_timeout_s: float = 10.0
-    """Until a request is answered in full; a killed program's last write may land so much later."""
+    """Time limit for a whole request; a killed program's last write may land so much later."""
     list_timeout_s: float = 60.0
-    """The same for a page of a list; a page of large objects takes a busy server seconds."""
+    """Time limit for one page of a list; a page of large objects takes a busy server seconds."""
     max_idle_connections: int = 64
-    """Kept for the next burst; each costs the server a few kB."""
+    """The most idle HTTP/1.1 connections that stay open; each costs the server a few kB."""
     idle_s: float = 60.0
-    """Below the 90 s after which an API server closes an idle connection itself."""
+    """Seconds until an idle connection is closed; an API server would close it after 90 s."""
     ping_s: float = 8.0
-    """Between pings on the connection that all requests share. Balancers cut those that are silent
-    for 10 s or more. Both directions carry something by it; it costs both sides some 0.1 ms."""
+    """Seconds between PINGs on the shared HTTP/2 connection. Balancers cut connections that are
+    silent for 10 s or more. A PING costs each side about 0.1 ms."""
     busy_retries: int = 0
     """How often a read is repeated after a 429, or a 5xx with `Retry-After`."""
 
@@ -138,9 +138,9 @@ class WatchOptions:
 
     resource_version: str
     timeout_s: int
-    """After this the server ends the watch by itself."""
+    """Seconds after which the server ends the watch."""
     silence_s: float
-    """After this without a byte, the watch counts as dead."""
+    """Seconds without a byte after which the watch counts as dead."""
     field_selector: str = ""
     label_selector: str = ""
 
@@ -207,10 +207,10 @@ class ApiClient:
         return self._multiplexer.connections_made + self._lanes.count_lost()
 
     def _limits(self, read_s: float) -> httpx2.Timeout:
-        """Return the library's own limits; `read_s` is the longest wait for a piece of an answer.
+        """Return the HTTP library's time-outs; `read_s` is the longest wait for response data.
 
-        That for connecting is reached well before ours for the whole request, also on a busy
-        machine: a connection that is cancelled during the TLS handshake is left open by the library
+        The connect time-out expires well before ours for the whole request, also on a busy machine:
+        if a request is cancelled during the TLS handshake, the library leaves its connection open
         until garbage is collected.
         """
         longest_s = self._settings.request_timeout_s
@@ -415,11 +415,11 @@ class ApiClient:
             self._rights.on_granted(request.method, self._api_path(request))
 
     def _api_path(self, request: httpx2.Request) -> str:
-        """Return what was asked for, with its query; the server may stand below a path itself."""
+        """Return a request's path and query, without the path prefix of the server's URL."""
         return request.url.raw_path.decode("ascii").removeprefix(self._prefix)
 
     async def _open(self, request: httpx2.Request, timeout_s: float) -> httpx2.Response:
-        """Send the request and wait for the head of the answer."""
+        """Send the request and wait for the response's headers."""
         address_request(request, self._access)
         try:
             async with asyncio.timeout(timeout_s) as limit:

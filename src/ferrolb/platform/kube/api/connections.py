@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.login.access import Access
 
 _OnEvent: TypeAlias = "Callable[[str, dict[str, Any]], Awaitable[None]]"
-"""The library's way to report what it does for a request."""
+"""The HTTP library's trace callback, which gets each step of a request."""
 
 _TCP_OPTIONS: Final = {
     "TCP_KEEPIDLE": 15,
@@ -35,7 +35,7 @@ _KEEPALIVE: Final = (
         if hasattr(socket, name)
     ),
 )
-"""The kernel notices within 30 s that a peer is gone, also on a watch that is silent by right."""
+"""TCP keep-alive options: the kernel notices a dead server within 30 s, also on an idle watch."""
 
 
 def new_lane(
@@ -99,7 +99,7 @@ async def connect_http2(access: Access, *, longest_s: float) -> AsyncNetworkStre
 
 
 def address_request(request: httpx2.Request, access: Access) -> None:
-    """Give the library the server names to request, where it cannot know them."""
+    """Set a request's TLS server name, and bracket an IPv6 host for an HTTP proxy."""
     host = request.url.host
     if access.tls_server_name:
         request.extensions["sni_hostname"] = access.tls_server_name
@@ -109,7 +109,7 @@ def address_request(request: httpx2.Request, access: Access) -> None:
 
 
 class _Lane(httpx2.AsyncHTTPTransport):
-    """Closes its connection whatever happened while it was made.
+    """A transport with one connection, which it closes even if connecting was interrupted.
 
     The library leaves it open when a request is cancelled during the TLS handshake, and forgets it
     when the transport is closed meanwhile.

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class Lanes(httpx2.AsyncBaseTransport):
-    """Sends each request over an idle lane, or over a new one.
+    """A pool of HTTP/1.1 connections (lanes): each request takes an idle one, or a new one.
 
     A lane belongs to the `identity` of its time: a server knows a client by the certificate
     that it showed when it connected, so a lane from before a renewal is closed once it is free.
@@ -48,7 +48,7 @@ class Lanes(httpx2.AsyncBaseTransport):
         self._identity = identity
         self._current = identity()
         self._idle: dict[httpx2.AsyncBaseTransport, float] = {}
-        """Since when; the one used last is the last."""
+        """The idle lanes, each with when it became idle; the most recently used is last."""
         self._closing: asyncio.Task[None] | None = None
         self._busy: dict[httpx2.AsyncBaseTransport, object] = {}
         self._is_closed = False
@@ -81,7 +81,7 @@ class Lanes(httpx2.AsyncBaseTransport):
         except BaseException:
             await self._leave(lane)
             raise
-        # an asynchronous transport has no other
+        # an asynchronous transport returns only asynchronous streams
         stream = cast("httpx2.AsyncByteStream", response.stream)
         connection = response.extensions.get("network_stream")
         body = response.stream = _LaneStream(
@@ -140,7 +140,7 @@ async def _close_all(lanes: Iterable[httpx2.AsyncBaseTransport]) -> None:
 
 
 def _is_ended(connection: AsyncNetworkStream) -> bool:
-    """Between requests a server sends nothing but the end of the connection."""
+    """Return whether the server has closed an idle connection; only that makes it readable."""
     return bool(connection.get_extra_info("is_readable"))
 
 

@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from httpcore2 import AsyncNetworkStream
 
 ASK_AGAIN_S: Final = 600.0
-"""How long a server is not offered HTTP/2 again that has not chosen it, or did not keep to it."""
+"""How long HTTP/1.1 is used after a server has declined or violated HTTP/2."""
 
 _TRIES: Final = 3
-"""A server that is about to end refuses requests, or closes the connection before the first, and so
-may the next one behind a balancer."""
+"""How many connections are tried for a request. A server that shuts down refuses requests or
+closes new connections, and so may the next one behind a balancer."""
 
 
 class Multiplexer(httpx2.AsyncBaseTransport):
@@ -53,7 +53,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
         self.connections_made = 0
         """How many shared connections there have been."""
         self._is_reported = False
-        """That the server is spoken to by HTTP/1.1 though it has chosen HTTP/2."""
+        """Whether the fallback to HTTP/1.1 after a violation of HTTP/2 has been logged."""
 
     @override
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
@@ -67,7 +67,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
             except RefusedError:
                 connection.retire()
             except httpx2.TransportError:
-                # it may have been looked at, which does no harm to a request that only reads
+                # the server may have processed it, so only a GET can be repeated
                 if connection.is_understood or request.method != "GET":
                     raise
         raise httpx2.RemoteProtocolError("the server takes no requests")
@@ -85,7 +85,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
                 await asyncio.wait({self._connecting})
 
     async def _shared(self, body_bytes: int) -> SharedConnection | None:
-        """Return a connection with room for a request, None if it is to take a lane."""
+        """Return an HTTP/2 connection with room for a request; None if it must use HTTP/1.1."""
         identity = self._identity()
         if identity is not self._current:
             self._current = identity
@@ -115,7 +115,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
                 if not self._is_reported:
                     self._log.warning("server does not keep to HTTP/2, HTTP/1.1 is used")
                     self._is_reported = True
-        free = [each for each in self._connections if each.has_room()]
+        free = [connection for connection in self._connections if connection.has_room()]
         if self._connecting is None:
             # made while another was full or silent; pings would keep it for ever
             for spare in free[1:]:
@@ -124,7 +124,7 @@ class Multiplexer(httpx2.AsyncBaseTransport):
         return free[0] if free else None
 
     async def _add(self) -> None:
-        """Make a connection that takes requests, or find that the server lets none be made."""
+        """Open another HTTP/2 connection, or fall back to HTTP/1.1 if the server allows none."""
         identity = self._current
         for _ in range(_TRIES):
             stream = await self._connect()

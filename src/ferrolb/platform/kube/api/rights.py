@@ -18,14 +18,13 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.errors import ApiError
 
 MAX_MISSING: Final = 256
-"""Rights remembered: several times those that all programs have. More would mean a server that
-refuses paths that were never requested; a larger number only makes that harder to read."""
+"""The most missing rights that are remembered: several times those that all programs have."""
 
 _IS_FORBIDDEN: Final = " is forbidden: User "
 _CANNOT: Final = " cannot "
-"""Both stand in each refusal by authorization, and in none by admission."""
+"""Two phrases that are in every refusal by RBAC, and in none by admission control."""
 _CANNOT_IMPERSONATE: Final = " cannot impersonate "
-"""Stands where a kubeconfig's user may not act `as` another; that is no right of ours."""
+"""The phrase in a refusal of a kubeconfig's impersonation (`as`), which is no right of ours."""
 
 
 def refused_right(method: str, url: str, error: ApiError) -> Right | None:
@@ -46,7 +45,7 @@ def _right(method: str, url: str) -> Right | None:
 
 
 class Rights:
-    """The rights that one program misses now.
+    """The RBAC rights that one program currently lacks.
 
     A right is left out if the program has another way without it; the code that takes that way
     logs it.
@@ -61,7 +60,7 @@ class Rights:
 
     @property
     def missing(self) -> tuple[Right, ...]:
-        """What is to be granted, in the order in which it was missed."""
+        """The rights that the program lacks, in the order in which they were refused."""
         return (*self._missing, *self._needed)
 
     def subscribe(self, changed: Callable[[], None]) -> None:
@@ -106,7 +105,7 @@ class Rights:
         )
 
     def on_granted(self, method: str, url: str) -> None:
-        """Take note of a request that succeeded."""
+        """Note a successful request: its right is no longer missing."""
         if not self._missing:
             return
         right = _right(method, url)

@@ -20,7 +20,7 @@ _FINE: Final = ("", "success")
 """The results before the first attempt and after a successful one."""
 
 _MAX_CHARS: Final = 500
-"""Of a result. FRR's reloader adds its log."""
+"""The longest error text that is kept; FRR's reloader appends its whole log."""
 
 _NETWORK: Final = re.compile(r"^\s+network (\S+)", re.MULTILINE)
 _COMPLAINT: Final = re.compile(r"^.*(?:%|[Ee]rror).*$", re.MULTILINE)
@@ -33,7 +33,7 @@ class FrrNodeStateObject(msgspec.Struct, frozen=True, gc=False):
     conversion_error: str = ""
     """Why the FRRConfigurations cannot be merged, or not be turned into one of FRR."""
     reload_error: str = ""
-    """Why FRR does not take that."""
+    """Why FRR failed to reload the generated configuration; empty if it did not fail."""
     running: frozenset[str] = frozenset()
     """Prefixes that FRR announces, if there is an error."""
 
@@ -75,7 +75,7 @@ def decode_frr_node_state(raw: msgspec.Raw) -> FrrNodeStateObject:
 
 
 def _error(result: str) -> str:
-    """Return what is wrong by a result: the lines that say so, or all of it."""
+    """Return the error lines of a result of frr-k8s, or else all of it; "" for success."""
     text = result.strip()
     if text in _FINE:
         return ""

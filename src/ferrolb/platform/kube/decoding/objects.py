@@ -179,13 +179,15 @@ class ServiceObject(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def conditions(self) -> tuple[ServiceCondition, ...]:
-        """The conditions of all programs."""
+        """All entries of `status.conditions`, whichever program wrote them."""
         return () if self.status is None else self.status.conditions or ()
 
     @property
     def condition(self) -> ServiceCondition | None:
         """The controller's condition."""
-        return next((one for one in self.conditions if one.type == ADDRESS_ASSIGNED), None)
+        return next(
+            (condition for condition in self.conditions if condition.type == ADDRESS_ASSIGNED), None
+        )
 
 
 class NamespaceObject(msgspec.Struct, frozen=True, gc=False):

@@ -1,8 +1,7 @@
-"""ServiceL2Status and ServiceBGPStatus as the API has them: which node announces which Service.
+"""Decodes ServiceL2Status and ServiceBGPStatus, which say which node announces which Service.
 
-The one says through which interfaces, the other to which peers.
-
-Like all that a speaker keeps of the whole cluster, decoded slim (`kube.speaker_objects`).
+The first also names the interfaces, the second the peers. As in `speaker_objects`, only the fields
+in use are kept, because each speaker holds these objects for the whole cluster.
 """
 
 from __future__ import annotations
@@ -45,7 +44,7 @@ class ServiceStatusMeta(Identity, frozen=True, gc=False):
 
 
 class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
-    """The three labels; an object that lacks one of them has none for us."""
+    """The labels for node, Service and namespace, and our annotations. All labels are required."""
 
     node: str
     service: str
@@ -57,12 +56,12 @@ class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def key(self) -> ServiceKey:
-        """The Service."""
+        """The namespace and name of the Service that the labels name."""
         return ServiceKey(self.namespace, self.service)
 
 
 class _StatusContent(msgspec.Struct, frozen=True, gc=False):
-    """What both kinds of `status` begin with; none of it can be changed once it is set."""
+    """The `status` fields common to both kinds; they are immutable once set."""
 
     node: str = ""
     serviceName: str = ""
@@ -70,11 +69,11 @@ class _StatusContent(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def key(self) -> ServiceKey:
-        """The Service."""
+        """The namespace and name of the Service that the status names."""
         return ServiceKey(self.serviceNamespace, self.serviceName)
 
     def to_json(self) -> JsonObject:
-        """Return the status as a merge patch makes it so, whatever it was."""
+        """Return the status as a merge patch that overwrites every field."""
         return {
             "node": self.node,
             "serviceName": self.serviceName,
@@ -86,7 +85,7 @@ class ServiceStatusContent(_StatusContent, frozen=True, gc=False):
     """`status` of a ServiceL2Status."""
 
     interfaces: tuple[str, ...] = ()
-    """Empty: all interfaces."""
+    """The interfaces that announce the Service; empty: all."""
 
     @override
     def to_json(self) -> JsonObject:
@@ -173,7 +172,7 @@ def decode_l2_status(data: bytes | msgspec.Raw) -> ServiceStatusObject:
         node=sys.intern(status.node),
         serviceName=_service(status, labels),
         serviceNamespace=sys.intern(status.serviceNamespace),
-        interfaces=tuple(sys.intern(one.name) for one in status.interfaces or ()),
+        interfaces=tuple(sys.intern(interface.name) for interface in status.interfaces or ()),
     )
     return _object(wire.metadata, labels, content)
 
@@ -190,7 +189,7 @@ def decode_bgp_status(data: bytes | msgspec.Raw) -> ServiceStatusObject:
         node=sys.intern(status.node),
         serviceName=_service(status, labels),
         serviceNamespace=sys.intern(status.serviceNamespace),
-        peers=tuple(sys.intern(one) for one in status.peers or ()),
+        peers=tuple(sys.intern(peer) for peer in status.peers or ()),
     )
     return _object(wire.metadata, labels, content)
 
@@ -211,7 +210,7 @@ def _object(
 
 
 def _service(status: _WireStatus, labels: ServiceStatusLabels | None) -> str:
-    """Return the name of the Service: one text of the two, which are nearly always equal."""
+    """Return the Service's name, reusing the label's string if equal, to save memory."""
     name = status.serviceName
     return labels.service if labels is not None and labels.service == name else name
 

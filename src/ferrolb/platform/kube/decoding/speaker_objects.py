@@ -72,7 +72,7 @@ class NodeMeta(LabelledMeta, frozen=True, gc=False):
 
     @property
     def maintenance(self) -> str | None:
-        """What the annotation says that asks for maintenance; None where it is not there."""
+        """The value of the maintenance annotation; None if it is absent."""
         return None if self.annotations is None else self.annotations.maintenance
 
 
@@ -96,7 +96,7 @@ class NodeObject(msgspec.Struct, frozen=True, gc=False):
     """`status.addresses` as written, without host names."""
     is_cordoned: bool = False
     unknown_annotations: tuple[str, ...] = ()
-    """Names that look like ours and are not read on a Node."""
+    """Names of the Node's annotations that look like ours, but have no effect on a Node."""
 
 
 _node_decoder: Final = msgspec.json.Decoder(_NodeWire)
@@ -116,7 +116,9 @@ def decode_node(data: bytes | msgspec.Raw) -> NodeObject:
         metadata=wire.metadata,
         is_network_unavailable=stated.get("NetworkUnavailable") == "True",
         is_ready=stated.get("Ready", "True") == "True",
-        addresses=tuple(one.address for one in status.addresses or () if one.type in _IP_TYPES),
+        addresses=tuple(
+            entry.address for entry in status.addresses or () if entry.type in _IP_TYPES
+        ),
         is_cordoned=bool(wire.spec and wire.spec.unschedulable),
         unknown_annotations=unknown_annotations(data, _NodeAnnotations.__struct_encode_fields__),
     )
@@ -139,7 +141,7 @@ def node_from(
 # EndpointSlices
 
 _SAMPLES: Final = 4
-"""Addresses that are kept of a slice, however many it has."""
+"""At most so many endpoint addresses are kept of one EndpointSlice."""
 
 
 class _SliceLabels(msgspec.Struct, frozen=True, gc=False):
@@ -177,9 +179,9 @@ class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
     nodes: tuple[str, ...]
     """Nodes with a usable endpoint, each once, sorted."""
     terminating: tuple[str, ...] = ()
-    """Those of them whose usable endpoints are all terminating."""
+    """The nodes whose usable endpoints are all terminating."""
     unready: tuple[str, ...] = ()
-    """Those of them without a ready endpoint."""
+    """The nodes that have usable endpoints, but no ready one."""
     samples: str = ""
     """An endpoint's address on each of the first few `nodes`, separated by spaces."""
 
@@ -202,9 +204,15 @@ def decode_endpoint_slice(data: bytes | msgspec.Raw) -> EndpointSliceObject:
     meta, labels = wire.metadata, wire.metadata.labels
     usable = [endpoint for endpoint in wire.endpoints or () if _is_usable(endpoint.conditions)]
     nodes = {sys.intern(endpoint.nodeName) for endpoint in usable if endpoint.nodeName}
-    staying = [one for one in usable if not (one.conditions and one.conditions.terminating)]
-    ready = [one for one in staying if _is_ready(one.conditions)]
-    addresses = {each.nodeName: each.addresses[0] for each in usable if each.addresses}
+    staying = [
+        endpoint
+        for endpoint in usable
+        if not (endpoint.conditions and endpoint.conditions.terminating)
+    ]
+    ready = [endpoint for endpoint in staying if _is_ready(endpoint.conditions)]
+    addresses = {
+        endpoint.nodeName: endpoint.addresses[0] for endpoint in usable if endpoint.addresses
+    }
     ordered = tuple(sorted(nodes))
     return EndpointSliceObject(
         metadata=Identity(meta.name, sys.intern(meta.namespace), meta.resourceVersion),
@@ -212,8 +220,8 @@ def decode_endpoint_slice(data: bytes | msgspec.Raw) -> EndpointSliceObject:
         has_usable=bool(usable),
         nodes=ordered,
         samples=" ".join(addresses.get(node, "") for node in ordered[:_SAMPLES]).rstrip(),
-        terminating=tuple(sorted(nodes.difference(one.nodeName for one in staying))),
-        unready=tuple(sorted(nodes.difference(one.nodeName for one in ready))),
+        terminating=tuple(sorted(nodes.difference(endpoint.nodeName for endpoint in staying))),
+        unready=tuple(sorted(nodes.difference(endpoint.nodeName for endpoint in ready))),
     )
 
 
@@ -235,11 +243,11 @@ def endpoints_from(slices: Iterable[EndpointSliceObject]) -> Endpoints:
     nodes: set[NodeName] = set()
     staying: set[str] = set()
     ready: set[str] = set()
-    for one in slices:
-        has_usable = has_usable or one.has_usable
-        nodes.update(NodeName(name) for name in one.nodes)
-        staying |= set(one.nodes).difference(one.terminating)
-        ready |= set(one.nodes).difference(one.unready)
+    for endpoint_slice in slices:
+        has_usable = has_usable or endpoint_slice.has_usable
+        nodes.update(NodeName(name) for name in endpoint_slice.nodes)
+        staying |= set(endpoint_slice.nodes).difference(endpoint_slice.terminating)
+        ready |= set(endpoint_slice.nodes).difference(endpoint_slice.unready)
     usable = frozenset(nodes)
     return Endpoints(
         has_usable=has_usable, nodes=usable, terminating=usable - staying, unready=usable - ready
@@ -293,26 +301,29 @@ class PodObject(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def is_at_work(self) -> bool:
-        """Whether its program may do its job: it runs, ready or not, on a node that is heard of."""
+        """Whether the Pod is running, ready or not, on a node that has not gone silent."""
         if self.status is None or self.status.phase != "Running":
             return False
         containers = self.status.containerStatuses
-        if containers and not any(one.state.running is not None for one in containers):
+        if containers and not any(container.state.running is not None for container in containers):
             return False
-        # the controller that finds a node silent marks its Pods, and leaves what is said of
-        # their containers
+        # for a silent node, Kubernetes sets Ready to False and leaves ContainersReady as it was
         is_lost = self._says("Ready", "False") and self._says("ContainersReady", "True")
         return not is_lost
 
     @property
     def unready_since(self) -> datetime | None:
-        """Since when it is not ready; None: it is, or nothing is said."""
+        """Since when the Pod has not been ready; None if it is ready, or that is unknown."""
         found = self._says("Ready", "False")
         return found.lastTransitionTime if found is not None else None
 
     def _says(self, kind: str, status: str) -> _PodCondition | None:
         conditions = self.status.conditions if self.status is not None else None
-        found = (one for one in conditions or () if (one.type, one.status) == (kind, status))
+        found = (
+            condition
+            for condition in conditions or ()
+            if (condition.type, condition.status) == (kind, status)
+        )
         return next(found, None)
 
 
@@ -343,7 +354,7 @@ class _AnnouncedAnnotations(msgspec.Struct, frozen=True, gc=False):
     )
 
     def to_mapping(self) -> dict[str, str]:
-        """Return those that are there, under their full names."""
+        """Return the annotations that are set, by their full names."""
         names = zip(self.__struct_fields__, self.__struct_encode_fields__, strict=True)
         values = ((name, getattr(self, attribute)) for attribute, name in names)
         return {name: value for name, value in values if value is not None}
@@ -389,7 +400,8 @@ class AnnouncedServiceObject(msgspec.Struct, frozen=True, gc=False):
     is_local: bool
     ingress: tuple[_IngressEntry, ...]
     created: datetime | None = None
-    """Only of a Service with a class: it decides between guests."""
+    """The creation time, kept only with a loadBalancerClass: it decides between Services that
+    another controller has given the same address."""
 
 
 class _Age(msgspec.Struct, frozen=True, gc=False):

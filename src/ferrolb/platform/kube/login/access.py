@@ -56,17 +56,18 @@ class Access:
     server: str
     auth: httpx2.Auth | None = field(default=None, repr=False)
     tls: ssl.SSLContext | None = field(default=None, repr=False)
-    """None for a server spoken to in plain HTTP."""
+    """The TLS context for the server; None for plain HTTP."""
     namespace: str = ""
     """The namespace of the context or the service account, empty if none is named."""
     tls_source: TlsSource | None = field(default=None, repr=False)
-    """Has the context of new connections in place of `tls`, where that may change."""
+    """If set, provides the TLS context in place of `tls`, because the certificate may be
+    renewed."""
     tls_server_name: str = ""
     """The name that the server's certificate is for, if not that of its address."""
     proxy: str = field(default="", repr=False)
     """The URL of a proxy, with its password."""
     headers: tuple[tuple[bytes, bytes], ...] = field(default=(), repr=False)
-    """Goes with every request: the identity to impersonate."""
+    """The impersonation headers, which are sent with every request."""
 
     def current_tls(self) -> ssl.SSLContext | None:
         """Return the TLS context for a new connection."""

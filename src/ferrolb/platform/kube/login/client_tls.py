@@ -19,8 +19,8 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.login.kubeconfig import Cluster, User
 
 REREAD_S: Final = 60.0
-"""How long a token or certificate from a file counts; client-go reads tokens as often. Kubelet
-renews a token after 80 % of its life, which is ten minutes at least."""
+"""Seconds until a token or certificate is read from its file again, as in client-go. The kubelet
+renews a token after 80 % of its life, which is at least ten minutes."""
 
 
 class Certificate(NamedTuple):
@@ -128,7 +128,7 @@ def _show(context: ssl.SSLContext, certificate: Certificate) -> None:
 
 
 def _content(name: str, data: str | None, path: str | None) -> bytes:
-    """Return what a field holds by itself, else what the file that it names holds."""
+    """Return a kubeconfig field's base64 `data` decoded, or else the content of the file `path`."""
     if data:
         try:
             return base64.b64decode(data)

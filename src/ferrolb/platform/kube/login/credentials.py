@@ -25,9 +25,8 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.login.exec_plugin import Credentials
 
 PLUGIN_REST_S: Final = 5.0
-"""How long a plugin's answer or failure stands, whatever becomes of it. Every watch tries again
-within so many seconds, and each would start the plugin where its answers are refused, or expired
-because a clock is wrong."""
+"""The least time between two runs of a credential plugin. Without it, every retry of a watch
+would run the plugin while its credentials are refused or seem expired."""
 
 TIME_LIMITS: Final = "ferrolb.time_limits"
 """The extension of a request that lists the `asyncio.Timeout`s under which it is sent."""
@@ -93,7 +92,7 @@ class TokenFileAuth(httpx2.Auth):
 
 
 class PluginAuth(httpx2.Auth):
-    """What a plugin answers, until that expires or the server refuses it.
+    """Authenticates with a plugin's credentials, renewed when they expire or are refused.
 
     However many requests need it, the plugin runs once. If `is_attended`, a person may be logging
     in, and that time does not count towards the requests' time limits.
@@ -181,15 +180,17 @@ def _paused(limits: Sequence[asyncio.Timeout]) -> Iterator[None]:
     """Postpone the time limits by as long as the block takes."""
     loop = asyncio.get_running_loop()
     left = [
-        (one, when - loop.time()) for one in limits if (when := one.when()) and not one.expired()
+        (limit, when - loop.time())
+        for limit in limits
+        if (when := limit.when()) and not limit.expired()
     ]
-    for one, _ in left:
-        one.reschedule(None)
+    for limit, _ in left:
+        limit.reschedule(None)
     try:
         yield
     finally:
-        for one, left_s in left:
-            one.reschedule(loop.time() + left_s)
+        for limit, left_s in left:
+            limit.reschedule(loop.time() + left_s)
 
 
 def _authorize(request: httpx2.Request, credentials: Credentials) -> None:

@@ -29,25 +29,25 @@ RUN_S: Final = 60.0
 """How long a plugin may take if no person is there: it may ask a provider far away."""
 
 _GRACE_S: Final = 1.0
-"""After Ctrl-C, which a plugin at the terminal gets too: its time to switch the echo back on."""
+"""How long an interactive plugin may take to exit after Ctrl-C, so it can restore the terminal."""
 
 MAX_ANSWER_BYTES: Final = 1024 * 1024
-"""A token and some certificates have a few kB; beyond, it is no answer."""
+"""The most output accepted from a plugin; a token and some certificates have a few kB."""
 
 _CONFIG: Final = f"{EXEC_GROUP}/exec"
-"""The cluster's extension that holds what the plugin is to know of it."""
+"""The name of the cluster's extension in a kubeconfig whose content is passed to the plugin."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Credentials:
-    """A plugin's answer; its repr shows no secret."""
+    """A token or client certificate from a plugin, with its expiry; the repr shows no secret."""
 
     token: str = field(default="", repr=False)
     certificate: Certificate | None = field(default=None, repr=False)
     expires: datetime | None = None
 
     def is_expired(self, *, now: datetime) -> bool:
-        """Return whether the plugin said that they are no longer valid."""
+        """Return whether the credentials' expiry time has passed."""
         return self.expires is not None and now > self.expires
 
 
@@ -92,7 +92,7 @@ class _Output(asyncio.SubprocessProtocol):
 
 
 class ExecPlugin:
-    """One plugin, with all that it is given. What it writes to stderr goes to ours.
+    """Runs a kubeconfig's `exec` credential plugin. What it writes to stderr goes to ours.
 
     If `is_attended`, a person may have to log in: the plugin has unlimited time and shares our
     terminal. It gets standard input if that is a terminal, unless its `interactiveMode` is `Never`.
@@ -132,7 +132,7 @@ class ExecPlugin:
             raise ConfigError(f"exec.command {self._command!r} is not there. {hint}".rstrip(". "))
 
     async def run(self) -> Credentials:
-        """Run it once.
+        """Run the plugin once, and return the credentials that it prints.
 
         Raises:
             CredentialsError: it cannot be run, fails, or answers nothing of use.
@@ -209,7 +209,7 @@ class ExecPlugin:
 
 def _cluster_info(cluster: Cluster) -> JsonObject:
     """Return the cluster information for a plugin, if it asks for that."""
-    configs = [one.extension for one in cluster.extensions or () if one.name == _CONFIG]
+    configs = [entry.extension for entry in cluster.extensions or () if entry.name == _CONFIG]
     info: JsonObject = {
         "server": cluster.server,
         "tls-server-name": cluster.tls_server_name,

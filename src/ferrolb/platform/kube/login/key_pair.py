@@ -41,7 +41,9 @@ def _load_encrypted(context: ssl.SSLContext, *, chain: bytes, key: bytes) -> Non
     password, pem = os.urandom(32).hex().encode(), serialization.Encoding.PEM
     try:
         # only the certificates: `chain` may contain the key as well
-        public = b"".join(one.public_bytes(pem) for one in x509.load_pem_x509_certificates(chain))
+        public = b"".join(
+            certificate.public_bytes(pem) for certificate in x509.load_pem_x509_certificates(chain)
+        )
         encrypted = serialization.load_pem_private_key(key, None).private_bytes(
             pem, serialization.PrivateFormat.PKCS8, serialization.BestAvailableEncryption(password)
         )

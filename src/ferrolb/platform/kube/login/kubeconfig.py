@@ -27,24 +27,25 @@ EXEC_GROUP: Final = "client.authentication.k8s.io"
 """The API group that credential plugins speak."""
 
 EXEC_VERSIONS: Final = tuple(f"{EXEC_GROUP}/{version}" for version in ("v1", "v1beta1", "v1alpha1"))
-"""client-go has given up the last one; its answers look the same."""
+"""The accepted API versions of plugins. client-go has dropped v1alpha1, whose format is the
+same."""
 
 MAX_FILE_BYTES: Final = 16 << 20
-"""Of a kubeconfig, certificate or token. A kubeconfig with a thousand clusters has 6 MB."""
+"""The largest kubeconfig, certificate or token file. A kubeconfig with 1,000 clusters has 6 MB."""
 
 _SECTIONS: Final = {"clusters": "cluster", "users": "user", "contexts": "context"}
 """The lists of a kubeconfig, and the field that holds the content of their entries."""
 
 
 class Extension(msgspec.Struct):
-    """An entry that some program has added for itself."""
+    """An entry of `extensions` in a kubeconfig: named data for other programs."""
 
     name: str = ""
     extension: Any = None
 
 
 class Cluster(msgspec.Struct, rename="kebab"):
-    """How to reach a server, and how to know it."""
+    """A kubeconfig's `cluster`: the server's address, and how to verify its certificate."""
 
     server: str | None = None
     tls_server_name: str | None = None
@@ -53,7 +54,7 @@ class Cluster(msgspec.Struct, rename="kebab"):
     certificate_authority_data: str | None = None
     proxy_url: str | None = None
     disable_compression: bool | None = None
-    """Always so: we ask for no compression."""
+    """Only passed on to credential plugins; this client does not read it."""
     extensions: list[Extension] | None = None
 
 
@@ -84,7 +85,7 @@ class AuthProvider(msgspec.Struct):
 
 
 class User(msgspec.Struct, rename="kebab"):
-    """Our identity, and the identity to impersonate."""
+    """A kubeconfig's `user`: the credentials, and the identity to impersonate."""
 
     client_certificate: str | None = None
     client_certificate_data: str | None = None
@@ -103,7 +104,7 @@ class User(msgspec.Struct, rename="kebab"):
 
 
 class Context(msgspec.Struct):
-    """Which user of which cluster."""
+    """A kubeconfig's `context`: the names of a cluster, a user and a namespace."""
 
     cluster: str | None = None
     user: str | None = None
@@ -118,7 +119,7 @@ class UserEntry(NamedTuple):
 
 
 class Login(NamedTuple):
-    """What is needed to speak to one server."""
+    """The cluster, user and namespace that a kubeconfig's context selects."""
 
     cluster: Cluster
     user: User
@@ -218,17 +219,17 @@ def _login(found: dict[str, dict[str, _Found]], current: Json) -> Login:
 def _entry(
     found: dict[str, dict[str, _Found]], section: str, name: str, kind: type[_Entry]
 ) -> tuple[_Entry, Path]:
-    what = f"{_SECTIONS[section]} {name!r}"
+    label = f"{_SECTIONS[section]} {name!r}"
     if name not in found[section]:
         similar = get_close_matches(name, found[section], n=1)
         hint = f" (the most similar is {similar[0]!r})" if similar else ""
-        raise ConfigError(f"there is no {what}{hint}")
+        raise ConfigError(f"there is no {label}{hint}")
     content, file = found[section][name]
     try:
         # kubectl writes `user: null` for a user without credentials
         return msgspec.convert({} if content is None else content, kind), file
     except msgspec.ValidationError as error:
-        raise ConfigError(f"{what}: {error}") from None
+        raise ConfigError(f"{label}: {error}") from None
 
 
 def _make_absolute(user: User, folder: Path) -> None:

@@ -92,7 +92,7 @@ class OidcLogin:
             # not `error_description`, which may quote the token
             why = quote_short(text_at(content, "error") or f"status {response.status_code}")
             raise CredentialsError(f"oidc: {issuer} refuses the refresh-token, {why}; log in again")
-        found = {f"{one}-token": text_at(content, f"{one}_token") for one in ("id", "refresh")}
+        found = {f"{kind}-token": text_at(content, f"{kind}_token") for kind in ("id", "refresh")}
         return {name: token for name, token in found.items() if token}
 
     async def _request(
@@ -169,7 +169,8 @@ def _save(file: BinaryIO, user: str, tokens: Mapping[str, str]) -> None:
     """
     document = yaml.compose(file.read(), yaml.SafeLoader)
     entry = next(
-        (one for one in _child(document, "users").value if _child(one, "name").value == user), None
+        (entry for entry in _child(document, "users").value if _child(entry, "name").value == user),
+        None,
     )
     config = _child(_child(_child(entry, "user"), "auth-provider"), "config")
     config.value = [pair for pair in config.value if pair[0].value not in tokens] + [

@@ -47,7 +47,7 @@ def _is_direct(url: SplitResult, excepted: str) -> bool:
 
 
 def _is_below(host: str, domain: str) -> bool:
-    """Return whether a host is the domain or in it; a dot in front, or `*.`, leaves out itself."""
+    """Return whether a host is in a domain; with a leading `.` or `*.`, only subdomains match."""
     domain = domain.removeprefix("*")
     return bool(domain) and (host == domain or host.endswith(f".{domain.removeprefix('.')}"))
 

@@ -37,7 +37,7 @@ class ApiObject(Protocol):
 
     @property
     def metadata(self) -> Identity:
-        """Names and version."""
+        """The object's name, namespace and resourceVersion."""
 
 
 T = TypeVar("T", bound=ApiObject)
@@ -47,9 +47,9 @@ class Origin(Enum):
     """How a change became known."""
 
     SERVER = auto()
-    """By a list or a watch."""
+    """The change came from a list or a watch."""
     WRITE = auto()
-    """By the answer to a write of ours."""
+    """The change came from the response to a write of ours."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -139,7 +139,7 @@ class Cache(Generic[T]):
         self._check_handlers.append(handler)
 
     def put_written(self, obj: T) -> bool:
-        """Put in the answer to a write of ours; return whether it was news.
+        """Store the response to a write of ours; return whether it changed the cache.
 
         Watch events that are older, or say the same, change nothing any more.
         """
@@ -193,7 +193,7 @@ class Cache(Generic[T]):
         self._seen = max(self._seen, version_of(resource_version))
 
     def put(self, obj: T) -> bool:
-        """Put in an object from a list or a watch; return whether it was news."""
+        """Store an object from a list or a watch; return whether it changed the cache."""
         key, version = key_of(obj), version_of(obj.metadata.resourceVersion)
         if self._is_stale(key, version):
             return False
@@ -217,9 +217,9 @@ class Cache(Generic[T]):
         return True
 
     def remove(self, key: ObjectKey, resource_version: str) -> bool:
-        """Take out an object that was gone in this version; return whether it was news.
+        """Remove an object that was deleted at this version; return whether the cache changed.
 
-        An empty version takes it out whatever its own is.
+        With an empty version it is removed whichever version it has.
         """
         old = self._objects.get(key)
         if old is not None and self._version(key, old) > version_of(resource_version) > 0:

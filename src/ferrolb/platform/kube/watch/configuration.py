@@ -82,7 +82,7 @@ class ConfigurationCaches:
 
 
 _CONTENT: Final = ("spec", "data")
-"""Where an object has what a user wrote; Secrets have it in the latter."""
+"""The fields that hold an object's configuration: `spec`, or `data` in a Secret."""
 
 
 def is_spec_changed(change: Change[RawObject]) -> bool:

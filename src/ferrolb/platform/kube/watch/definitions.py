@@ -21,11 +21,11 @@ class Need(Enum):
     """What a program does if the definition is missing at its start."""
 
     OPTIONAL = auto()
-    """It assumes that there are no objects."""
+    """Without the CRD, the program assumes that there are no such objects."""
     FOR_READINESS = auto()
-    """It does what it can without, and is not ready."""
+    """Without the CRD, the program runs as far as it can, but is not ready."""
     FOR_START = auto()
-    """It waits."""
+    """Without the CRD, the program waits before it starts."""
 
 
 class Keep(Enum):
@@ -33,9 +33,11 @@ class Keep(Enum):
 
     NOTHING = auto()
     RESTORED = auto()
-    """They return about a second later. Layer 2 bridges that time by itself."""
+    """Objects deleted with their CRD return to the cache about a second later. Layer 2 bridges
+    that time by itself."""
     WITHOUT_GAP = auto()
-    """They never leave, so every deletion takes effect late. BGP would withdraw at once."""
+    """Objects deleted with their CRD never leave the cache, so every deletion takes effect late.
+    This is for BGP, which would withdraw at once."""
 
 
 class Policy(NamedTuple):
@@ -48,7 +50,7 @@ class Policy(NamedTuple):
 
 
 class Definition:
-    """One kind. Its reflector reports here, and leaves removals from the cache to this class."""
+    """Tracks whether one kind's CRD exists, and removes or retains its deleted objects."""
 
     def __init__(
         self,
@@ -119,7 +121,7 @@ class Definition:
         self._apply()
 
     def on_undefined(self) -> None:
-        """The server answered 404."""
+        """Note that the CRD is missing: the server answered 404."""
         self._is_missing = True
         self._retention.on_undefined(now=clock.now())
         self._apply()
@@ -127,7 +129,7 @@ class Definition:
             self._cache.synced.set()
 
     def on_expired(self) -> None:
-        """The server answered 410."""
+        """Note that the watch has expired (410), which may mean that the CRD was replaced."""
         self._retention.on_expired(now=clock.now())
         self._apply()
 
@@ -173,13 +175,13 @@ class Definitions:
         return self._kinds[resource]
 
     def add(self, resource: Resource, cache: Cache[RawObject], policy: Policy) -> Definition:
-        """Register a kind; the result is for its reflector."""
+        """Register a kind, and return the `Definition` to which its reflector reports."""
         added = Definition(resource, cache, policy=policy, changed=self._notify)
         self._kinds[resource] = added
         return added
 
     def subscribe(self, changed: Callable[[], None]) -> None:
-        """Call `changed` whenever one of the methods below may return something else."""
+        """Call `changed` whenever a problem with a CRD begins, changes or ends."""
         self._subscribers.append(changed)
 
     def is_lost(self, resource: Resource) -> bool:
@@ -188,11 +190,11 @@ class Definitions:
 
     def is_any_awaited(self) -> bool:
         """Return whether a required definition has been missing since the start."""
-        return any(one.is_awaited for one in self._kinds.values())
+        return any(definition.is_awaited for definition in self._kinds.values())
 
     def lines(self) -> list[str]:
         """Return problem and remedy for each kind that has a problem."""
-        return [line for one in self._kinds.values() if (line := one.describe())]
+        return [line for definition in self._kinds.values() if (line := definition.describe())]
 
     def _notify(self) -> None:
         for changed in self._subscribers:

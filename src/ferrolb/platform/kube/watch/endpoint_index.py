@@ -37,7 +37,7 @@ class ServiceIndex(Generic[T]):
         old = None if change.old is None else self._service_of(change.old)
         new = None if change.new is None else self._service_of(change.new)
         if old is not None:
-            self._set(old, tuple(one for one in self.get(old) if key_of(one) != change.key))
+            self._set(old, tuple(obj for obj in self.get(old) if key_of(obj) != change.key))
         if new is not None and change.new is not None:
             self._set(new, (*self.get(new), change.new))
         return tuple(key for key in dict.fromkeys((old, new)) if key is not None)
@@ -61,7 +61,7 @@ class EndpointIndex:
         """The slices of a Service that is not followed now are only stored."""
         self._changed = changed
         self._is_followed = is_followed
-        self._slices: ServiceIndex[EndpointSliceObject] = ServiceIndex(lambda one: one.key)
+        self._slices: ServiceIndex[EndpointSliceObject] = ServiceIndex(lambda obj: obj.key)
 
     def endpoints(self, key: ServiceKey) -> Endpoints:
         """Return what all slices of a Service say together."""
@@ -74,7 +74,7 @@ class EndpointIndex:
 
     def on_change(self, change: Change[EndpointSliceObject]) -> None:
         """Follow the cache; `changed` is called where the endpoints differ from before."""
-        keys = {one.key for one in (change.old, change.new) if one is not None and one.key}
+        keys = {obj.key for obj in (change.old, change.new) if obj is not None and obj.key}
         before = {key: self.endpoints(key) for key in keys if key and self._is_followed(key)}
         for key in self._slices.apply(change):
             if key in before and self.endpoints(key) != before[key]:

@@ -40,7 +40,7 @@ class NodeIndex:
         labels |= {EXCLUDE_LABEL}
         if labels != self._labels:
             self._labels = labels
-            self._nodes = {one.name: one for one in map(self._reduce, self._cache.values())}
+            self._nodes = {node.name: node for node in map(self._reduce, self._cache.values())}
         self.changed = set()
         return self._nodes.copy()
 

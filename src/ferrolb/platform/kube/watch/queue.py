@@ -1,4 +1,4 @@
-"""Work the keys of a `reconcile.Queue`: many at once, one worker a key, failures again later."""
+"""Runs the workers of a `reconcile.Queue`: concurrently, one per key, retrying failures."""
 
 from __future__ import annotations
 
@@ -16,15 +16,14 @@ from ferrolb.platform.telemetry import Logger, get_logger
 K = TypeVar("K", bound=Hashable)
 
 DEFAULT_WORKERS: Final = 16
-"""As many writes on their way at once as a bare client needs to keep one API server busy."""
+"""Concurrent passes of a queue: enough parallel writes to keep one API server busy."""
 
 DEFAULT_GRACE_S: Final = 1.0
-"""Time for running passes at the end; a program has 2 s in all."""
+"""How long running passes may take to finish at shutdown; a program has 2 s in all."""
 
 
 REFUSED_RETRY_S: Final = 10.0
-"""Seconds at least until a pass is repeated that the roles did not allow: an admin has to change
-them, and sees soon enough that it helped."""
+"""The least wait before a pass is retried that RBAC refused; an admin must change a role first."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +37,7 @@ Handle = Callable[[K], Coroutine[Any, Any, RequeueAfter | None]]
 
 
 class QueueObserver(Protocol):
-    """Receives the events to count."""
+    """Is told of each finished or failed pass of a queue, for metrics."""
 
     def worked(self) -> None:
         """A pass ended, well or not."""
@@ -48,7 +47,7 @@ class QueueObserver(Protocol):
 
 
 class QueueDriver(Generic[K]):
-    """Runs one pass a key, up to `workers` at a time.
+    """Calls a handler for each queued key (a *pass*), up to `workers` at a time.
 
     A pass that raises is logged, counted and tried again with growing waits, whatever it raised:
     this is the task supervisor of passes. Keys may be added before `run`.

@@ -58,7 +58,7 @@ Decode = Callable[[msgspec.Raw], T]
 """Decodes one object; raises `msgspec.DecodeError` or `ValueError` when it cannot."""
 
 _DECODED_AT_ONCE: Final = 50
-"""Objects of a list that are decoded before others get their turn: 2 ms for the largest kinds."""
+"""So many objects of a list are decoded before other tasks run: 2 ms for the largest kinds."""
 
 _ON_TIME_S: Final = 5.0
 """A watch that ends this close to its `timeoutSeconds` has ended because its time was over."""
@@ -66,25 +66,24 @@ _ON_TIME_S: Final = 5.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReflectorOptions:
-    """What to reflect, and how patiently."""
+    """Which objects a reflector lists and watches, and its time limits."""
 
     namespace: str | None = None
     field_selector: str = ""
-    """Where the server refuses it with 400, everything is listed instead: the cache then also
-    holds what the selector would have left out."""
+    """Selects objects by field. If the server refuses it with 400, everything is listed instead,
+    so the cache also holds objects that do not match."""
     label_selector: str = ""
     optional: bool = False
-    """404 and 403 are an empty, complete list, tried again slowly (C-17). Where only the watch is
-    not allowed, it is listed as slowly. To ask first whether the resource exists would be one more
-    request, and its answer might be outdated at once."""
+    """Whether 404 and 403 count as an empty list, which is retried slowly (C-17). If only the
+    watch is forbidden, the resource is polled as slowly. Asking first whether it exists would
+    cost a request, and the response might be outdated at once."""
     page_size: int = 500
-    """Objects a page: a few MB for the largest kinds."""
+    """Objects in one page of a list: a few MB for the largest kinds."""
     silence_s: float = 150.0
-    """A server sends a bookmark about every 60 s; two may be missed. That a peer has died, the
-    kernel notices sooner (`client.py`); this is for a server that lives and says nothing. Of a
-    resource that has not changed since the server's start there are no bookmarks: its watches
-    last longer.
-    """
+    """Seconds of silence after which a watch is opened again. A server sends a bookmark about
+    every 60 s; two may be missed. TCP notices a dead server sooner, so this is for one that
+    hangs. A resource that has not changed since the server's start has no bookmarks, and may
+    be silent for longer."""
     watch_s: int = 1200
     """The longest time a watch may last; spread down to half of it, so that the watches of many
     programs do not end at the same time. client-go asks for half as long."""
@@ -95,16 +94,17 @@ class ReflectorOptions:
     """After a lost connection, list at once: somebody waits for `Cache.is_checked`. Otherwise the
     watch is resumed first, which costs the server little and is right unless it was restored."""
     check_spread_s: Callable[[], float] = lambda: 0.0
-    """Returns the time over which the programs of a cluster spread that list."""
+    """Returns the time over which a cluster's programs spread their lists after a lost
+    connection."""
 
 
 class Following(Enum):
     """How a cache follows the API."""
 
     WATCHING = auto()
-    """By a watch; also before anything has gone wrong."""
+    """The cache is kept current by a watch; also the initial state."""
     POLLING = auto()
-    """By a list from time to time: the watch is not allowed."""
+    """The cache is refreshed by periodic lists, because RBAC forbids the watch."""
     FAILING = auto()
     """The API answers, but no watch has worked since the last error."""
     UNANSWERED = auto()
@@ -112,7 +112,7 @@ class Following(Enum):
 
 
 class ReflectorObserver(Protocol):
-    """Receives the events to count and to act on."""
+    """Is told when a reflector lists again, skips an object, or reaches the API again."""
 
     def relisted(self, resource: Resource) -> None:
         """A complete list was taken, after the first one."""
@@ -166,7 +166,7 @@ _DECODE_ERRORS: Final = (msgspec.MsgspecError, ValueError, RecursionError)
 
 
 class Reflector(Generic[T]):
-    """Feeds one cache. `run` it as a task; it ends by cancellation only."""
+    """Keeps one cache current by list and watch. `run` it as a task, until cancelled."""
 
     def __init__(
         self,
@@ -193,11 +193,12 @@ class Reflector(Generic[T]):
             checks_first=self._options.checks_first,
         )
         self._reconnections: int | None = None
-        """The client's count when the last watch was accepted; None if that had its full time."""
+        """The client's count of reconnections when the last watch was accepted; None if that
+        watch lasted its full time."""
         self._log: Logger = get_logger(resource=resource.plural)
         self._following = Following.WATCHING
         self._obstacle = ""
-        """What was last found to keep it from watching: logged when it changes, not once a try."""
+        """The last error that prevented watching; it is logged only when it changes."""
 
     async def run(self) -> None:
         """List and watch for ever."""
@@ -267,7 +268,7 @@ class Reflector(Generic[T]):
         self._on_answer()
         if not request.continue_from:
             self._cache.start_list(page.metadata.resourceVersion)
-        keys = {key for each in read if (key := self._take(each)[0]) is not None}
+        keys = {key for obj in read if (key := self._take(obj)[0]) is not None}
         complete = self._state.on_page(
             Page(
                 keys=frozenset(keys),
@@ -410,7 +411,7 @@ class Reflector(Generic[T]):
         return key, version
 
     def _on_answer(self) -> None:
-        """End an outage; that a watch works is another matter: lists may succeed without it."""
+        """Note that the API is reachable again, although the watch may still fail."""
         if self._following is Following.UNANSWERED:
             self._enter(Following.FAILING)
 

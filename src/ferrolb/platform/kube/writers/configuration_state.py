@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.resource import ApiPath
 
 MAX_LABEL_VALUE: Final = 63
-"""Characters of a label's value; a node's name may be longer."""
+"""The most characters in a label's value; a node's name may be longer."""
 
 _STATUS: Final = "status"
 _COMPONENT_LABEL: Final = "metallb.io/component-type"
@@ -53,14 +53,14 @@ class StateIdentity:
     name: str
     labels: Mapping[str, str]
     owner_name: str = ""
-    """The own Pod: the object goes when it goes. Empty where there is none."""
+    """The name of the Pod that owns the object, which is deleted with it; empty: no owner."""
     owner_uid: str = ""
 
     @classmethod
     def for_controller(
         cls, namespace: str, *, owner_name: str = "", owner_uid: str = ""
     ) -> StateIdentity:
-        """The controller's."""
+        """Return the identity of the controller's ConfigurationState."""
         return cls(
             namespace=namespace,
             name="controller",
@@ -73,7 +73,7 @@ class StateIdentity:
     def for_speaker(
         cls, namespace: str, *, node: str, owner_name: str = "", owner_uid: str = ""
     ) -> StateIdentity:
-        """A speaker's; a node name too long for a label gets none."""
+        """Return the identity of a speaker's state; without the node label if it is too long."""
         labels = {_COMPONENT_LABEL: "speaker"}
         if len(node) <= MAX_LABEL_VALUE:
             labels[_NODE_LABEL] = node
@@ -226,7 +226,7 @@ class ConfigurationState:
         return {**_TYPE, "metadata": metadata}
 
     async def _report_again(self, manager: str, conditions: Sequence[Condition]) -> bool:
-        """Report, once more from the start if the object was deleted meanwhile."""
+        """Write the conditions; if the object was deleted, create it and write them again."""
         try:
             await self._report(manager, conditions)
         except NotFoundError:

@@ -35,45 +35,45 @@ if TYPE_CHECKING:
 _Key = TypeVar("_Key", int, str)
 
 _Routes: TypeAlias = "list[tuple[str, Route]]"
-"""Each with its prefix as text, which is what MetalLB sorts by and no two have in common."""
+"""Routes, each with its prefix as text: a unique key, by which MetalLB sorts them."""
 
 HOSTNAME_LABEL: Final = "kubernetes.io/hostname"
-"""frr-k8s selects nodes by labels only. A kubelet may set this one to another value than the name
-of its Node."""
+"""The label by which an FRRConfiguration selects its node. A kubelet may set it to another value
+than the name of its Node."""
 
 _FILTERED: Final = "filtered"
 _NONE: Final = "<nil>"
 """Stands in MetalLB's sort keys for what is not given."""
 
 _MAX_TIME_S: Final = 2**16 - 1
-"""FRR reads no longer time. One line that it cannot read keeps it from loading all others."""
+"""The longest timer value that FRR accepts. One invalid line keeps it from loading all others."""
 
 _BFD_DEFAULTS: Final = {"receiveInterval": 300, "transmitInterval": 300, "echoInterval": 50}
-"""In ms; what FRR does where nothing is said."""
+"""FRR's default BFD intervals, in ms."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FrrNode:
-    """All that frr-k8s does for one node."""
+    """The peers, routes and BFD profiles that go into one node's FRRConfiguration."""
 
     node: NodeName
     hostname: str = ""
     """The Node's label `kubernetes.io/hostname`; empty: the node's name."""
     peers: Sequence[BgpPeer] = ()
     routes: Mapping[str, tuple[Route, ...]] = field(default_factory=lambda: MappingProxyType({}))
-    """By name of the BGPPeer, each of a family that the peer carries."""
+    """The routes to advertise by BGPPeer name, only of the address families that the peer has."""
     bfd_profiles: Sequence[BfdProfile] = ()
     addresses: frozenset[IPAddress] | None = None
-    """Of the node: FRR connects from no other; None: not known."""
+    """The node's own addresses, the only sources that FRR can connect from; None: unknown."""
 
     @property
     def name(self) -> str:
-        """The name of the object."""
+        """The name of the node's FRRConfiguration."""
         return f"metallb-{self.node}"
 
     @property
     def is_empty(self) -> bool:
-        """Whether there is nothing to be done."""
+        """Whether the node has neither peers nor BFD profiles."""
         return not (self.peers or self.bfd_profiles)
 
     def forms(self) -> list[FrrForm]:
@@ -88,7 +88,7 @@ class FrrNode:
             bgp["routers"] = _routers(self, form)
         if self.bfd_profiles:
             profiles = _by_name(self.bfd_profiles)
-            bgp["bfdProfiles"] = [_bfd_profile(one, form) for one in profiles]
+            bgp["bfdProfiles"] = [_bfd_profile(profile, form) for profile in profiles]
         return {
             "bgp": bgp,
             "nodeSelector": {"matchLabels": {HOSTNAME_LABEL: self.hostname or self.node}},
@@ -97,7 +97,7 @@ class FrrNode:
 
 
 def _by_name(profiles: Iterable[BfdProfile]) -> list[BfdProfile]:
-    return sorted(profiles, key=lambda one: one.name)
+    return sorted(profiles, key=lambda profile: profile.name)
 
 
 def _routers(node: FrrNode, form: FrrForm) -> list[Json]:
@@ -117,7 +117,7 @@ def _router(node: FrrNode, peers: Sequence[BgpPeer], form: FrrForm) -> JsonObjec
     neighbors: list[Json] = []
     prefixes: set[str] = set()
     for peer in sorted(peers, key=_session_key):
-        routes = sorted((str(one.prefix), one) for one in node.routes.get(peer.name, ()))
+        routes = sorted((str(route.prefix), route) for route in node.routes.get(peer.name, ()))
         neighbors.append(_neighbor(peer, routes, form))
         prefixes.update(text for text, _ in routes)
     router["neighbors"] = neighbors
@@ -194,13 +194,15 @@ def _to_advertise(routes: _Routes) -> JsonObject:
     if routes:
         allowed["prefixes"] = [text for text, _ in routes]
     found: JsonObject = {"allowed": allowed}
-    by_preference = _grouped(routes, lambda one: [one.local_pref] if one.local_pref else [])
+    by_preference = _grouped(routes, lambda route: [route.local_pref] if route.local_pref else [])
     if by_preference:
         found["withLocalPref"] = [
             {"localPref": preference, "prefixes": by_preference[preference]}
             for preference in sorted(by_preference)
         ]
-    by_community = _grouped(routes, lambda one: [_community(each) for each in one.communities])
+    by_community = _grouped(
+        routes, lambda route: [_community(community) for community in route.communities]
+    )
     if by_community:
         found["withCommunity"] = [
             {"community": community, "prefixes": by_community[community]}

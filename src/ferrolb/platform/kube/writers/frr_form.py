@@ -19,24 +19,24 @@ class Sources(IntEnum):
     """Which source addresses are written."""
 
     USABLE = 0
-    """Those that the node has: FRR connects from no other."""
+    """Write only the source addresses that the node has: FRR connects from no other."""
     NONE = 1
-    """As MetalLB does."""
+    """Write no source addresses, like MetalLB."""
     ALL = 2
-    """As releases before this choice did."""
+    """Write every source address, like earlier releases of FerroLB."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FrrForm:
-    """One way to write the same configuration."""
+    """A variant of the FRRConfiguration: which optional fields are written."""
 
     sources: Sources = Sources.USABLE
     has_local_asns: bool = True
-    """MetalLB has none."""
+    """Whether `localASN` is written, which MetalLB omits."""
     is_explicit: bool = False
-    """Earlier releases wrote out defaults where MetalLB writes nothing, and never `disableMP`."""
+    """Whether to write like earlier releases: with the BFD defaults, and without `disableMP`."""
     addresses: frozenset[IPAddress] | None = None
-    """What the node has; None: any."""
+    """The node's own addresses; None: every source address counts as usable."""
 
     def extras(self, peer: BgpPeer) -> JsonObject:
         """Return the fields of a neighbor that MetalLB leaves out."""
@@ -79,9 +79,9 @@ _REFUSED: Final = "frr-k8s refuses it beside another FRRConfiguration for this r
 
 
 def shows_local_asn(peer: BgpPeer) -> bool:
-    """Return whether FRR can show a router this AS number in place of its own.
+    """Return whether FRR can present the peer's `localASN` in place of `myASN`.
 
-    Not within one AS, nor the router's own number; with a number that it has anyway it fails too.
+    It cannot with iBGP, or if `localASN` equals `myASN` or the peer's AS number.
     """
     is_internal = peer.peer_asn in (peer.my_asn, DynamicAsn.INTERNAL)
     own = (None, peer.my_asn, peer.peer_asn)
@@ -99,7 +99,7 @@ def forms(
     those of MetalLB, or those of an earlier release.
     """
     with_source = [peer for peer in peers if peer.source_address is not None]
-    usable = [one for one in with_source if addresses is None or one.source_address in addresses]
+    usable = [peer for peer in with_source if addresses is None or peer.source_address in addresses]
     sources = [Sources.USABLE]
     if usable:
         sources.append(Sources.NONE)
@@ -107,8 +107,9 @@ def forms(
         sources.append(Sources.ALL)
     has_local_asns = any(map(shows_local_asn, peers))
     has_defaults = any(peer.is_mp_disabled for peer in peers) or any(
-        None in (one.receive_interval_ms, one.transmit_interval_ms, one.echo_interval_ms)
-        for one in profiles
+        None
+        in (profile.receive_interval_ms, profile.transmit_interval_ms, profile.echo_interval_ms)
+        for profile in profiles
     )
     found = [
         FrrForm(sources=kind, has_local_asns=local, is_explicit=explicit, addresses=addresses)
@@ -118,4 +119,6 @@ def forms(
             (False, True) if has_defaults else (False,),
         )
     ]
-    return sorted(found, key=lambda one: one.sources + (not one.has_local_asns) + one.is_explicit)
+    return sorted(
+        found, key=lambda form: form.sources + (not form.has_local_asns) + form.is_explicit
+    )

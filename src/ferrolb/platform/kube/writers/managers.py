@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.decoding.objects import ObjectMeta
 
 OWN_MANAGER: Final = USER_AGENT.partition("/")[0]
-"""Under this name the API server books what FerroLB writes, and what any other FerroLB does."""
+"""The field manager under which the API server records the writes of any FerroLB."""
 
 CONTROLLER_MANAGERS: Final = (OWN_MANAGER, "controller")
 """The field managers of FerroLB and of MetalLB's controller."""

@@ -26,8 +26,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.writers.configuration_state import StateIdentity
 
 REPORT_RETRY_S: Final = 60.0
-"""Seconds until the state is reported again that could not be: its resource may be defined, or the
-roles be fixed, by then."""
+"""Seconds until a ConfigurationState is written again after its CRD or a right was missing."""
 
 
 class OwnPod:
@@ -78,7 +77,7 @@ class OwnPod:
 
 
 class OwnState:
-    """Reports in the own ConfigurationState, which goes with the own Pod, if there is one."""
+    """Writes conditions to the program's ConfigurationState, which its Pod owns."""
 
     def __init__(
         self,

@@ -58,7 +58,7 @@ class DropCause(StrEnum):
 
 
 _SILENT: Final = (DropCause.THROTTLED, DropCause.NAMESPACE_GONE)
-"""Part of normal life, not worth a log line."""
+"""Causes of dropped events that are normal, and are not logged."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,8 +70,8 @@ class RecorderSettings:
     instance: str = ""
     """`reportingInstance`. Not `source.host`, which kubectl would print after the component."""
     senders: int = 4
-    """Requests under way at once: reporting on thousands of Services must not take minutes, nor
-    crowd out the writes that matter."""
+    """Concurrent event writes: reporting on thousands of Services must not take minutes, nor
+    crowd out more important writes."""
     retry_delays_s: tuple[float, ...] = (0.5, 1.0, 2.0, 4.0, 8.0, 15.0, 30.0, 30.0, 30.0)
     """Waits between tries of one event: an API server that restarts is back in two minutes."""
     patience_s: float = 1.0
@@ -88,9 +88,10 @@ class _Doubt:
 
     total: int
     own: int
-    """How many of them are this program's."""
+    """The part of the event's count that this program has contributed."""
     created_at: str = ""
-    """The `firstTimestamp` of a creation: an event of another client may count as much."""
+    """The `firstTimestamp` if the write was a creation; it tells our event from another
+    client's."""
 
 
 def _utc_now() -> datetime:
@@ -129,19 +130,19 @@ class EventRecorder(Recorder):
         self._has_hold = asyncio.Event()
         self._is_back = asyncio.Event()
         self._reported: set[DropCause] = set()
-        # what may have become of writes that were not answered; gone with the next answer
+        # the possible results of writes without a response; dropped with the next response
         self._doubts: dict[EventKey, set[_Doubt]] = {}
-        # what could not be said because the API was away, by object and note
+        # events that were dropped because the API was unreachable, by object and note
         self._lost: dict[tuple[Hashable, EventNote], EventSubject] = {}
 
     @override
     def record(self, subject: EventSubject, note: EventNote) -> None:
-        """Say it once, soon."""
+        """Queue an event to be written once."""
         self._admit(self._machine.record(subject, note, now=self._clock(), wall=self._wall()))
 
     @override
     def hold(self, key: Hashable, subject: EventSubject, note: EventNote) -> None:
-        """Say it again before it expires, until `release(key)`; `record` it first (C-10).
+        """Repeat an event before it expires, until `release(key)`; `record` it first (C-10).
 
         Holding the same note again changes nothing; another note takes its place.
         """
@@ -151,11 +152,11 @@ class EventRecorder(Recorder):
 
     @override
     def release(self, key: Hashable) -> None:
-        """The condition ended, or never was."""
+        """Stop repeating the event that is held under `key`, if there is one."""
         self._machine.release(key)
 
     def hasten(self) -> None:
-        """The API is back: send on at once, and say what it has missed, as far as it lasts."""
+        """After an API outage, retry at once, and resend the lost events that are still true."""
         self._is_back.set()
         self._is_back = asyncio.Event()
         lasting = self._machine.lasting() if self._lost else set()
@@ -205,7 +206,7 @@ class EventRecorder(Recorder):
                 await self._has_work.wait()
 
     async def _give_way(self) -> None:
-        """Wait for our turn, but no longer than our patience."""
+        """Wait until more urgent work is done, for at most `patience_s`."""
         if self._turn is not None and not self._turn.is_set():
             with suppress(TimeoutError):
                 async with asyncio.timeout(self._settings.patience_s):
@@ -268,9 +269,10 @@ class EventRecorder(Recorder):
         return 0
 
     async def _count_on(self, write: EventWrite) -> int:
-        """The event is there already: add to its count, which we may not read.
+        """Add our count to an event that exists already, and return the count from before.
 
-        It is an earlier program's, or what came of a write of ours whose answer was lost.
+        It is an earlier program's, or the result of a write of ours whose response was lost. We may
+        not read events, so the count comes from the response to a patch.
         """
         found = await self._patch(write, _last_said(write))
         count = found.get("count")
@@ -289,7 +291,7 @@ class EventRecorder(Recorder):
 
     @contextmanager
     def _doubting(self, key: EventKey, doubt: _Doubt) -> Iterator[None]:
-        """Remember what a write would have left, if its outcome is unknown."""
+        """Enclose a write, and remember its possible result if it gets no response."""
         try:
             yield
         except (UnreachableError, asyncio.CancelledError):

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 REASON: Final = "MissingRight"
 
 _RETRY_S: Final = 10.0
-"""Seconds until the own Pod is looked for again; roles are asked as often."""
+"""Seconds until the lookup of the own Pod is retried."""
 
 
 class RightEvents:
@@ -33,7 +33,7 @@ class RightEvents:
         self._namespace = namespace
 
     async def run(self) -> None:
-        """Run until cancelled, or until it is known that there is no Pod."""
+        """Report missing rights until cancelled; return early if the program has no Pod."""
         changed = asyncio.Event()
         self._rights.subscribe(changed.set)
         while not self._rights.missing:

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
 _STATUS: Final = "status"
 _PREFIXES: Final = {SERVICE_L2_STATUSES: "l2-", SERVICE_BGP_STATUSES: "bgp-"}
-"""What the server makes the names from."""
+"""The `generateName` prefix of each kind."""
 
 
 class ServiceStatusWriter:
@@ -63,7 +63,7 @@ class ServiceStatusWriter:
     async def create(
         self, labels: ServiceStatusLabels, owner: PodOwner | None
     ) -> ServiceStatusObject | None:
-        """Create an object without a status, which a server drops here, and return it."""
+        """Create and return an object without a status; the server would ignore one on create."""
         body: JsonObject = {
             "apiVersion": self.resource.api_version,
             "kind": self.resource.kind,
@@ -108,7 +108,7 @@ class ServiceStatusWriter:
         return decode_answer(answer, self._decode, what="the object written")
 
     async def _count(self, request: Coroutine[None, None, bytes]) -> bytes | None:
-        """Return the answer, None where that object is gone or another has its name by now."""
+        """Await a write and count it in the metrics; None if the object is gone or replaced."""
         outcome = "error"
         try:
             answer = await request

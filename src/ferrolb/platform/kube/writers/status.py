@@ -41,8 +41,8 @@ if TYPE_CHECKING:
 _STATUS: Final = "status"
 
 REFUSED_RETRY_S: Final = 10.0
-"""Seconds for which a refusal by the roles answers for every object of the resource: thousands of
-Services would otherwise ask, again and again, what one answer shows."""
+"""For so long after RBAC has refused a status write, all writes to that resource fail without a
+request. Otherwise thousands of Services would each retry."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -256,8 +256,12 @@ def service_patch(
 
 
 def _conditions(obj: ServiceObject, ours: AddressCondition | None) -> list[Json]:
-    """Return the whole list, which a merge patch replaces; the resourceVersion guards it."""
-    entries = [msgspec.to_builtins(one) for one in obj.conditions if one.type != ADDRESS_ASSIGNED]
+    """Return all conditions with ours replaced: a merge patch needs the full list."""
+    entries = [
+        msgspec.to_builtins(condition)
+        for condition in obj.conditions
+        if condition.type != ADDRESS_ASSIGNED
+    ]
     if ours is not None:
         status, before = str(ours.is_assigned), obj.condition
         since = before.lastTransitionTime if before and before.status == status else None

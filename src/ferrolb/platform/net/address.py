@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 _CACHED: Final = 1024
-"""Addresses kept parsed. Members are few and write often; strangers' replace one another."""
+"""The size of the caches of parsed addresses. Members are few and send often, so they stay."""
 
 
 def socket_address(address: tuple[str, int] | tuple[str, int, int, int]) -> SocketAddress:
@@ -30,7 +30,7 @@ def _parsed(host: str, port: int) -> SocketAddress:
 
 
 def source_address(peer: SocketAddress) -> IPAddress | None:
-    """Return the own address that a peer would see; None: there is no way. Nothing is sent."""
+    """Return the local address that routing chooses for a peer, or None. Nothing is sent."""
     family = socket.AF_INET if peer.ip.version == 4 else socket.AF_INET6
     with socket.socket(family, socket.SOCK_DGRAM) as udp:
         try:
@@ -42,6 +42,6 @@ def source_address(peer: SocketAddress) -> IPAddress | None:
 
 @lru_cache(maxsize=_CACHED)
 def destination(address: SocketAddress, *, is_ipv6: bool) -> tuple[str, int]:
-    """Return a peer's address as `sendto` of a socket takes it that is of IPv6, or is not."""
+    """Return a peer's address for `sendto`; IPv4 is mapped if the socket `is_ipv6`."""
     text = str(address.ip)
     return f"::ffff:{text}" if is_ipv6 and address.ip.version == 4 else text, address.port

@@ -35,14 +35,14 @@ if TYPE_CHECKING:
     from ferrolb.protocols.bgp import AddressFamily, ConnectionId, Event, Peer
 
 READ_BYTES: Final = 65536
-"""Of a peer's bytes that may wait for its task; then it has to wait too."""
+"""The most received bytes that are buffered for a peer; then reading from its socket pauses."""
 
 TURN_BYTES: Final = 8192
-"""Of them that are read at a time: some hundred messages, which take 10 ms. Whatever else the loop
-has to serve comes next, also while a router sends all routes of the Internet."""
+"""The most bytes of a peer that are decoded in one turn of the loop: some hundred messages, or
+10 ms. So other work goes on while a router sends all routes of the Internet."""
 
 LINGER_S: Final = 1.0
-"""For a peer to read the last message. Closing at once could destroy it on its way."""
+"""How long a connection stays open after our last message, which closing could discard."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +57,7 @@ BgpNews: TypeAlias = SessionUp | NextHopsChanged | SessionEnded | ConnectFailed 
 
 
 class BgpSession:
-    """Keeps one peer informed: one task, which no other session waits for.
+    """Runs the BGP session with one peer, in a task that no other session waits for.
 
     Change `peer.routes` at will, and call `wake` then.
     """
@@ -89,7 +89,7 @@ class BgpSession:
         self.source: IPAddress | None = None
         """The own address in the last attempt to connect; None if there was no route."""
         self._attempts = 0
-        """Since the last session."""
+        """Attempts to connect since the last established session."""
         self._is_unnumbered = is_unnumbered
         self._on_news = on_news
         self._addresses_beside = addresses_beside
@@ -107,7 +107,7 @@ class BgpSession:
 
     @property
     def local_addresses(self) -> set[IPAddress]:
-        """The own ends of the connections."""
+        """The local addresses of the open connections."""
         return {stream.local for stream in self._streams.values()}
 
     def set_addresses(self, addresses: Sequence[IPAddress]) -> None:
@@ -153,7 +153,7 @@ class BgpSession:
         self.wake()
 
     async def run(self) -> None:
-        """Keep the session up until `stop`. Cancelled, it ends without a word."""
+        """Keep the session up until `stop`. If cancelled, close it without a NOTIFICATION."""
         loop = asyncio.get_running_loop()
         try:
             self._carry_out(self.peer.start(now=loop.time()))
@@ -172,7 +172,7 @@ class BgpSession:
             while self._lingering:
                 self._woken.clear()
                 await self._woken.wait()
-                self._lingering = {one for one in self._lingering if not one.is_lost}
+                self._lingering = {stream for stream in self._lingering if not stream.is_lost}
         finally:
             for dial in self._dials.values():
                 dial.cancel()
@@ -188,7 +188,7 @@ class BgpSession:
         self._woken.clear()
 
     def _read(self) -> None:
-        """Hand on what has come, before a timer is looked at that may have waited for it."""
+        """Pass received bytes to the machine; called before its timers are checked."""
         loop = asyncio.get_running_loop()
         self._lingering = {stream for stream in self._lingering if not stream.is_lost}
         for connection, stream in list(self._streams.items()):
@@ -198,7 +198,7 @@ class BgpSession:
                 self._carry_out(self.peer.on_closed(connection, now=loop.time()))
 
     def _write(self) -> None:
-        """Write to each connection that takes something."""
+        """Send the machine's pending bytes on each connection that is not blocked."""
         now = clock.now()
         for connection, stream in self._streams.items():
             if stream.was_blocked is not stream.is_blocked:
@@ -226,8 +226,8 @@ class BgpSession:
                     self._on_news(event)
 
     def _next_endpoint(self) -> BgpEndpoint:
-        """Move on to the address whose turn it is."""
-        turns = sorted(self._addresses, key=lambda one: one != self.remote)
+        """Choose the peer's address for the next attempt to connect, in rotation."""
+        turns = sorted(self._addresses, key=lambda address: address != self.remote)
         self._endpoint = replace(self._endpoint, address=turns[self._attempts % len(turns)])
         self._attempts += 1
         return self._endpoint
@@ -240,7 +240,7 @@ class BgpSession:
             self._lingering.add(stream)
 
     def _on_dialed(self, dial: asyncio.Task[None]) -> None:
-        """Have `run` raise what was no failure to connect, but an error of ours."""
+        """Pass an unexpected exception of a connect task to `run`, which raises it."""
         if not dial.cancelled() and (error := dial.exception()) is not None:
             self._error = error
             self.wake()
@@ -289,7 +289,7 @@ class BgpSession:
         if self._is_unnumbered:
             return unnumbered_next_hops(local, beside)
         if self._endpoint.source_address is not None or local.is_link_local:
-            beside = [one for one in beside if one.version != local.version]
+            beside = [address for address in beside if address.version != local.version]
         return next_hops(local, beside)
 
 
@@ -304,18 +304,18 @@ class _Stream(asyncio.Protocol):
         self._received = bytearray()
         self._is_finished = False
         self.is_blocked = False
-        """The peer takes nothing at the moment."""
+        """Whether writing is paused, because the peer does not read."""
         self.was_blocked = False
-        """What the machine knows of it."""
+        """The value of `is_blocked` that the state machine was last told."""
         self.is_lost = False
 
     @property
     def is_over(self) -> bool:
-        """Nothing more comes of it."""
+        """Whether the connection is closed and all received bytes have been taken."""
         return self.is_lost and not self._received
 
     def take(self) -> bytes:
-        """Return the next part of what has come."""
+        """Remove and return up to `TURN_BYTES` of the received bytes."""
         data = bytes(self._received[:TURN_BYTES])
         del self._received[:TURN_BYTES]
         if self._received:
@@ -375,10 +375,7 @@ class _Stream(asyncio.Protocol):
 
 
 def _unread(transport: asyncio.Transport) -> bytes:
-    """Return what a peer said before it closed, if writing has failed before it was read.
-
-    It is the reason why the peer closed.
-    """
+    """Return the bytes left in a failed socket; they may be the peer's NOTIFICATION."""
     with suppress(OSError):
         return os.read(transport.get_extra_info("socket").fileno(), READ_BYTES)
     return b""

@@ -24,7 +24,7 @@ class BgpListener:
     """One port on all addresses of this node. Connections from non-peers are closed unread."""
 
     def __init__(self, port: int, *, find: Callable[[IPAddress], BgpSession | None]) -> None:
-        """Take a port.
+        """Bind the listening sockets.
 
         Args:
             port: routers connect to 179.
@@ -49,7 +49,7 @@ class BgpListener:
             had_none = peer in self._unsigned or not before.get(peer)
             self._unsigned.discard(peer)
             if had_none and not password:
-                continue  # the kernel knows no key that could go
+                continue  # the kernel has no key to remove
             try:
                 sign(tcp, peer, password)
             except BgpSocketError:

@@ -19,13 +19,13 @@ MD5_KEY_MAX_BYTES: Final = 80
 """TCP_MD5SIG_MAXKEYLEN of the kernel."""
 
 TAKE_S: Final = 600
-"""For the peer's kernel to take what was sent; then the connection counts as broken. Since Linux
-5.11 this ends connections to a peer that is too busy to read as well, so the machine's own patience
-with it has to end first (RFC 9687)."""
+"""TCP_USER_TIMEOUT: how long sent data may stay unacknowledged before the connection fails.
+Since Linux 5.11 this also ends connections to a peer that is too busy to read, so the send
+hold timer has to expire first (RFC 9687)."""
 
 ASK_S: Final = 15
-"""Between checks whether the peer knows of the connection. A peer that has been switched off and on
-says no. Without a hold time nothing else would ask, and it would never learn the routes again."""
+"""Seconds between TCP keepalives, which reveal a peer that has rebooted. Without a hold time
+nothing else would, and it would never learn the routes again."""
 
 UNSENT_BYTES: Final = 65536
 """Kernel buffer for a peer that does not read. It would be 4 MB, and the peer would have to read
@@ -41,7 +41,7 @@ _TCP_NOTSENT_LOWAT: Final = 25
 """From linux/tcp.h; conda's Python lacks the name."""
 
 _TTL: Final = 255
-"""A router with TTL security drops what began with less (RFC 5082); no other minds."""
+"""The TTL of sent packets. A router with TTL security (RFC 5082) requires 255."""
 
 _MD5_KEY: Final = struct.Struct("=128sBBHi80s")  # tcp_md5sig: address, flags, prefix, length, index
 _MD5_IPV4: Final = struct.Struct("=HH4s")
@@ -54,17 +54,17 @@ class BgpSocketError(NetError):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BgpEndpoint:
-    """Where a session leads, and how."""
+    """The address and the socket options for a BGP peer's TCP connection."""
 
     address: IPAddress
     port: int = BGP_PORT
     source_address: IPAddress | None = None
     interface: str = ""
-    """Of a VRF, or on which a link-local address is; empty: as the routes say."""
+    """The device to bind to: a VRF, or the link of a link-local address; empty: none."""
     password: str = field(default="", repr=False)
-    """Signs every segment (RFC 2385)."""
+    """The TCP-MD5 key that signs every segment (RFC 2385); empty: none."""
     ttl: int | None = None
-    """Of the packets sent; None: 255."""
+    """The TTL of sent packets; None: 255."""
     min_ttl: int | None = None
     """Packets of the peer with a lower TTL are dropped (RFC 5082); None: all are accepted."""
 
@@ -106,7 +106,7 @@ def open_bgp_listener(version: int, port: int) -> socket.socket:
 
 
 def _open_tcp(version: int) -> socket.socket:
-    """Make a socket that outlives no peer; what it accepts inherits all of this."""
+    """Make a TCP socket with keepalives, TTL 255 and CS6; accepted sockets inherit these."""
     is_ipv4 = version == 4
     tcp = socket.socket(socket.AF_INET if is_ipv4 else socket.AF_INET6, socket.SOCK_STREAM)
     tcp.settimeout(0)

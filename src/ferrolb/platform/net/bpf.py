@@ -24,7 +24,7 @@ ETH_P_ARP: Final = 0x0806
 ETH_P_IPV6: Final = 0x86DD
 
 SO_ATTACH_FILTER: Final = 26
-"""asm-generic/socket.h; the socket module does not name it."""
+"""The socket option that attaches a BPF program (asm-generic/socket.h); Python does not name it."""
 
 MAX_INSTRUCTIONS: Final = 4096
 """BPF_MAXINSNS: the kernel takes no longer program."""

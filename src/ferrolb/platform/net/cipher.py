@@ -27,7 +27,7 @@ def aes_gcm(key: bytes) -> Aead:
 
 
 class _AesGcm:
-    """One key."""
+    """Encrypts and decrypts with one AES-GCM key."""
 
     def __init__(self, cipher: _Cipher, refused: type[Exception]) -> None:
         self._cipher = cipher

@@ -24,7 +24,7 @@ _SEND_BUFFER_BYTES: Final = 1_048_576
 """Echoes to dead nodes wait for ARP in this buffer, and must leave room for those to others."""
 
 _MAX_REPLIES: Final = 256
-"""Read at once."""
+"""The most replies that one call reads from a socket."""
 
 _MAX_CONFIRMED: Final = 1024
 
@@ -42,7 +42,7 @@ class Echoes:
         self._identifier = os.urandom(4)  # with the sequence number
         self._confirmed: set[bytes] = set()
         self.sockets: Final[dict[int, socket.socket]] = {}
-        """By IP version."""
+        """The open raw ICMP sockets, by IP version."""
 
     def send(self, ip: IPAddress) -> None:
         """Send one request. If the kernel refuses, it is like a lost one."""

@@ -1,4 +1,4 @@
-"""Runs `arp_ndp.Announcer` on packet sockets: a question is answered in the callback that read it.
+"""Runs `arp_ndp.Announcer` on packet sockets: a request is answered in the callback that read it.
 
 What can delay a reply is a callback of the event loop that runs long, and the frames of other
 sockets, of which at most 64 are taken in turn. No task, queue or log line lies between.
@@ -42,16 +42,15 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress
 
 MAX_FRAMES: Final = 64
-"""Taken from one socket at one wake-up: below 1 ms of work, so that a flood on one interface delays
-neither another interface nor the API for longer."""
+"""The most frames read from one socket in one wake-up: below 1 ms of work, so that a flood on
+one interface delays neither another interface nor the API for longer."""
 
 STEADY_S: Final = 0.000_2
-"""Where wake-ups follow each other so closely, and each finds one frame, no second is looked for:
-a look in vain would add 2.5 µs to each question's 13. After a longer wait several may have
-gathered."""
+"""If wake-ups are closer together than this and each finds one frame, only one is read: an empty
+read would add 2.5 µs to each request's 13. After a longer wait, several may be queued."""
 
 MAX_SINGLES: Final = 16
-"""Wake-ups in a row that take one frame only; then one looks whether more wait."""
+"""After so many wake-ups in a row that read only one frame, the next checks for more."""
 
 MAX_STALE: Final = 4096
 """Frames read at once after a stall: more than a receive buffer holds of the shortest."""
@@ -62,9 +61,9 @@ MAX_RETRY_S: Final = 30.0
 
 
 class FrameObserver(Protocol):
-    """Receives the events to count, on the path of a reply: count, do no more.
+    """Is told of received and sent frames. Its methods must be quick: replies wait for them.
 
-    It may also have `probed(ip)`, which then follows `answered` if the question was a probe.
+    It may also have `probed(ip)`, which then follows `answered` if the request was a probe.
     """
 
     def request_received(self, ip: IPAddress) -> None:
@@ -89,7 +88,7 @@ class FrameObserver(Protocol):
         """Another host claims an address announced here, which stays here."""
 
     def found(self, found: Found) -> None:
-        """Another host has an address that was asked for."""
+        """Another host has answered a probe for an address."""
 
     def stalled(self) -> None:
         """This program stood still for so long that others may have taken its addresses."""
@@ -106,7 +105,7 @@ class SocketFailure:
 
 @dataclass(frozen=True, slots=True)
 class FrameHealth:
-    """What the driver wants and does not have; it goes on trying."""
+    """The sockets and multicast groups that the driver failed to get, and keeps retrying."""
 
     sockets: tuple[SocketFailure, ...] = ()
     groups: int = 0
@@ -114,7 +113,7 @@ class FrameHealth:
 
     @property
     def is_ok(self) -> bool:
-        """Whether everything wanted is there."""
+        """Whether all needed sockets are open and all multicast groups are joined."""
         return not self.sockets and not self.groups
 
 
@@ -143,7 +142,7 @@ class FrameDriver:
 
     @property
     def health(self) -> FrameHealth:
-        """What is wanted and not there at this moment."""
+        """The sockets and multicast groups that are needed but missing at this moment."""
         return FrameHealth(tuple(self._failures.values()), len(self._failed_groups))
 
     def frames_lost(self) -> int:
@@ -151,7 +150,7 @@ class FrameDriver:
         return self._dropped + sum(sock.statistics().dropped for sock in self._sockets.values())
 
     async def run(self) -> None:
-        """Work until cancelled.
+        """Answer and announce until cancelled; then close the sockets.
 
         Raises:
             MissingCapabilityError: the process may not open packet sockets.
@@ -190,7 +189,7 @@ class FrameDriver:
 
     def announce(self) -> None:
         """The announcer has changed: send what is due at once, before frames are read."""
-        self._sync_groups()  # first: a switch lets questions through only then
+        self._sync_groups()  # first: only then does a switch forward solicitations
         self._send_gratuitous(monotonic())
         self.wake()
 
@@ -225,7 +224,7 @@ class FrameDriver:
         self.wake()
 
     def notice_stalls(self) -> None:
-        """From now on, answer no question that waited while this program stood still."""
+        """From now on, answer no request that was queued while this program stalled."""
         self._beat.on_stall = self._observer.stalled
         answering_loop().keep(self._beat)
 
@@ -237,7 +236,7 @@ class FrameDriver:
             self._close_dead()
             self._open_missing()
             self._synced = None
-        self._sync_groups()  # first: a switch lets questions through only then
+        self._sync_groups()  # first: only then does a switch forward solicitations
         self._send_gratuitous(now)
         self._set_timer(now)
 
@@ -305,7 +304,7 @@ class FrameDriver:
         }
 
     def _open(self, index: int, kind: FrameKind) -> str:
-        """Open one socket; empty, or what went wrong."""
+        """Open one packet socket; return the error's text, or "" on success."""
         try:
             sock = PacketSocket.open(index, kind)
         except (InterfaceGoneError, PacketSocketError) as error:
@@ -352,7 +351,7 @@ class FrameDriver:
 
 
 class _Reader:
-    """What one socket does when frames wait; everything it needs is bound beforehand."""
+    """Reads and answers the frames of one socket; its callables are bound in advance, for speed."""
 
     __slots__ = (
         "_announcer",
@@ -389,14 +388,14 @@ class _Reader:
         self._singles = MAX_SINGLES
 
     def catch_up(self) -> None:
-        """Take all that waits now, up to a limit."""
+        """Read and answer all queued frames, up to `MAX_FRAMES`."""
         self._singles = MAX_SINGLES
         self.on_readable()
 
     def on_readable(self) -> bool:
-        """Take what waits, up to a limit, and answer each frame before the next is looked at.
+        """Read queued frames, up to a limit, and answer each before reading the next.
 
-        Say whether that has given the event loop something to do.
+        Return whether that has given the event loop something to do.
         """
         recv, index, on_frame = self._recv, self._index, self._announcer.on_frame
         now = self._clock()
@@ -421,12 +420,12 @@ class _Reader:
                 self._reply(outcome)
             else:
                 is_eventful |= self._handle(outcome)
-        if limit == MAX_FRAMES:  # as many as may be: more wait
+        if limit == MAX_FRAMES:  # the limit was reached, so more may be queued
             self._singles = MAX_SINGLES
         return is_eventful
 
     def _take_stale(self, now: float) -> None:
-        """Read what came in during a stall: claims count, questions may have been answered."""
+        """Read the frames queued during a stall: handle claims, but answer no requests."""
         self._observer.stalled()
         for _ in range(MAX_STALE):
             try:
@@ -441,7 +440,7 @@ class _Reader:
         self._on_trouble()
 
     def _limit(self, now: float) -> int:
-        """Return how many frames to take: one, where the next would not be there yet."""
+        """Return how many frames to read in this wake-up: only one while they arrive singly."""
         last, self._last = self._last, now
         if self._singles < MAX_SINGLES and now - last < STEADY_S:
             self._singles += 1

@@ -25,8 +25,8 @@ DATAGRAMS_PER_WAKE_UP: Final = 64
 fewer costs a turn of the loop for each."""
 
 WAKE_UP_S: Final = 0.003
-"""Nor is one begun after that time: without a key, a stranger's datagram may be 20 ms of work.
-There is no limit for each source, as sources are forged at will."""
+"""Time limit for reading datagrams in one wake-up: without a key, a stranger's datagram may be
+20 ms of work. There is no limit for each source, since sources can be forged."""
 
 EVENTS_PER_WAKE_UP: Final = 100
 """No further datagram is read after so many events. Reporting them takes about as long as reading
@@ -34,12 +34,13 @@ them, and the time limits count only the reading."""
 
 DATAGRAMS_PER_DEADLINE: Final = 512
 DEADLINE_WAKE_UP_S: Final = 0.02
-"""The same before a deadline is looked at: after a stall of this process the answers that wait in
-the socket come first, for they contradict what the timer would conclude."""
+"""The limits of number and time for reading datagrams before a timer is handled. After a stall
+of this process, queued replies must come first: they contradict what the timer would
+conclude."""
 
 RECEIVE_BUFFER_BYTES: Final = 1_048_576
-"""Of the UDP socket: a second's gossip in a large cluster, should this process be held up so long.
-The kernel grants what `net.core.rmem_max` allows, doubled."""
+"""The UDP receive buffer: a second's gossip in a large cluster, in case this process stalls. The
+kernel grants what `net.core.rmem_max` allows, doubled."""
 
 DATAGRAM_MAX_BYTES: Final = 65_535
 
@@ -47,8 +48,7 @@ LEAVE_S: Final = 1.0
 """How long leaving may take. The machine gives itself as much; this ends it even if that fails."""
 
 TIMER_MIN_S: Final = 0.001
-"""The machine is not asked more often, whatever it says, so that a deadline that does not move
-costs little."""
+"""The shortest delay of the gossip's timer, so that an overdue deadline causes no busy loop."""
 
 
 class GossipBindError(NetError):
@@ -60,7 +60,7 @@ class GossipBindError(NetError):
 
 
 class GossipDriver:
-    """The shell of one `Membership`: the only one to read its outputs and to run its clock.
+    """Connects one `Membership` state machine to its sockets and its timer.
 
     Time is that of the running event loop, which is `time.monotonic()`.
     """
@@ -99,7 +99,7 @@ class GossipDriver:
 
     @property
     def membership(self) -> Membership:
-        """The machine."""
+        """The gossip's state machine that this driver runs."""
         return self._membership
 
     async def run(self) -> None:
@@ -144,7 +144,7 @@ class GossipDriver:
         self.wake()
 
     def wake(self) -> None:
-        """Do soon what the machine wants; call it after changing the machine."""
+        """Send the machine's pending output soon; call it after changing the machine."""
         if self._loop is not None and not self._is_woken:
             self._is_woken = True
             self._loop.call_soon(self._on_wake)
@@ -223,7 +223,7 @@ class GossipDriver:
         return events
 
     def _follow_up(self, events: Sequence[Event]) -> None:
-        """Do what the machine wants, report what has happened, and set the timer."""
+        """Send the machine's pending output, set the timer, and report the events."""
         try:
             self._send()
             self._streams.connect(self._membership.streams_to_open())

@@ -26,7 +26,7 @@ _NO_ROOM: Final = frozenset({errno.ENOMEM, errno.ENOBUFS})
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GroupReport:
-    """What a `sync` did."""
+    """How many multicast groups a `sync` joined and left, and which it failed to join."""
 
     joined: int = 0
     left: int = 0
@@ -54,16 +54,16 @@ class GroupMemberships:
 
     @property
     def joined(self) -> Set[Group]:
-        """The memberships held."""
+        """The multicast groups that are currently joined."""
         return self._by_group.keys()
 
     @property
     def sockets(self) -> int:
-        """How many sockets hold them."""
+        """How many sockets are open to hold the memberships."""
         return len(self._carriers)
 
     def sync(self, wanted: Set[Group]) -> GroupReport:
-        """Leave what is not wanted any more, join what is; costs nothing where nothing changed."""
+        """Join and leave multicast groups so that exactly `wanted` are joined."""
         gone = self._by_group.keys() - wanted
         for group in gone:  # before joining: it makes room
             self._leave(group)
@@ -81,7 +81,7 @@ class GroupMemberships:
             self._leave(group)
 
     def close(self) -> None:
-        """Leave everything."""
+        """Leave all groups and close the sockets."""
         for carrier in self._carriers:
             carrier.sock.close()
         self._carriers.clear()

@@ -7,15 +7,16 @@ import socket
 from typing import Final
 
 IDLE_S: Final = 15
-"""Between two keepalives; they keep firewalls from forgetting the connection. Exchanges with
-MetalLB's speakers end before the first."""
+"""Idle seconds before a TCP keepalive, which keeps firewalls from forgetting the connection.
+Exchanges with MetalLB's speakers end before the first."""
 
 PROBE_S: Final = 3
 PROBES: Final = 5
 """After that many unanswered keepalives the connection fails, and is made again."""
 
 HIGH_DESCRIPTOR: Final = 768
-"""Above those of the packet sockets, and below the smallest usual limit of 1,024."""
+"""The least number for a duplicated descriptor: above those of the packet sockets, and below the
+smallest usual limit of 1,024."""
 
 
 def keep_alive(sock: socket.socket) -> None:

@@ -64,9 +64,9 @@ class Link:
     index: int
     name: str
     mac: MacAddress = NO_MAC
-    """Empty or of another length where the interface is no Ethernet."""
+    """The link-layer address; empty or of another length if the interface is not Ethernet."""
     is_up: bool = False
-    """The administrator has it up."""
+    """Whether the interface is administratively up (IFF_UP)."""
     has_carrier: bool = False
     """It can carry frames: up, and its operational state is up or not known (IFF_RUNNING)."""
     is_ethernet: bool = True
@@ -78,7 +78,7 @@ class Link:
     link_local: IPv6Address | None = None
     """The first of fe80::/10 that is neither tentative nor a duplicate."""
     addresses: tuple[IPAddress, ...] = ()
-    """All usable ones, in the order in which they appeared."""
+    """The interface's usable addresses, in the order in which they appeared."""
     subnets: frozenset[IPNetwork] = frozenset()
     """The networks of its addresses, without link-local ones and single hosts."""
     incarnation: int = 0
@@ -86,21 +86,22 @@ class Link:
     assigned: tuple[AddressMessage, ...] = ()
     """All addresses as the kernel describes them, also unusable ones."""
     kind: str = ""
-    """As `ip link add` names the type; empty for a card."""
+    """The link type as `ip link add` names it, such as `veth`; empty for a physical card."""
     base: tuple[int | None, int] | None = None
-    """As `Interface.base`."""
+    """Namespace id and index of the link below this one on the same segment; None if there is
+    none."""
 
     def preferred(self) -> list[IPv4Interface | IPv6Interface]:
         """Return the addresses that are not deprecated, temporary or tentative, oldest first."""
         return [
-            ip_interface((one.address, one.prefix_length))
-            for one in sorted(self.assigned, key=lambda one: one.created)
-            if not one.flags & _NOT_PREFERRED[one.address.version]
+            ip_interface((entry.address, entry.prefix_length))
+            for entry in sorted(self.assigned, key=lambda entry: entry.created)
+            if not entry.flags & _NOT_PREFERRED[entry.address.version]
         ]
 
 
 class LinkTable:
-    """What a sequence of messages amounts to. Pure; the order of the messages is what counts."""
+    """Builds the current links and addresses from rtnetlink messages, applied in order. Pure."""
 
     def __init__(
         self, incarnations: Mapping[int, int] = MappingProxyType({}), deaths: int = 0
@@ -112,7 +113,7 @@ class LinkTable:
         self._deaths = deaths
 
     def apply(self, message: LinkMessage | AddressMessage) -> None:
-        """Take one message in."""
+        """Update the table with one link or address message."""
         if isinstance(message, AddressMessage):
             self._apply_address(message)
         elif message.is_gone:
@@ -122,7 +123,7 @@ class LinkTable:
             self._incarnations.setdefault(message.index, self._deaths)
 
     def successor(self) -> LinkTable:
-        """Return an empty table for a new reading of everything."""
+        """Return an empty table for a new dump, which keeps the links' incarnations."""
         known = {index: self._incarnations[index] for index in self._links}
         return LinkTable(known, self._deaths)
 
@@ -144,7 +145,7 @@ class LinkTable:
 
     def _link(self, message: LinkMessage) -> Link:
         known = self._addresses.get(message.index, {})
-        usable = tuple(address for address, one in known.items() if not one.flags & _UNUSABLE)
+        usable = tuple(address for address, entry in known.items() if not entry.flags & _UNUSABLE)
         return Link(
             index=message.index,
             name=message.name,
@@ -167,7 +168,7 @@ class LinkTable:
 
 
 def _base(link: LinkMessage) -> tuple[int | None, int] | None:
-    """Of a veth pair with both ends on this node, the older end counts as the base."""
+    """Return the link below this one on its segment; of a local veth pair, the older end."""
     is_paired = link.kind == "veth" and link.lower_namespace is None and link.lower < link.index
     if link.lower and (is_paired or link.kind in _ON_SAME_SEGMENT):
         return link.lower_namespace, link.lower
@@ -176,9 +177,9 @@ def _base(link: LinkMessage) -> tuple[int | None, int] | None:
 
 def _subnets(addresses: Iterable[AddressMessage]) -> frozenset[IPNetwork]:
     return frozenset(
-        ip_network((one.address, one.prefix_length), strict=False)
-        for one in addresses
-        if 0 < one.prefix_length < one.address.max_prefixlen and not one.address.is_link_local
+        ip_network((entry.address, entry.prefix_length), strict=False)
+        for entry in addresses
+        if 0 < entry.prefix_length < entry.address.max_prefixlen and not entry.address.is_link_local
     )
 
 

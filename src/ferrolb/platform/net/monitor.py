@@ -26,13 +26,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
 RECEIVE_BUFFER_BYTES: Final = 1024 * 1024
-"""Some 500 messages may wait; when more come at once, everything is read again."""
+"""The netlink receive buffer, for some 500 messages; after an overflow all is read again."""
 
 MAX_DATAGRAM_BYTES: Final = 64 * 1024
-"""The kernel sends at most 32 KiB in one."""
+"""The receive size for a netlink datagram; the kernel sends at most 32 KiB in one."""
 
 MAX_DATAGRAMS: Final = 64
-"""Taken at one wake-up: a storm of changes must not keep frames waiting."""
+"""The most datagrams read in one wake-up: a storm of changes must not keep frames waiting."""
 
 RESTART_S: Final = 0.05
 """Pause before everything is read again: a bound on the work that a storm of changes can cause."""
@@ -68,10 +68,10 @@ class LinkMonitor:
             await asyncio.sleep(RESTART_S)
 
     async def _follow(self) -> None:
-        """Read everything, then changes, until one was lost.
+        """Dump all links and addresses, then follow changes; return when a message was lost.
 
-        After that on a new socket: this one may still have half a reading queued, and refuses a
-        second one meanwhile.
+        Each call opens a new socket: the old one may still have half a dump queued, and would
+        refuse another.
         """
         lost = asyncio.Event()
         loop = asyncio.get_running_loop()
@@ -104,7 +104,7 @@ class LinkMonitor:
             self._notify(is_new_reading=not was_known)
 
     def _take(self, sock: socket.socket, messages: list[Message]) -> bool:
-        """Take messages in; False: something is missing."""
+        """Apply netlink messages to the table; return False if some were lost."""
         for message in messages:
             match message:
                 case Lost():
@@ -127,7 +127,7 @@ class LinkMonitor:
             sock.send(encode_dump_request(self._dumps_left[0], sequence=self._sequence))
 
     def _notify(self, *, is_new_reading: bool) -> None:
-        """Report a new reading even if nothing differs: an index may have been reused."""
+        """Call `on_change` if the links differ, or after a new dump: an index may be reused."""
         links = self._table.links()
         if links != self._links or is_new_reading:
             self._links = links

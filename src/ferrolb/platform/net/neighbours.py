@@ -25,7 +25,8 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress
 
 MAX_DATAGRAMS: Final = 256
-"""The kernel's table holds 1024 neighbours a family by default, some 400 a datagram."""
+"""The most datagrams read of a neighbour dump. Each has some 400 entries, and by default the
+kernel keeps 1,024 per family."""
 
 MAX_DATAGRAM_BYTES: Final = 64 * 1024
 
@@ -47,7 +48,7 @@ def without_own_route(ips: Collection[IPAddress]) -> set[IPAddress]:
 
 
 def _routes_to(ips: Collection[IPAddress]) -> dict[IPAddress, RouteMessage | None]:
-    """Ask the kernel, which answers at once; nothing where it does not."""
+    """Look up the kernel's route to each address; those that fail to be looked up are omitted."""
     found = {}
     kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK
     with suppress(OSError, NetlinkError), socket.socket(socket.AF_NETLINK, kind) as sock:

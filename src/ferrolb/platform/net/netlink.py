@@ -34,7 +34,7 @@ IFF_RUNNING: Final = 0x40
 IFF_NOARP: Final = 0x80
 
 IFA_F_TEMPORARY: Final = 0x1
-"""Only with IPv6; with IPv4 the same bit marks a secondary address."""
+"""The flag of a temporary IPv6 address; with IPv4 the same bit marks a secondary address."""
 IFA_F_DADFAILED: Final = 0x8
 IFA_F_DEPRECATED: Final = 0x20
 IFA_F_TENTATIVE: Final = 0x40
@@ -81,8 +81,8 @@ _IFA_LOCAL: Final = 2
 _IFA_CACHEINFO: Final = 6
 _IFA_FLAGS: Final = 8
 _WHOLE: Final = (_IFLA_ADDRESS, _IFLA_MTU)
-"""Every description of a link has one of these. A message without is an event about it, such as
-that a wireless card roams or has scanned: it carries the name, and neither address nor master."""
+"""Attributes of which every full description of a link has one. A message without them is only
+an event, such as a wireless scan: it has the name, but neither address nor master."""
 _RTA_DST: Final = 1
 _RTA_SRC: Final = 2
 _RTA_OIF: Final = 4
@@ -103,7 +103,7 @@ _ATTRIBUTE: Final = struct.Struct("=HH")  # rtattr: length, type
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LinkMessage:
-    """A link is there, or gone."""
+    """RTM_NEWLINK or RTM_DELLINK: an interface exists, has changed, or is gone."""
 
     index: int
     flags: int = 0
@@ -113,19 +113,19 @@ class LinkMessage:
     master: int = 0
     """Index of the bridge, bond, team or VRF it belongs to; 0: none."""
     kind: str = ""
-    """As `ip link add` names the type; empty for a card."""
+    """The link type as `ip link add` names it, such as `veth`; empty for a physical card."""
     lower: int = 0
     """Index of the link that it is stacked on or paired with; 0: none."""
     lower_namespace: int | None = None
-    """The id of that link's network namespace, if it is another."""
+    """The id of the lower link's network namespace; None if it is this one."""
     is_whole: bool = True
-    """False for an event about the link: what it does not carry is not gone."""
+    """Whether the message describes the link in full; a mere event omits attributes."""
     is_gone: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AddressMessage:
-    """An address is there, or gone."""
+    """RTM_NEWADDR or RTM_DELADDR: an interface has or has lost an address."""
 
     index: int
     address: IPAddress
@@ -133,7 +133,7 @@ class AddressMessage:
     is_gone: bool = False
     prefix_length: int = 0
     created: int = 0
-    """Hundredths of a second after the boot."""
+    """When the address was added, in hundredths of a second after the boot."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -151,7 +151,7 @@ class RouteMessage:
     index: int
     has_gateway: bool
     gateway: IPAddress | None = None
-    """Only one of the route's own family."""
+    """The route's gateway; None if there is none, or it is of the other address family."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,7 +174,7 @@ _BODIES: Final = {
     MessageType.GET_ADDRESS: bytes(_ADDRESS.size),
     MessageType.GET_NEIGHBOUR: bytes(_NEIGHBOUR.size),
 }
-"""What a request for everything consists of: no family, no index."""
+"""The body of each dump request: all zeros, which selects every family and index."""
 
 
 def encode_dump_request(kind: MessageType, *, sequence: int) -> bytes:
@@ -248,7 +248,7 @@ def _decode(kind: int, sequence: int, body: bytes) -> Message | None:
 
 
 def _decode_error(body: bytes) -> int:
-    """Both messages begin with a negative errno; in DONE older kernels leave it out."""
+    """Return the errno of an ERROR or DONE message; 0 if an older kernel has omitted it."""
     if len(body) < 4:
         return 0
     (number,) = struct.unpack_from("=i", body)

@@ -35,7 +35,7 @@ _DROP, _ACCEPT, _GOTO = 0, 1, 2**32 - 4
 _SO_SNDBUFFORCE: Final = 32
 
 _ELEMENTS_PER_MESSAGE: Final = 1000
-"""An attribute holds at most 64 KiB, and an element up to 52 bytes."""
+"""The most set elements in one message: an attribute holds 64 KiB, an element up to 52 bytes."""
 
 
 class DataType(NamedTuple):
@@ -89,7 +89,7 @@ def _value(kind: int, value: bytes) -> bytes:
 def payload(header: Header, offset: int, size: int, *, register: int = 1) -> bytes:
     """Load bytes of the packet. The other expressions use register 1 unless they say otherwise."""
     fields = (register, header, offset, size)
-    return _expression("payload", *(attribute(n, one) for n, one in enumerate(fields, 1)))
+    return _expression("payload", *(attribute(kind, value) for kind, value in enumerate(fields, 1)))
 
 
 def meta(key: Meta) -> bytes:
@@ -113,7 +113,7 @@ def counter(packets: int) -> bytes:
 
 
 def mask(bits: bytes) -> bytes:
-    """Clear all other bits."""
+    """Return an expression that ANDs register 1 with `bits`."""
     registers = attribute(1, 1) + attribute(2, 1) + attribute(3, len(bits))
     return _expression("bitwise", registers, _value(4, bits), _value(5, bytes(len(bits))))
 
@@ -204,7 +204,7 @@ class Transaction:
         self._table = attribute(1, table)
         self._messages: list[bytes] = []
         self.rules = 0
-        """How many the table will have."""
+        """How many rules the table will have after the commit."""
         self._add(_NEW_TABLE)
         self._add(_DELETE_RULE, flags=0)
 
@@ -249,7 +249,10 @@ class Transaction:
             attribute(13, byte_orders),
         )
         self._add(_DELETE_ELEMENTS, named, flags=0)
-        encoded = [nested(1, _value(1, k), v and _value(2, v)) for k, v in elements.items()]
+        encoded = [
+            nested(1, _value(1, element), data and _value(2, data))
+            for element, data in elements.items()
+        ]
         for at in range(0, len(encoded), _ELEMENTS_PER_MESSAGE):
             self._add(_NEW_ELEMENTS, named, nested(3, *encoded[at : at + _ELEMENTS_PER_MESSAGE]))
 
@@ -259,7 +262,7 @@ class Transaction:
         Raises:
             OSError: the kernel refuses.
         """
-        begin, end = (request(one, 0, resource=_SUBSYSTEM) for one in (_BATCH_BEGIN, _BATCH_END))
+        begin, end = (request(kind, 0, resource=_SUBSYSTEM) for kind in (_BATCH_BEGIN, _BATCH_END))
         batch = b"".join([begin, *self._messages, end])
         with open_netfilter() as sock:
             try:

@@ -13,11 +13,12 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import Interface
 
 _SETTINGS: Final = Path("/proc/sys/net/ipv4/conf")
-"""Shows the network namespace of the process that reads it."""
+"""The IPv4 sysctls of each interface, in the network namespace of the reading process."""
 
 _ONLY_ITS_OWN: Final = frozenset({1, 2})
 _NEVER: Final = 8
-"""Values of `arp_ignore`; with any other one, an interface answers for those of all interfaces."""
+"""The values of `arp_ignore` with which an interface answers only for its own addresses, or
+never. With any other, it answers for those of all interfaces."""
 
 
 def read_arp_ignore(interface: str) -> int:
@@ -49,7 +50,11 @@ def answered_by_kernel(
     Each with the name of the link that has it. A link that is down, as kube-proxy's `kube-ipvs0`,
     keeps its IPv4 addresses reachable. For IPv6 an interface answers for its own addresses only.
     """
-    settings = {one.index: arp_ignore(one.name) for one in interfaces.values() if one.has_arp}
+    settings = {
+        interface.index: arp_ignore(interface.name)
+        for interface in interfaces.values()
+        if interface.has_arp
+    }
     found: dict[IPAddress, str] = {}
     for link in links.values():
         has_arp = _answers_for(link.index, settings.items())

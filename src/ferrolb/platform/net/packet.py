@@ -54,7 +54,7 @@ _FILTER: Final[dict[FrameKind, tuple[Instruction, ...]]] = {
 
 @unique
 class SendResult(Enum):
-    """What became of a frame."""
+    """Whether a frame was sent, or why not."""
 
     SENT = "sent"
     BUSY = "busy"  # the queue or the socket's buffer is full
@@ -74,7 +74,7 @@ _SEND_ERRORS: Final = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PacketStatistics:
-    """Counted by the kernel since the socket was opened."""
+    """Frames received and dropped, as counted by the kernel since the socket was opened."""
 
     received: int
     dropped: int
@@ -126,7 +126,7 @@ class PacketSocket:
         return self.sock.fileno()
 
     def send(self, frame: bytes) -> SendResult:
-        """Send one frame as it is; a failure is a value."""
+        """Send one Ethernet frame; a failure is returned, not raised."""
         try:
             self.sock.send(frame)
         except OSError as error:

@@ -1,4 +1,4 @@
-"""The nf_tables rules that carry out a `Passing`: the tables `ip ferrolb` and `ip6 ferrolb`."""
+"""The nf_tables rules that pass packets of unknown connections to other nodes (a `Passing`)."""
 
 from __future__ import annotations
 
@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 _TABLE: Final = "ferrolb"
 
 _PRIORITY: Final = -140
-"""After conntrack (-200), and before the service proxy's filters (-110) and NAT (-100)."""
+"""Our chain's priority: after conntrack (-200), before the proxy's filters (-110) and NAT
+(-100)."""
 
 _TCP_LOOSE: Final = Path("/proc/sys/net/netfilter/nf_conntrack_tcp_loose")
 
@@ -38,7 +39,7 @@ class _Family(NamedTuple):
     hop_limit_at: int
     icmp: int
     too_big: int
-    """The ICMP type that says so."""
+    """The ICMP type that reports a packet as too big for the path."""
 
 
 _FAMILIES: Final = {
@@ -48,12 +49,13 @@ _FAMILIES: Final = {
 
 
 class _Means(NamedTuple):
-    """What the rules may use of a kernel."""
+    """The optional nf_tables features that the rules may use on this kernel."""
 
     has_dup: bool
-    """Talos has TEE instead, which takes no map, and so needs a rule for each carrier."""
+    """Whether the kernel has `dup`. Talos has only TEE, which takes no map, and so needs a rule
+    for each serving node."""
     has_reset: bool
-    """Before Linux 5.9, `reject` is refused in prerouting."""
+    """Whether `reject` is allowed in prerouting, as it is from Linux 5.9 on."""
 
 
 _MEANS: Final = tuple(_Means(dup, reset) for dup in (True, False) for reset in (True, False))
@@ -62,7 +64,7 @@ _UNSUPPORTED: Final = frozenset({errno.ENOENT, errno.EOPNOTSUPP, errno.EINVAL})
 
 
 class PassingRules:
-    """The tables of this node. One thread at a time may use it.
+    """Writes and checks the tables `ip ferrolb` and `ip6 ferrolb`. Not thread-safe.
 
     Its methods raise `OSError` if the kernel refuses, and `NetlinkError` at a malformed answer.
     """
@@ -82,7 +84,7 @@ class PassingRules:
         return all(self._read(version) == count for version, count in self._rules.items())
 
     def write(self, passing: Passing, versions: Iterable[int]) -> None:
-        """Put a passing in force for `LEASE_S`, for these IP versions. This may block."""
+        """Install the rules of `passing` for `LEASE_S`, for these IP versions. This may block."""
         self._rules = {}
         for version in versions:
             self._read(version)
@@ -121,9 +123,12 @@ def _table(
         may_hop = nft.payload(Header.NETWORK, family.hop_limit_at, 1) + nft.compare(
             Is.ABOVE, b"\x01"
         )
-        ways = [(f"{name}{n}", _arrives_on(index), beside[index]) for n, index in enumerate(beside)]
-        for prefix, applies, every in (*ways, (name, b"", usual)):
-            hops = {ip.packed: hop for ip, hop in every.items() if ip.version == version}
+        ways = [
+            (f"{name}{number}", _arrives_on(index), beside[index])
+            for number, index in enumerate(beside)
+        ]
+        for prefix, applies, all_hops in (*ways, (name, b"", usual)):
+            hops = {ip.packed: hop for ip, hop in all_hops.items() if ip.version == version}
             for copy in (_by_dup if means.has_dup else _by_tee)(table, family, prefix, hops):
                 yield applies + may_hop + copy + nft.drop()
 
@@ -171,7 +176,7 @@ def _by_dup(
 def _by_tee(
     table: nft.Transaction, family: _Family, name: str, hops: Mapping[bytes, Hop]
 ) -> Iterator[bytes]:
-    """As `_by_dup`, with a set and a rule for each hop."""
+    """Add a set for each hop, and yield the expressions that copy a packet there with TEE."""
     targets: dict[Hop, dict[bytes, bytes]] = {}
     for ip, hop in hops.items():
         targets.setdefault(hop, {})[ip] = b""

@@ -12,7 +12,8 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip import SocketAddress
 
 REJOIN_S: Final = 60.0
-"""MetalLB's pace. Dead members are not probed, so after a partition this is what reunites."""
+"""Seconds between tries to join missing speakers, as in MetalLB. Dead members are not probed, so
+this is what ends a partition."""
 
 
 class Rejoin:
@@ -25,7 +26,7 @@ class Rejoin:
         peers: Callable[[], Iterable[SocketAddress]],
         interval_s: float = REJOIN_S,
     ) -> None:
-        """Make it.
+        """Store the settings; nothing is joined before `run`.
 
         Args:
             driver: runs the member.
@@ -38,7 +39,7 @@ class Rejoin:
         self._poked = asyncio.Event()
 
     def poke(self) -> None:
-        """Begin a round soon; several pokes before it are one."""
+        """Try to join the missing peers soon; several calls until then cause one try."""
         self._poked.set()
 
     async def run(self) -> None:
@@ -53,7 +54,7 @@ class Rejoin:
                 continue
 
     def _round(self) -> None:
-        """Ask those at whose address there is no live member, all of them side by side.
+        """Join all peers at whose address there is no live member, concurrently.
 
         Ports do not matter: of a Pod only the address is known. Dead members are not asked for
         themselves: those whose Pod is gone would be asked for ever.

@@ -20,7 +20,7 @@ _ALL_NODES: Final = "ff02::1"
 _ALL_ROUTERS: Final = "ff02::2"
 _ICMP6_FILTER: Final = 1
 _ONLY_ADVERTISEMENTS: Final = struct.pack("=8i", -1, -1, -1, -1, ~(1 << 134 % 32), -1, -1, -1)
-"""One bit for each ICMPv6 type; a set bit blocks it."""
+"""The ICMP6_FILTER that admits only router advertisements; each set bit blocks one type."""
 
 _HOP_LIMIT: Final = struct.Struct("=i")
 _MAX_BYTES: Final = 65535
@@ -52,7 +52,7 @@ class DiscoverySocket:
         self._socket.close()
 
     def advertise(self) -> None:
-        """Let the router learn this node's address."""
+        """Send a router advertisement, from which the router learns this node's address."""
         self._send(encode_router_advertisement(self._link.mac), _ALL_NODES)
 
     def solicit(self) -> None:

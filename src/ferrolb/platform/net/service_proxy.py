@@ -18,13 +18,14 @@ HEALTH_PORT: Final = 10256
 METRICS_PORT: Final = 10249
 
 TIMEOUT_S: Final = 0.5
-"""For a connection: the program is on this node, but a firewall may drop the packets."""
+"""Time limit for connecting: the proxy is on this node, but a firewall may drop the packets."""
 
 ANSWER_S: Final = 10.0
-"""For both answers. k3s serves the metrics of all its components, and kube-proxy's come late."""
+"""Time limit for the health and metrics responses together. k3s serves the metrics of all its
+components, and kube-proxy's come late."""
 
 MAX_BYTES: Final = 64 * 1024
-"""Of an answer, so much is read at a time, and so much of an unfinished line is kept."""
+"""The most bytes of a response that are read at a time, or kept of an unfinished line."""
 
 _IS_OK: Final = re.compile(rb"HTTP/1\.[01] 200\b")
 _METRIC: Final = re.compile(rb"\nkubeproxy_(\w+)(\S*) (\S)")

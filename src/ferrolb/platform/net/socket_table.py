@@ -20,7 +20,7 @@ MAX_SOCKETS: Final = 100_000
 """Lines read from one table; a node with more gets an incomplete answer."""
 
 _PIECE: Final = 100
-"""Lines between which frames are answered."""
+"""After so many lines of a socket table, other tasks get their turn."""
 
 _ESTABLISHED: Final = "01"
 _LISTEN: Final = "0A"
@@ -32,7 +32,7 @@ class ForeignSocket:
 
     local_port: int
     remote: IPAddress | None
-    """None for a listener."""
+    """The peer's address; None for a listener."""
 
 
 async def foreign_sockets(ports: Collection[int]) -> frozenset[ForeignSocket]:
@@ -52,7 +52,7 @@ async def foreign_sockets(ports: Collection[int]) -> frozenset[ForeignSocket]:
         if number % _PIECE == _PIECE - 1:
             await asyncio.sleep(0)
     own.update(_own_files())
-    return frozenset(one for file, one in found.items() if own and file not in own)
+    return frozenset(sock for file, sock in found.items() if own and file not in own)
 
 
 def _rows() -> Iterator[list[str]]:

@@ -21,13 +21,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 ANSWER_S: Final = 10.0
-"""For one command to read everything; the next one waits meanwhile."""
+"""Time limit for one client to read the whole status; the next client waits meanwhile."""
 
 _NAME: Final = "\0ferrolb-speaker"
 _CREDENTIALS: Final = struct.Struct("iII")
 """Process, user and group of the other end."""
 _PAUSE_S: Final = 1.0
-"""Until the next try where the system has no descriptor left."""
+"""The pause after `accept` has failed, as when no file descriptor is left."""
 
 
 class NoStatusError(NetError):

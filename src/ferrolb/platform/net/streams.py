@@ -25,21 +25,21 @@ LINGER_S: Final = 10.0
 """How long a peer may take to read the rest of a connection that is done; memberlist's own time."""
 
 LINGERING_MAX: Final = 128
-"""Connections that wait for that. Beyond it the oldest is cut: a stalled reader cannot hold
-more than this many answers in memory."""
+"""The most finished connections that wait for their peer to read. Beyond it the oldest is
+aborted, which bounds the memory that stalled readers hold."""
 
 
 class StreamInputs(Protocol):
     """What happens on connections; the driver hands it to the machine."""
 
     def on_accepted(self, source: SocketAddress) -> StreamId | None:
-        """Name an incoming connection; None: refuse it."""
+        """Return the stream id for an incoming connection; None refuses it."""
 
     def on_opened(self, stream: StreamId) -> None:
-        """A connection that was asked for stands."""
+        """An outgoing connection has been established."""
 
     def on_bytes(self, stream: StreamId, data: bytes) -> None:
-        """Something has been received."""
+        """Bytes have been received on a connection."""
 
     def on_ended(self, stream: StreamId) -> None:
         """The peer has sent a FIN. What is written during this call is still sent."""
@@ -54,7 +54,7 @@ class Streams:
     def __init__(
         self, inputs: StreamInputs, *, local: SocketAddress, linger_s: float = LINGER_S
     ) -> None:
-        """Make it; connections are opened from the address `local`, any port.
+        """Store the settings; connections are opened from the address `local`, any port.
 
         That is the address by which firewalls and the others' logs know this member.
         """
@@ -119,7 +119,7 @@ class Streams:
         await self.listen(listener)
 
     def accept(self, transport: asyncio.Transport) -> StreamId | None:
-        """Take an incoming connection, or cut it."""
+        """Register an incoming connection and return its id, or abort it if it is refused."""
         peer: tuple[str, int] | None = transport.get_extra_info("peername")
         # without a peer's name: it was gone before it could be looked at
         stream = None if peer is None else self._inputs.on_accepted(socket_address(peer))
@@ -138,7 +138,7 @@ class Streams:
         self._inputs.on_opened(stream)
 
     def received(self, stream: StreamId, data: bytes) -> None:
-        """Hand on what came, unless the connection is done."""
+        """Pass received bytes to the machine, unless it has closed the stream."""
         if stream in self._open:
             self._inputs.on_bytes(stream, data)
 

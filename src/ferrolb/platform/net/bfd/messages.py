@@ -9,21 +9,21 @@ import msgspec
 from ferrolb.model import BfdProfile
 
 MAX_BFD_SESSIONS: Final = 128
-"""The reports of all sessions must fit in one message."""
+"""The most BFD sessions of one speaker: the reports of all must fit in one message."""
 
 MAX_MESSAGE_BYTES: Final = 200_000
-"""Just below the default buffer of a Unix socket."""
+"""The largest message to or from the BFD process: just below a Unix socket's default buffer."""
 
 
 class BfdPath(msgspec.Struct, frozen=True, kw_only=True):
-    """Where a session leads."""
+    """The peer address, device and source address that identify a BFD session."""
 
     address: str
     device: str = ""
     """A VRF, or the interface of a link-local address."""
     source_address: str = ""
     is_multihop: bool = False
-    """False: only if the route has a gateway."""
+    """Whether multihop is forced. If not, it is used only if the route has a gateway."""
     is_internal: bool = False
     """The router is an iBGP peer. It may use multihop on a shared link, as BIRD does by default."""
 
@@ -39,7 +39,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class BfdCounters(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
-    """Named like MetalLB's metrics."""
+    """Packet and state-change counts of one session, named like MetalLB's metrics."""
 
     control_packet_input: int = 0
     control_packet_output: int = 0
@@ -50,7 +50,7 @@ class BfdCounters(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 
 
 class BfdDiagnostic(msgspec.Struct, frozen=True):
-    """RFC 5880 section 4.1."""
+    """A diagnostic code with its meaning: why a session went down (RFC 5880 section 4.1)."""
 
     code: int = 0
     text: str = "no diagnostic"
@@ -72,7 +72,7 @@ class BfdStatus(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     echo_interval_ms: int = 0
     counters: BfdCounters = BfdCounters()
     remark: str = ""
-    """Why it is not up, or differs from its profile."""
+    """Why the session is not up, or differs from its profile."""
 
     @property
     def is_up(self) -> bool:
@@ -81,7 +81,7 @@ class BfdStatus(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 
 
 class BfdReport(msgspec.Struct, frozen=True, kw_only=True):
-    """One session; the process sends a list of all after each order and each change of state."""
+    """One session's state; the BFD process sends all after each order and change of state."""
 
     path: BfdPath
     status: BfdStatus

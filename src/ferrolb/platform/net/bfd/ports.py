@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.net.bfd.sockets import Route
 
 _TABLES: Final = {4: ("udp", "udp6"), 6: ("udp6",)}
-"""In `/proc/net`, by IP version. An IPv6 socket can hold the IPv4 port too."""
+"""The socket tables in `/proc/net`, by IP version. An IPv6 socket can hold the IPv4 port too."""
 
 
 class Port(NamedTuple):
@@ -44,7 +44,7 @@ class Ports:
         """
         port, now = Port(route.local, route.device_index, number), time.monotonic()
         reserved = self.history.reserved(now=now)
-        for version, other in sorted({(one.local.version, one.number) for one in reserved}):
+        for version, other in sorted({(held.local.version, held.number) for held in reserved}):
             if not _has_socket(version, other):
                 raise _reserved(other)
         try:

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from ferrolb.platform.net.bfd.messages import BfdPath
 
 REPEAT_S: Final = 1.0
-"""Between orders. They show that the speaker works, and their answers refresh the counters."""
+"""Seconds between two orders to the BFD process. They show that the speaker works, and the
+replies refresh the counters."""
 
 HUNG_S: Final = 30.0
 """A speaker that is silent for so long loses its sessions; its liveness probe allows as much."""

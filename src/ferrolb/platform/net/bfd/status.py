@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 def status_of(
     session: Session, packets: Mapping[str, int], *, is_multihop: bool, error: str
 ) -> BfdStatus:
-    """`packets` has fields of `BfdCounters`; `error` is the last one of the sockets."""
+    """Describe a session's state, timers and counters.
+
+    `packets` has fields of `BfdCounters`; `error` is the last one of the sockets.
+    """
     return BfdStatus(
         state=_name(session.state),
         remote_state=_name(session.remote.state),

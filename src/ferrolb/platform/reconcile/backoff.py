@@ -10,7 +10,7 @@ Jitter: TypeAlias = Callable[[float], float]
 """Turns the longest wait allowed into the wait to take, so that many do not retry in step."""
 
 _MAX_DOUBLINGS: Final = 60
-"""Any base has met its cap by then; 2.0 to a larger power would overflow in the end."""
+"""The largest exponent of a backoff. Every cap is reached by then, and it prevents an overflow."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

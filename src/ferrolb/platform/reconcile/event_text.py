@@ -25,7 +25,7 @@ def event_digest(uid: str, note: EventNote) -> bytes:
     digest = hashlib.blake2b(digest_size=_HASH_BYTES)
     for text in (uid, note.type.value, note.reason, note.message):
         data = text.encode("utf-8", "replace")
-        # The length keeps two neighbours from trading characters.
+        # The length prefix keeps the boundaries between the texts unambiguous.
         digest.update(len(data).to_bytes(4))
         digest.update(data)
     return digest.digest()

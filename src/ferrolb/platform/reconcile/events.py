@@ -34,13 +34,13 @@ BURST: Final = 25
 """Events of one type about one object that may be written at once."""
 
 REFILL_S: Final = 300.0
-"""Seconds after which one more may be written."""
+"""Seconds until an object that has used up its `BURST` may get one more event."""
 
 REFRESH_FROM_S: Final = 900.0
-"""Youngest age at which a lasting condition's event is said again."""
+"""The least age at which the event of a lasting condition is written again."""
 
 REFRESH_SPREAD_S: Final = 2100.0
-"""Ages are spread over this long, up to minute 50: API servers keep events for one hour.
+"""Refreshes are spread over this time, up to minute 50: API servers keep events for one hour.
 
 With `REFRESH_GAP_S` this sustains 5,400 conditions that begin together; of more than that, some
 events expire before they are said again.
@@ -59,12 +59,12 @@ class EventLimits:
     """How much the machine remembers; an entry takes about 1 kB."""
 
     known: int = 4096
-    """Events, objects and lumps remembered, each. A forgotten one costs two requests more, or a
-    fresh allowance of `BURST`."""
+    """The size of each cache: of events, of rate limits, and of groups of similar events. An
+    evicted entry costs two more requests, or gives a fresh allowance of `BURST`."""
     pending: int = 20_000
-    """Events not yet written: a start with 10,000 Services must lose none."""
+    """The most events that may wait to be written: a start with 10,000 Services must lose none."""
     held: int = 10_000
-    """Lasting conditions; twice what `REFRESH_GAP_S` sustains, so that those that end make room."""
+    """The most events that are kept alive by refreshing; twice what `REFRESH_GAP_S` sustains."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -80,7 +80,7 @@ class EventSubject:
 
     @property
     def identity(self) -> tuple[str, str, str, str, str]:
-        """What stays the same over the object's life."""
+        """The fields that identify the object: all but its resourceVersion."""
         return (self.api_version, self.kind, self.namespace, self.name, self.uid)
 
 
@@ -103,7 +103,7 @@ class EventWrite:
     last: datetime
     is_new: bool
     is_combined: bool
-    """The message changes from write to write."""
+    """Whether the event stands for many similar ones, so its message changes between writes."""
 
 
 class Admission(StrEnum):
@@ -111,7 +111,7 @@ class Admission(StrEnum):
 
     QUEUED = "queued"
     THROTTLED = "throttled"
-    """The object had its share; the event is counted and shows with the next one like it."""
+    """The object's rate limit is exceeded; the event only adds to the count of the next like it."""
     OVERFLOW = "overflow"
     """Too many events wait to be written."""
 
@@ -126,7 +126,7 @@ class _Entry:
     is_combined: bool
     count: int = 0
     is_known: bool = False
-    """The API server has it, as far as we know."""
+    """Whether the event exists on the API server, as far as we know."""
     is_dirty: bool = False
     """It changed while a write of it was under way."""
 
@@ -151,7 +151,7 @@ class _Hold:
 
 
 class _Recent(Generic[K, V]):
-    """A table that forgets what has not been used for longest."""
+    """A table of limited size that evicts the least recently used entry."""
 
     def __init__(self, limit: int) -> None:
         self._limit = limit
@@ -168,7 +168,7 @@ class _Recent(Generic[K, V]):
 
 
 class EventAggregator:
-    """The events of one source. `record` and `hold` put in, `take` gives out what to write."""
+    """Counts, combines and throttles one source's events; `take` returns the next to write."""
 
     def __init__(self, limits: EventLimits | None = None) -> None:
         self._limits = limits if limits is not None else EventLimits()
@@ -192,13 +192,13 @@ class EventAggregator:
 
     @property
     def held(self) -> int:
-        """How many conditions last."""
+        """How many events are being kept alive by refreshing."""
         return len(self._holds)
 
     def record(
         self, subject: EventSubject, note: EventNote, *, now: float, wall: datetime
     ) -> Admission:
-        """Count the event and queue it for writing, unless the object had its share."""
+        """Count the event and queue it for writing, unless the object's rate limit is exceeded."""
         entry = self._observe(subject, note, now=now, wall=wall)
         if not self._allow((subject.identity, note.type), now=now):
             return Admission.THROTTLED
@@ -239,7 +239,7 @@ class EventAggregator:
         self._requeue(entry)
 
     def hold(self, key: Hashable, subject: EventSubject, note: EventNote, *, now: float) -> bool:
-        """Say the event again and again until `release(key)`; it has just been recorded.
+        """Refresh an event that was just recorded before it expires, until `release(key)`.
 
         Holding the same note again changes nothing; another note takes its place.
 
@@ -256,7 +256,7 @@ class EventAggregator:
         return True
 
     def release(self, key: Hashable) -> None:
-        """The condition ended, or never was."""
+        """Stop refreshing the event that is held under `key`, if there is one."""
         self._holds.pop(key, None)
         self._fresh.discard(key)
         self._ripe.discard(key)

@@ -26,7 +26,7 @@ CALM_S: Final = 900.0
 what they have stored look every few minutes, by default every ten."""
 
 CONTESTED_AFTER: Final = 2
-"""Repeats after which it is no single slip any more: two programs write the same fields."""
+"""After so many repeats of an undone write, another program is taken to write the same fields."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,11 +34,11 @@ class Need:
     """Describes a write, so that a repetition of it can be recognized."""
 
     wanted: object
-    """What is to stand there."""
+    """The value that we want to write."""
     found: object
-    """What stands there."""
+    """The value that the object has now."""
     cause: object = None
-    """What people asked for; where that has changed, the write is their doing."""
+    """The user's input behind the write; if it has changed, the write is not a repetition."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,17 +14,17 @@ from ferrolb.platform.reconcile.ranked import Rank, RankedKeys
 K = TypeVar("K", bound=Hashable)
 
 DEFAULT_BACKOFF: Final = Backoff(base_s=0.005, cap_s=30.0)
-"""5 ms: most failures are conflicts, gone when the watch event that caused them has arrived.
-30 s: failures are API faults only (a refusal waits for a wake instead). The end of an outage is
-noticed sooner, by the watches (`hasten`) and by probes."""
+"""The delays before a failed key is retried. From 5 ms: most failures are conflicts, which end
+with the next watch event. Up to 30 s: the other failures are faults of the API, and the
+watches (`hasten`) and probes notice the end of an outage sooner."""
 
 FEW: Final = 16
-"""So many keys whose passes got no answer are each tried again by themselves: it may be about
-them. Of more, one asks for all."""
+"""Up to so many keys whose requests got no response are retried individually. With more, an
+outage is assumed, and one key at a time probes the API for all."""
 
 PROBES: Final = Backoff(base_s=0.2, cap_s=2.0)
-"""Waits between passes that ask whether the API answers again. 2 s leave 3 of the 5 within which a
-thousand writes shall be made up for."""
+"""Delays between the passes that test whether the API is back. The cap of 2 s leaves 3 s for a
+thousand pending writes, which should be done 5 s after an outage."""
 
 HOLD_S: Final = 1.0
 """Longest wait of the ready keys for a key of a lower rank that was added during its own pass.
@@ -83,7 +83,7 @@ class Queue(Generic[K]):
 
     @property
     def delayed(self) -> int:
-        """How many keys wait for their time, or for an answer to another one."""
+        """How many keys wait for their delay to end, or for the API to respond again."""
         return len(self._delayed) + (0 if self._is_answered else len(self._waiting))
 
     def is_ready(self, key: K) -> bool:
@@ -208,7 +208,7 @@ class Queue(Generic[K]):
             self._let_all_in()
 
     def _let_all_in(self) -> None:
-        """Let those that wait follow those that are ready, until one is not answered again."""
+        """Release the keys that waited for the API to respond again, behind the ready ones."""
         self._is_answered = True
         self._probe_at = None
         self._probes = 0

@@ -12,7 +12,7 @@ Rank = Callable[[K], int]
 
 
 class RankedKeys(Generic[K]):
-    """Keys that wait. The rank of a key is asked when it comes in, and again if it is added."""
+    """A priority queue of unique keys. A key's rank is computed each time it is added."""
 
     def __init__(self, rank: Rank[K]) -> None:
         self._rank = rank
@@ -43,7 +43,7 @@ class RankedKeys(Generic[K]):
         return all(rank < other for other in self._by_rank)
 
     def pop(self) -> K:
-        """Take out the next one.
+        """Remove and return the oldest key of the lowest rank.
 
         Raises:
             KeyError: there is none.

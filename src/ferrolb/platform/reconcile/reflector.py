@@ -26,12 +26,12 @@ class State(Enum):
     """What the next request is."""
 
     LIST = auto()
-    """The first page."""
+    """Request the first page of a list."""
     PAGE = auto()
-    """A further page."""
+    """Request the next page of a list."""
     RELIST = auto()
-    """Everything at once, of our version or a newer one: API servers answer that from memory, where
-    they would ask etcd for the first page."""
+    """Request the whole list at once, at our version or a newer one: API servers serve that from
+    memory, while a first page would come from etcd."""
     WATCH = auto()
 
 
@@ -44,9 +44,9 @@ class Input(Enum):
     GONE = auto()
     """410: version or page token too old."""
     REFUSED = auto()
-    """Another answer that repeating the same request will not change."""
+    """An error response that repeating the same request will not change."""
     ABSENT = auto()
-    """The resource, or a watch of it, does not exist here or is not for us; that is allowed."""
+    """An optional resource, or its watch, does not exist or is forbidden."""
     UNREACHABLE = auto()
     """No answer, a broken connection, or "later"."""
     PROGRESS = auto()
@@ -58,7 +58,8 @@ class Input(Enum):
     STRIKE = auto()
     """The watch could be resumed but brought nothing for too long, or the server failed."""
     STRUCK_OUT = auto()
-    """The last strike allowed: perhaps the server does not know our version, or cannot watch."""
+    """Too many watches in a row have failed: the server may not know our version, or cannot
+    watch."""
     CHECK_DUE = auto()
     """It is time for the list that follows a lost connection."""
 
@@ -106,21 +107,22 @@ TRANSITIONS: Final[dict[tuple[State, Input], tuple[State, Pause]]] = {
     (State.WATCH, Input.STRUCK_OUT): (State.RELIST, Pause.BACKOFF),
     (State.WATCH, Input.CHECK_DUE): (State.LIST, Pause.NONE),
 }
-"""A pair not listed cannot happen: `ReconcileError`."""
+"""The next state and the pause before it, by state and input. Other pairs: `ReconcileError`."""
 
 DEFAULT_BACKOFF: Final = Backoff(base_s=0.2, cap_s=5.0)
-"""Waits stay about as long as the outage has lasted; 5 s bounds how late its end is noticed, and is
-half of the time in which a new address has to be answered. A thousand speakers come back within
-these 5 s, as after any outage that lasted no longer. If one task asked for all watches, it would
-save requests while the API is away, when they cost it nothing, and none when it is back."""
+"""The delays between a reflector's retries: about as long as the outage has lasted, up to 5 s.
+That bounds how late its end is noticed, and is half of the time in which a new address has to
+be answered. A thousand speakers return within these 5 s. One task that probed for all watches
+would save requests only while the API is away, when they cost it nothing."""
 
 MAX_STRIKES: Final = 2
 """Watches in a row that may be unreadable or silent. More strikes notice a broken watch later;
 fewer make a server without bookmarks list oftener."""
 
 DEFAULT_CHECKS: Final = Backoff(base_s=0.2, cap_s=120.0)
-"""Behind a balancer that cuts every connection after some seconds, a list follows every one to two
-minutes, not every cut. A restore is noticed that late there."""
+"""The growing delays from a lost connection to the list that follows it. Behind a balancer that
+cuts connections every few seconds, there is a list only every one to two minutes, and a
+restored backup is noticed that late."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -134,14 +136,14 @@ class ReflectorTiming:
     """How long watches may be answered by errors until a list is tried: servers that start, and
     balancers without any, answer so, and then the watch goes on where it was."""
     absent_retry_s: float = 60.0
-    """How soon a resource that comes into being is noticed; each try is one small request."""
+    """Seconds between two tries to list an absent resource; each is one small request."""
     absent_grace_s: float = 30.0
     """How long objects are kept while their resource seems absent: servers that start, or roles
     that are being replaced, answer so for a moment."""
     checks: Backoff = DEFAULT_CHECKS
-    """From the resumed watch to the check; it grows with each check of a series."""
+    """The delay from a resumed watch to the list that verifies the cache; it grows if repeated."""
     calm_s: float = 600.0
-    """So long without a check ends a series."""
+    """After so long without a verifying list, the delay in `checks` starts again from its base."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,7 +162,7 @@ class Watch:
 
     resource_version: str
     may_be_silent: bool = False
-    """It may say nothing until its time is over."""
+    """Whether no bookmarks are expected, so that silence until the time-out is no failure."""
 
 
 Request: TypeAlias = ListPage | Watch
@@ -184,7 +186,7 @@ class ListComplete(Generic[K]):
 
 
 class ReflectorState(Generic[K]):
-    """One reflector: `request`, then report what happened, and again from the start."""
+    """Decides a reflector's next list or watch: call `request`, then report its outcome."""
 
     def __init__(
         self, *, jitter: Jitter, timing: ReflectorTiming | None = None, checks_first: bool = False
@@ -308,7 +310,7 @@ class ReflectorState(Generic[K]):
         self._enter(Input.GONE, now)
 
     def on_refused(self, *, now: float) -> None:
-        """The server answered, and would answer the same again."""
+        """Note an error response that a retry would not change; list again after a pause."""
         self._enter(Input.REFUSED, now)
 
     def on_unwatchable(self, *, now: float) -> None:
@@ -332,7 +334,7 @@ class ReflectorState(Generic[K]):
         self._enter(happened, now, at_least_s=at_least_s)
 
     def on_server_error(self, *, now: float, at_least_s: float = 0.0) -> None:
-        """The server answered that it could not."""
+        """Note a 5xx or an unreadable response, and back off."""
         self._doubt()
         if self._state is State.RELIST:
             self._enter(Input.STRIKE, now, at_least_s=at_least_s)
@@ -363,7 +365,7 @@ class ReflectorState(Generic[K]):
             self._check_at = now + self._check_delay_s(now, spread_s)
 
     def on_progress(self, resource_version: str, *, now: float) -> None:
-        """The watch brought an object or a bookmark of this version."""
+        """Note that the watch delivered an object or a bookmark of this version."""
         self._has_progress = True
         self._failures = 0
         self._strikes = 0

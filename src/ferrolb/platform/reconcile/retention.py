@@ -29,7 +29,7 @@ finds objects after deleting them checks again after 5 s."""
 
 
 class Retention(Generic[K, V]):
-    """Follows the objects of one kind. `now` is monotonic seconds."""
+    """Decides which deleted objects still count, since their CRD went. `now` is monotonic."""
 
     def __init__(self, *, delays: bool) -> None:
         """With `delays`, a deleted object also counts until the cause is known."""
@@ -55,7 +55,7 @@ class Retention(Generic[K, V]):
         return max(self._release_at, self._restoring_until)
 
     def on_deadline(self, *, now: float) -> None:
-        """Release what is due."""
+        """Drop the retained objects if their time is over."""
         deadline = self.next_deadline()
         if deadline is not None and now >= deadline:
             self._retained.clear()

@@ -21,7 +21,7 @@ class ConfigurationLog:
         self._remarked: tuple[ConfigRemark, ...] = ()
 
     def loaded(self, errors: Sequence[ConfigError], remarks: Sequence[ConfigRemark] = ()) -> None:
-        """Say what is wrong with the configuration now in force, and what is odd in it."""
+        """Log the configuration's errors and remarks if they changed, and update the metrics."""
         self._remark(tuple(remarks))
         self._metrics.config_stale.set(1 if errors else 0)
         if not errors:

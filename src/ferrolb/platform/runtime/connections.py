@@ -28,24 +28,25 @@ if TYPE_CHECKING:
     from starlette.types import ASGIApp
 
 MAX_CONNECTIONS: Final = 64
-"""Open at once; one more ends another, so that probes get through whatever strangers do. By HTTPS
-each takes 300 kB."""
+"""The most open connections. A further one closes an older one, so that probes get through
+whatever strangers do. With HTTPS each takes 300 kB."""
 
 _PATIENCE_S: Final = 10.0
-"""For a handshake; and for a request, beyond the time that a connection may be idle."""
+"""Time limit for a TLS handshake, and for a request beyond the keep-alive time."""
 
 _KEEP_ALIVE_S: Final = 5
 _STOP_S: Final = 1
 """Seconds that open requests are given when the program stops."""
 
 _PAUSE_S: Final = 1.0
-"""Until the next try where the system has no descriptor left."""
+"""The pause after `accept` has failed, as when no file descriptor is left."""
 
 _NOT_HTTPS: Final = (
     b"HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n"
     b"Client sent an HTTP request to an HTTPS server.\n"
 )
-"""In Go's words, which people look up. Annotations of MetalLB 0.16 leave out that it is HTTPS."""
+"""The response to plain HTTP on an HTTPS port, in Go's words, which people look up. The scrape
+annotations of MetalLB 0.16 do not say that it is HTTPS."""
 
 
 async def serve_http(
@@ -96,7 +97,7 @@ class _Server(Server):
 
     @override
     async def main_loop(self) -> None:
-        """Wait for the end, for which uvicorn looks ten times a second."""
+        """Wait for the shutdown without polling, which uvicorn does ten times a second."""
         await self.is_over.wait()
 
     @contextlib.contextmanager
@@ -107,7 +108,7 @@ class _Server(Server):
 
 
 class _Connection(H11Protocol):
-    """One client."""
+    """One client's HTTP/1.1 connection, which counts its responses."""
 
     def __init__(self, server: Server) -> None:
         super().__init__(server.config, server.server_state, app_state={})
@@ -131,7 +132,7 @@ class _Connection(H11Protocol):
 
 
 class _Connections:
-    """The clients of one server."""
+    """Accepts a server's connections, and limits their number and their idle time."""
 
     def __init__(self, server: Server, tls: ssl.SSLContext | None, max_connections: int) -> None:
         self._server = server
@@ -139,10 +140,10 @@ class _Connections:
         self._max = max_connections
         self._patience_s = server.config.timeout_keep_alive + _PATIENCE_S
         self._open: dict[_Connection, asyncio.Task[None]] = {}
-        """The oldest first."""
+        """The open connections with their tasks, the oldest first."""
 
     async def accept(self, listener: socket.socket) -> None:
-        """Take clients until cancelled."""
+        """Accept connections until cancelled."""
         loop = asyncio.get_running_loop()
         listener.settimeout(0)
         while True:
@@ -164,12 +165,12 @@ class _Connections:
         self._open.pop(connection, None)
 
     def _end_one(self) -> None:
-        """End the oldest that has not asked anything yet, else the oldest."""
+        """Close the oldest connection that has had no response yet, or else the oldest."""
         silent = (connection for connection in self._open if not connection.answered)
         self._open.pop(next(silent, next(iter(self._open)))).cancel()
 
     async def close(self) -> None:
-        """End what is still open."""
+        """Close all open connections."""
         tasks = list(self._open.values())
         for task in tasks:
             task.cancel()

@@ -29,7 +29,7 @@ _DELAY_S: Final = 0.5
 """Records are built and written so much later, when the frames of a failover have left."""
 
 _MAX_WAITING: Final = 200
-"""So many are written without delay, which limits the memory that they hold."""
+"""Once so many records wait, they are written without delay, which limits their memory."""
 
 _PIECE: Final = 20
 """Records that are built before others get their turn: about 3 ms of work."""
@@ -38,15 +38,15 @@ _SAME_MOMENT_S: Final = 0.05
 """Decisions within this time may share a line."""
 
 _MAX_PART_BYTES: Final = 7000
-"""Of a line's fields, and of its Services: container runtimes split lines at 16 KiB."""
+"""The size limit for a line's fields, and for its Services: runtimes split lines at 16 KiB."""
 
 _FRAME_BYTES: Final = 200
-"""Of a line around its fields, without the node's name."""
+"""The bytes that a log line needs besides its fields and the node's name."""
 
 _OMISSIONS_S: Final = 300.0
 _OMISSIONS_BYTES: Final = 260_000
 _OMITTED_NAMES: Final = 3
-"""Omissions are reported at most so often, which needs at most so many bytes a day."""
+"""Limits for reports of omitted records: their interval, bytes a day, and names in one report."""
 
 _MAX_AT_START: Final = 300
 """Services recorded in the first round. More would slow the start, and a program that restarts

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.runtime.metrics_server import MetricsTls
 
 _TAKEN: Final = (errno.EADDRINUSE, errno.EACCES)
-"""Errors that are the port's, not the address's."""
+"""The errors of `bind` that choosing another port would avoid."""
 
 
 class Health:
@@ -50,19 +50,19 @@ class Health:
         self._waiting_for[step] = None
 
     def done(self, step: str) -> None:
-        """Mark a step as through; later calls change nothing."""
+        """Mark a start-up step as finished; later calls change nothing."""
         self._waiting_for.pop(step, None)
 
     def started(self) -> None:
-        """Say that every step has been named."""
+        """Declare that all start-up steps have been registered with `wait_for`."""
         self._is_started = True
 
     def failing(self, name: str, reason: str) -> None:
-        """Say that something does not work now, and why; the newest reason counts."""
+        """Make the program unready because the part `name` fails; the newest reason is shown."""
         self._failures[name] = reason
 
     def recovered(self, name: str) -> None:
-        """Say that it works again; later calls change nothing."""
+        """Clear the failure of the part `name`, if it has one."""
         self._failures.pop(name, None)
 
     @property
@@ -72,7 +72,7 @@ class Health:
 
     @property
     def remarks(self) -> list[str]:
-        """What is worth knowing and does not decide."""
+        """Lines that `/readyz` shows, but that do not affect readiness."""
         return self._remarks()
 
     @property
@@ -113,23 +113,23 @@ class EndpointOptions(Protocol):
 
     @property
     def port(self) -> int:
-        """Of the metrics."""
+        """The port for metrics."""
 
     @property
     def metrics_host(self) -> str:
-        """Address for them."""
+        """The address on which metrics are served."""
 
     @property
     def metrics_tls(self) -> MetricsTls | None:
-        """Serve them by HTTPS, to authorized clients; None: plain HTTP, to all."""
+        """The HTTPS settings for metrics, for authorized clients; None: plain HTTP, for all."""
 
     @property
     def health_probe_port(self) -> int:
-        """Of the probes."""
+        """The port for health probes."""
 
     @property
     def health_probe_host(self) -> str:
-        """Address for them; empty: all."""
+        """The address on which health probes are served; empty: all."""
 
 
 def serve_endpoints(

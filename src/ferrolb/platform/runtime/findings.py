@@ -35,17 +35,17 @@ async def report_lasting(
         await asyncio.sleep(BATCH_S)
         changed.clear()
         found, now = find(), clock.now()
-        due = {_key(one): due.get(_key(one), now + _delay_s(one)) for one in found}
-        report([one for one in found if due[_key(one)] <= now])
+        due = {_key(finding): due.get(_key(finding), now + _delay_s(finding)) for finding in found}
+        report([finding for finding in found if due[_key(finding)] <= now])
         deadline = min((at for at in due.values() if at > now), default=None)
         with suppress(TimeoutError):
             async with asyncio.timeout_at(deadline):
                 await changed.wait()
 
 
-def _key(one: Finding) -> tuple[ObjectRef, str]:
-    return one.object, one.path
+def _key(finding: Finding) -> tuple[ObjectRef, str]:
+    return finding.object, finding.path
 
 
-def _delay_s(one: Finding) -> float:
-    return 0.0 if isinstance(one, ConfigError) and not one.transient else LASTING_S
+def _delay_s(finding: Finding) -> float:
+    return 0.0 if isinstance(finding, ConfigError) and not finding.transient else LASTING_S

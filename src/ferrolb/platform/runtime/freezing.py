@@ -8,10 +8,10 @@ from contextlib import suppress
 from typing import Final, Literal
 
 _OFTEN: Final = (700, 10, 1)
-"""A full collection comes ten times as often as by default, and has as little to walk over."""
+"""The collector's thresholds: full collections are ten times as frequent, and that much shorter."""
 
 _GROWTH: Final = 1.1
-"""What came since the last time is left out as well once there is so much more of everything."""
+"""Objects are frozen again when the allocated blocks have grown by this factor."""
 
 _FULL: Final = 2
 
@@ -23,14 +23,14 @@ class _Frozen:
 
 
 def freeze_loaded_objects() -> None:
-    """Collect once, and leave out of every later collection what is there now.
+    """Collect garbage once, and exclude all existing objects from later collections.
 
-    What a program has loaded and listed stays for its lifetime; a full collection walks over
-    all of it, milliseconds in which no request is answered. Call it before requests can arrive.
-    When much more has come to stay, that is left out too.
+    What a program has loaded and listed stays for its lifetime. A full collection would walk over
+    all of it, for milliseconds in which no request is answered. Call this before requests can
+    arrive. Whenever memory has grown by a tenth, the new objects are frozen too.
 
-    What of this becomes part of a cycle later and is dropped is never given back: of the
-    objects from the API none does, and a program grows only so many times by a tenth.
+    A frozen object that later becomes cyclic garbage is never freed. Objects from the API form no
+    cycles, and a program grows by a tenth only so many times.
     """
     gc.collect()
     _return_free_memory()

@@ -18,7 +18,7 @@ _BULK: Final = 100
 
 _RESERVE_FROM_FLAPPING: Final = 0.9
 _RESERVE_FROM_BULK: Final = 0.4
-"""The parts of the burst that such records leave to the others."""
+"""The fractions of the burst that records of flapping subjects or bulk changes may not use."""
 
 
 class LogBudget:

@@ -25,13 +25,14 @@ if TYPE_CHECKING:
     from starlette.types import ASGIApp
 
 _MAKER: Final = "ferrolb.platform.pki.self_signed"
-"""A program, because only its end frees the 5 to 12 MB that making a certificate takes."""
+"""The module that makes a self-signed certificate. It runs as a child process, because only an
+exit frees the 5 to 12 MB that this takes."""
 
 _MAX_CONNECTIONS: Final = 16
-"""One scraper needs one."""
+"""The most open connections to the metrics port; each scraper needs one."""
 
 _PAUSE_S: Final = 10.0
-"""Until it is tried again."""
+"""Seconds until the next try after making a certificate has failed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -67,7 +68,7 @@ async def _wait_for_client(listener: socket.socket) -> None:
 
 
 async def _show_self_signed(context: ssl.SSLContext, is_shown: asyncio.Event) -> None:
-    """Set `is_shown`; or, if nothing can be shown, return after a pause."""
+    """Load a new self-signed certificate and set `is_shown`; on failure, return after a pause."""
     try:
         pem = await _run_maker()
         if not is_shown.is_set():  # meanwhile the folder may have had a better one

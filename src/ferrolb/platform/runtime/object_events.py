@@ -21,7 +21,7 @@ ERROR_REASON: Final = "ConfigurationError"
 REMARK_REASON: Final = "ConfigurationRemark"
 
 MAX_EVENTS: Final = 5
-"""Events about one object. More than nine alike would be folded, and only the last shown."""
+"""The most events about one object. More than nine alike would be combined into one."""
 
 
 class ObjectEvents:
@@ -37,10 +37,10 @@ class ObjectEvents:
         self._generations: dict[ObjectRef, Json] = {}
 
     def tell(self, found: Iterable[ConfigError | ConfigRemark]) -> None:
-        """Take all that there is to say now."""
+        """Make these errors and remarks the active events, and end all others."""
         events: dict[ObjectRef, dict[EventNote, None]] = {}
-        for one in found:
-            events.setdefault(one.object, {})[_note(one)] = None
+        for finding in found:
+            events.setdefault(finding.object, {})[_note(finding)] = None
         before, self._generations = self._generations, {}
         for ref in before.keys() - events.keys():
             self._recorder.end(ref)
@@ -52,7 +52,11 @@ class ObjectEvents:
 
     def _subject_and_generation(self, ref: ObjectRef) -> tuple[EventSubject, Json]:
         key = (ref.namespace, ref.name)
-        found = [(one, cache.get(key)) for one, cache in self._sources if one.kind == ref.kind]
+        found = [
+            (resource, cache.get(key))
+            for resource, cache in self._sources
+            if resource.kind == ref.kind
+        ]
         resource, obj = next((pair for pair in found if pair[1] is not None), found[0])
         metadata = obj.content.get("metadata") if isinstance(obj, RawObject) else None
         subject = EventSubject(
@@ -76,7 +80,7 @@ def _shortened(events: tuple[EventNote, ...], namespace: str) -> tuple[EventNote
     return (*events[: MAX_EVENTS - 1], replace(events[-1], message=text))
 
 
-def _note(one: ConfigError | ConfigRemark) -> EventNote:
-    if isinstance(one, ConfigError):
-        return EventNote(EventType.WARNING, ERROR_REASON, one.text)
-    return EventNote(EventType.WARNING, REMARK_REASON, one.message)
+def _note(finding: ConfigError | ConfigRemark) -> EventNote:
+    if isinstance(finding, ConfigError):
+        return EventNote(EventType.WARNING, ERROR_REASON, finding.text)
+    return EventNote(EventType.WARNING, REMARK_REASON, finding.message)

@@ -15,7 +15,7 @@ _READING: Final = ("GET", "HEAD")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Page:
-    """One answer."""
+    """One HTTP response: status, headers and body."""
 
     body: bytes
     status: int = 200
@@ -23,7 +23,7 @@ class Page:
     headers: tuple[tuple[bytes, bytes], ...] = ()
 
     async def send(self, send: Send) -> None:
-        """Answer a request with it."""
+        """Send this page as the response to an ASGI request."""
         headers = [
             *self.headers,
             (b"content-type", self.content_type.encode()),

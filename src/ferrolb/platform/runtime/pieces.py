@@ -11,11 +11,11 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 PIECE: Final = 50
-"""Decisions or events that are made in a few milliseconds."""
+"""So many items are processed before other tasks run: a few milliseconds of work."""
 
 
 async def in_pieces(items: Iterable[T]) -> AsyncIterator[T]:
-    """Go through what there is now; after each piece others have their turn."""
+    """Yield a snapshot of the items, and let other tasks run after every `PIECE` of them."""
     for number, item in enumerate([*items]):
         if number and number % PIECE == 0:
             await asyncio.sleep(0)

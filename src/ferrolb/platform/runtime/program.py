@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
 LAST_WORDS: Final = Path("/dev/termination-log")
-"""What stands here when a container ends goes into its Pod's status. Elsewhere it is absent."""
+"""The file whose content Kubernetes puts into the Pod's status when the container ends."""
 
 STOP_DEADLINE_S: Final = 1.8
 """Seconds from SIGTERM until the process ends by force. Users are promised 2 s."""
@@ -72,7 +72,7 @@ async def _supervise(main: Callable[[], Coroutine[object, object, None]]) -> int
 
 
 def _report(log: Logger, error: Exception) -> int:
-    """Log a failure; a group whose first leaf is a StartupError is one, logged plainly."""
+    """Log why the program failed and return exit status 1; a `StartupError` has no traceback."""
     leaf: BaseException = error
     while isinstance(leaf, BaseExceptionGroup):
         leaf = leaf.exceptions[0]

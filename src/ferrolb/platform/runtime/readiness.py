@@ -15,7 +15,7 @@ _NAME: Final = "definitions"
 
 
 def require_definitions(definitions: Definitions, health: Health) -> None:
-    """Keep `health` up to date from now on."""
+    """From now on, mark `health` as failing while a required CRD is awaited."""
 
     def update() -> None:
         if definitions.is_any_awaited():

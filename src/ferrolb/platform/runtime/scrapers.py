@@ -23,22 +23,22 @@ if TYPE_CHECKING:
 _PATH: Final = "/metrics"
 
 _ALLOWED_S: Final = 60.0
-"""After it a scraper is asked about again: a revoked right still works for so long."""
+"""How long a scraper's authorization is cached: a revoked right still works for so long."""
 
 _ALLOWED_IN_OUTAGE_S: Final = 300.0
-"""The same while the API server does not answer; metrics matter most then."""
+"""How long a cached authorization lasts while the API server is down; metrics matter most then."""
 
 _REFUSED_S: Final = 10.0
-"""A right that was just granted works after this time."""
+"""How long a refusal is cached: a right that was just granted works after this time."""
 
 _MAX_KNOWN: Final = 64
-"""Scrapers remembered, and as many strangers; one more drops the oldest of its kind."""
+"""The most cached tokens, allowed and refused ones each; the oldest is dropped first."""
 
 _MAX_QUESTIONS: Final = 4
-"""Scrapers asked about at once, so that a flood of tokens does not become one of requests."""
+"""The most concurrent token reviews, so that a flood of tokens does not flood the API server."""
 
 _PATIENCE_S: Final = 5.0
-"""Until a scraper is refused because the API server says nothing; Prometheus waits for 10 s."""
+"""Time limit for the API server's review of a scraper; Prometheus waits for 10 s."""
 
 _UNAUTHORIZED: Final = Page(
     body=b"Unauthorized", status=401, headers=((b"www-authenticate", b"Bearer"),)
@@ -48,7 +48,7 @@ _UNAUTHORIZED: Final = Page(
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Verdict:
     refusal: Page | None
-    """None: may read."""
+    """The error response for this scraper; None if it may read."""
     since: float
 
 
@@ -61,10 +61,10 @@ class ScrapersOnly:
         self._questions = asyncio.Semaphore(_MAX_QUESTIONS)
         self._allowed: dict[bytes, _Verdict] = {}
         self._refused: dict[bytes, _Verdict] = {}
-        """Both by a hash of the token, the oldest first."""
+        """The cached verdicts by a hash of the token, the oldest first."""
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one request."""
+        """Pass a request on to the application, unless it asks for metrics without the right."""
         refusal = None
         if scope["path"].rstrip("/") == _PATH:
             token = _bearer_token(scope["headers"])
@@ -75,7 +75,7 @@ class ScrapersOnly:
             await refusal.send(send)
 
     async def _judge(self, token: str) -> Page | None:
-        """Return how to refuse the holder of a token; None: not at all."""
+        """Return the error response for a token, or None if it may read the metrics."""
         key = hashlib.sha256(token.encode()).digest()
         now = clock.now()
         for known, lasting_s in ((self._allowed, _ALLOWED_S), (self._refused, _REFUSED_S)):

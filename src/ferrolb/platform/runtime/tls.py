@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 LOOK_S: Final = 2.0
-"""Seconds between two looks at certificate files; they are small."""
+"""Seconds between two checks whether the certificate files have changed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,9 +23,9 @@ class TlsOptions:
 
     min_version: ssl.TLSVersion = ssl.TLSVersion.TLSv1_2
     ciphers: str = ""
-    """For TLS 1.2, as OpenSSL spells them; empty: its own choice."""
+    """The TLS 1.2 cipher suites, as OpenSSL spells them; empty: OpenSSL's default."""
     curve: str = ""
-    """For the key exchange, likewise."""
+    """The curve for the key exchange, as OpenSSL spells it; empty: OpenSSL's default."""
 
 
 def new_server_context(options: TlsOptions | None = None) -> ssl.SSLContext:
@@ -52,8 +52,8 @@ def show_certificate(context: ssl.SSLContext, certificate: bytes, key: bytes) ->
         ssl.SSLError: certificate and key do not belong together, or cannot be read.
     """
     # tried first: a context that refuses a pair has lost the one before
-    for each in (ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), context):
-        load_key_pair(each, chain=certificate, key=key)
+    for target in (ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), context):
+        load_key_pair(target, chain=certificate, key=key)
 
 
 async def follow_certificate(

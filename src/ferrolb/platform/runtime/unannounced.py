@@ -24,10 +24,10 @@ if TYPE_CHECKING:
     from ferrolb.platform.reconcile import EventSubject
 
 LOOK_DELAY_S: Final = 1.0
-"""Seconds from a change to the look at it: changes come in bursts, and nothing here is urgent."""
+"""Seconds from a change to its check: changes come in bursts, and nothing here is urgent."""
 
 PATIENCE_S: Final = 5.0
-"""How long a look gives way to passes over Services."""
+"""The longest time that the check for unannounced Services waits for more urgent work."""
 
 SLICE: Final = 10
 """Services looked at before others get their turn: less than a millisecond, since a speaker answers
@@ -68,14 +68,14 @@ class UnannouncedWarner:
         # a dict for its order
         self._dirty: dict[ServiceKey, None] = {}
         self.has_work = asyncio.Event()
-        """Set by whatever calls for a look."""
+        """Set when there are Services to check; it ends `wait`."""
 
     def reasons(self) -> Iterable[UnannouncedReason]:
         """Return the reason of each unannounced Service, also if its event is not due yet."""
         return self._reasons.values()
 
     def look_at(self, keys: Iterable[ServiceKey]) -> None:
-        """Ask for a look at these Services."""
+        """Queue these Services for a check whether a node announces them."""
         self._dirty.update(dict.fromkeys(keys))
         self.has_work.set()
 
@@ -86,7 +86,7 @@ class UnannouncedWarner:
             self._update(ServiceKey(*change.key), None)
 
     def forget_all(self) -> None:
-        """Nothing is known any more, or another program reports."""
+        """End all warnings and drop all pending checks."""
         for key in self._delays.clear():
             self._recorder.end((key, self))
         self._reasons.clear()
@@ -97,7 +97,9 @@ class UnannouncedWarner:
 
         `until` is when there is something else to do.
         """
-        deadlines = (one for one in (self._delays.next_deadline(), until) if one is not None)
+        deadlines = (
+            deadline for deadline in (self._delays.next_deadline(), until) if deadline is not None
+        )
         with suppress(TimeoutError):
             async with asyncio.timeout_at(min(deadlines, default=None)):
                 await self.has_work.wait()
@@ -108,7 +110,7 @@ class UnannouncedWarner:
         self.has_work.clear()
 
     async def look(self) -> None:
-        """Look at what `look_at` asked for."""
+        """Check for each queued Service whether it is unannounced, and why."""
         while self._dirty:
             for key in list(islice(self._dirty, SLICE)):
                 del self._dirty[key]
@@ -116,7 +118,7 @@ class UnannouncedWarner:
             await asyncio.sleep(0)
 
     def tell(self) -> None:
-        """Report what has lasted long enough, as much of it as may be sent in one go."""
+        """Send the warnings whose delay is over, as many as the rate limit allows."""
         for key, why in self._delays.take_due(now=clock.now()):
             subject = self._subject(key)
             if subject is not None:

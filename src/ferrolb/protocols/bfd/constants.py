@@ -1,4 +1,4 @@
-"""The numbers of BFD."""
+"""BFD's ports, session states and diagnostic codes."""
 
 from __future__ import annotations
 
@@ -7,13 +7,13 @@ from typing import Final
 
 CONTROL_PORT: Final = 3784
 ECHO_PORT: Final = 3785
-"""RFC 5881 section 4."""
+"""The UDP ports of single-hop control packets and of echo packets (RFC 5881 section 4)."""
 
 MULTIHOP_PORT: Final = 4784
-"""RFC 5883 section 5."""
+"""The UDP port of multihop control packets (RFC 5883 section 5)."""
 
 TTL: Final = 255
-"""Of every packet sent, and of those received over a single hop (RFC 5881 section 5)."""
+"""The TTL of every packet sent, and required of single-hop packets (RFC 5881 section 5)."""
 
 
 def control_port(*, is_multihop: bool) -> int:
@@ -22,7 +22,7 @@ def control_port(*, is_multihop: bool) -> int:
 
 
 class State(IntEnum):
-    """RFC 5880 section 4.1."""
+    """The state of a session, with its value on the wire (RFC 5880 section 4.1)."""
 
     ADMIN_DOWN = 0
     DOWN = 1

@@ -16,7 +16,7 @@ _CS6: Final = 0xC0
 
 
 class Echo:
-    """Counts unanswered packets, not time: a sender that was stalled has lost none.
+    """Schedules echo packets, and detects loss by count: a stalled sender has lost none.
 
     It can fail only after a packet has returned. Many routers offer echo and then filter it, and
     their sessions would otherwise never last.
@@ -24,7 +24,7 @@ class Echo:
 
     def __init__(self) -> None:
         self.interval_us = 0
-        """0: no packets are sent."""
+        """The interval between echo packets; 0: none are sent."""
         self.is_answered = False
         self.due_at = inf
         self._unanswered = 0

@@ -13,11 +13,12 @@ from typing import Final
 EXTRA_MULT: Final = 2
 
 _GAP: Final = 1.4
-"""In intervals. Packets are 0.75 to 1 apart, so a lost one leaves a gap of at least 1.5."""
+"""A gap of more than so many intervals counts as a loss. Packets are 0.75 to 1 apart, so a lost
+one leaves a gap of at least 1.5."""
 
 _GAPS: Final = 3
 _PACKETS: Final = 200
-"""So many gaps among so many packets make a path lossy; a single incident does not."""
+"""`_GAPS` losses within `_PACKETS` packets make a path lossy; a single incident does not."""
 
 
 class LossMeter:
@@ -25,7 +26,7 @@ class LossMeter:
 
     def __init__(self) -> None:
         self.extra_mult = 0
-        """To be added to the multipliers of both directions."""
+        """What is added to the detect multipliers of both directions while the path is lossy."""
         self._packets = 0
         self._gaps: deque[int] = deque(maxlen=_GAPS)
 

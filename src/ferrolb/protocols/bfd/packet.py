@@ -18,7 +18,7 @@ _DEMAND: Final = 0x02
 _MULTIPOINT: Final = 0x01
 
 _CACHED: Final = 256
-"""Packets kept decoded: a session that is up repeats the same one."""
+"""The size of the cache of decoded packets: a session that is up repeats the same one."""
 
 
 class BfdError(WireError):
@@ -26,7 +26,10 @@ class BfdError(WireError):
 
 
 class ControlPacket(NamedTuple):
-    """Without the C bit: our BFD ends with the speaker, and we use no route of the peer."""
+    """A BFD control packet.
+
+    It has no C bit: our BFD ends with the speaker, and we use no route of the peer.
+    """
 
     state: State
     diagnostic: int

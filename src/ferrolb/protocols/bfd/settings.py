@@ -25,7 +25,7 @@ class Settings:
 
 
 def settings_of(profile: BfdProfile, *, is_multihop: bool) -> Settings:
-    """Fill in MetalLB's defaults. Echo needs a single hop; `minimumTtl` is for multihop.
+    """Convert a BFDProfile, with MetalLB's defaults. Echo is single-hop; `minimumTtl` multihop.
 
     Without it any TTL is accepted. That is what MetalLB does in effect: FRR's bgpd registers its
     multihop sessions with a limit of 255 hops.

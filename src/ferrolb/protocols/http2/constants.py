@@ -8,10 +8,10 @@ from __future__ import annotations
 from typing import Final
 
 PREFACE: Final = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-"""What a client says first (section 3.4)."""
+"""The connection preface, which a client sends first (section 3.4)."""
 
 MAX_FRAME_BYTES: Final = 16_384
-"""The most that a frame holds unless an end allows more, which this one does not (4.2)."""
+"""The largest frame payload: the default of SETTINGS_MAX_FRAME_SIZE, which we keep (4.2)."""
 
 
 # types of frames (section 6)

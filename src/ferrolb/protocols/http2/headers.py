@@ -31,7 +31,7 @@ def encode_headers(headers: Iterable[Header]) -> bytes:
 
 @lru_cache(maxsize=32)
 def _encode_header(header: Header) -> bytes:
-    """Only the path and the length change from one request to the next."""
+    """Encode one header, with a cache: only the path and the length change between requests."""
     # not `Encoder.encode`: it logs the whole block, with the token, at debug level
     return hpack.Encoder().add(header, sensitive=True)
 

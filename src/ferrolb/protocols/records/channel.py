@@ -39,7 +39,8 @@ GIVE_UP_S: Final = 60.0
 
 DATAGRAMS_PER_TICK: Final = 100
 TICK_S: Final = 0.01
-"""News for a thousand speakers takes 0.1 s, and never holds the loop up for long."""
+"""At most `DATAGRAMS_PER_TICK` are sent every `TICK_S`. So news for a thousand speakers takes
+0.1 s, and never holds the loop up for long."""
 
 
 @dataclass(slots=True)
@@ -52,7 +53,7 @@ class _Peer:
 
 
 class Channel:
-    """The deliveries of one speaker. `now` is monotonic seconds."""
+    """Sends entries to other speakers until they are acknowledged. `now` is monotonic seconds."""
 
     def __init__(self, node: NodeName, *, first_sequence: int) -> None:
         """`first_sequence` is random, so acknowledgements for an earlier process do not count."""
@@ -110,7 +111,7 @@ class Channel:
         return found
 
     def next_deadline(self) -> float | None:
-        """Return when `datagrams_to_send` has something to say."""
+        """Return when the next datagram is due; None if nothing waits."""
         if self._acknowledgements:
             return 0.0
         due = self._due.next_due()

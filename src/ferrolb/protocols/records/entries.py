@@ -22,15 +22,17 @@ if TYPE_CHECKING:
 MAGIC: Final = b"FL"
 
 MAX_DATAGRAM_BYTES: Final = 1300
-"""With the gossip's checksum and encryption, this fits into its 1,400 bytes."""
+"""The largest datagram. With the gossip's checksum and encryption, it fits into 1,400 bytes."""
 
 PART_BYTES: Final = 700
-"""Of facts in one entry. It leaves room for two node names of the greatest length."""
+"""The most bytes of facts in one entry. It leaves room for two node names of the greatest
+length."""
 
 MAX_TERM: Final = 2**64 - 1
 
 BUCKETS: Final = 64
-"""A digest has one checksum for each, so one missing record costs a 64th of all."""
+"""Records are hashed into so many buckets, each with a checksum in a digest. So one missing
+record causes a 64th of all to be sent."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +44,8 @@ class Record:
     """Each new owner counts it up. 0: known only from a ServiceL2Status."""
     node: NodeName
     withheld: tuple[IPAddress, ...] = ()
-    """Those of the addresses that a foreign host has, or may have."""
+    """The addresses that the node does not announce, because a foreign host has or may have
+    them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,7 +113,7 @@ class Message(NamedTuple):
     sender: NodeName
     sequence: int
     entries: tuple[Entry, ...] | None
-    """None in an acknowledgement."""
+    """The datagram's entries; None in an acknowledgement."""
 
 
 def _read_record(reader: Reader) -> Record:

@@ -29,7 +29,7 @@ class Port:
     addresses: tuple[IPv4Interface | IPv6Interface, ...] = ()
     """The node's own addresses with their prefix lengths, without link-local ones."""
     group: int = 0
-    """A number that the node's ports on one segment have in common; 0 if it knows no twin."""
+    """A number that the node's ports on one segment have in common; 0 if this is the only one."""
 
     @cached_property
     def segments(self) -> frozenset[IPNetwork | str]:
@@ -61,15 +61,16 @@ class Facts:
     """All that one speaker publishes."""
 
     ports: tuple[Port, ...] = ()
-    """Of twins, the preferred one comes first."""
+    """The node's working interfaces; of several on one segment, the preferred one comes first."""
     is_returning: bool = False
     """The carrier of a port has returned, and no host has answered through it since."""
     saw_old_speaker: bool = False
     """A speaker that knows no records is a member, or was one within the restart grace."""
     mark: bytes = b""
-    """The speaker's whole mark, of which the gossip carries only the first 512 bytes."""
+    """The speaker's whole metadata for the election; the gossip carries only the first 512
+    bytes."""
     macs: frozenset[MacAddress] = frozenset()
-    """Those of the node's other interfaces too: its kernel may answer through any."""
+    """The MAC addresses of all the node's interfaces: its kernel may answer through any."""
 
 
 def encode_facts(facts: Facts) -> bytes:

@@ -38,23 +38,25 @@ if TYPE_CHECKING:
     """Of a record, its address; of facts, their node."""
 
 DIGEST_S: Final = 15.0
-"""Between two digests to a random member."""
+"""Seconds between two digests, each sent to a random member to find missing records."""
 
 FIRST_PEERS: Final = 3
-"""So many members are asked at the start: one may be about to stop."""
+"""So many members are asked for their records at the start: one may be about to stop."""
 
 UNUSED_S: Final = 60.0
 """How long a record is kept whose address no Service has here, and facts of an unknown node.
 This speaker's view may lag behind the author's."""
 
 RELEASED_S: Final = 2.0
-"""The same once its Service is gone. The next Service with that address is placed anew."""
+"""How long a record is kept after its Service is gone. It is short, so that the next Service
+with that address is placed anew."""
 
 MAX_UNUSED: Final = 65_536
-"""Of such records and facts; a few megabytes. Those in use have no limit but the cluster's size."""
+"""The most records and facts that are kept although nothing here uses them; a few megabytes.
+Those in use have no limit but the cluster's size."""
 
 MAX_FACTS_BYTES: Final = 64 * PART_BYTES
-"""Room for about 700 dual-stack ports."""
+"""The largest encoded facts of one node: room for about 700 dual-stack ports."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +80,7 @@ def fits(facts: Facts) -> bool:
 
 
 class Replica:
-    """Records, facts, and their exchange. `now` is monotonic seconds."""
+    """One speaker's copy of all records and facts, kept in step with the others' copies."""
 
     def __init__(
         self,
@@ -126,7 +128,7 @@ class Replica:
         joined = sorted(set(members).difference(self._members))
         self._members, self._started = members, started
         self._digest_at = min(self._digest_at, now + DIGEST_S * self._chance())
-        self._arriving = {name: some for name, some in self._arriving.items() if name in members}
+        self._arriving = {name: parts for name, parts in self._arriving.items() if name in members}
         if not self.is_complete:
             for name in sorted(members, key=lambda name: name not in started)[:FIRST_PEERS]:
                 if name not in self._asked:
@@ -151,13 +153,13 @@ class Replica:
         self._released.discard(key)
 
     def revive(self, ip: IPAddress, *, now: float) -> None:
-        """As `use`. The node of a released record may have just forgotten it, and is reminded."""
+        """Keep an address's record; if it was released, resend it to its node."""
         if ip in self._released and (record := self.records[ip]).node != self._node:
             self.channel.send(record.node, (record,), now=now)
         self.use(ip)
 
     def release(self, key: Key, *, now: float) -> None:
-        """Let them expire."""
+        """Let the record of an address, or the facts of a node, expire."""
         self._used.discard(key)
         if key in self._stored:
             self._unused[key] = now
@@ -187,7 +189,10 @@ class Replica:
             raise WireError(f"facts of {len(data)} bytes exceed the limit of {MAX_FACTS_BYTES}")
         version = min(self._versions.get(self._node, 0) + 1, MAX_TERM)
         pieces = [data[at : at + PART_BYTES] for at in range(0, len(data), PART_BYTES)]
-        parts = [FactsPart(self._node, version, n, len(pieces), p) for n, p in enumerate(pieces)]
+        parts = [
+            FactsPart(self._node, version, index, len(pieces), piece)
+            for index, piece in enumerate(pieces)
+        ]
         self.facts[self._node], self._versions[self._node] = facts, version
         self._store(self._node, parts, now)
         self.tell_all(parts, now=now)
@@ -198,7 +203,7 @@ class Replica:
             self.channel.send(name, entries, now=now)
 
     def merge(self, record: Record, *, now: float) -> bool:
-        """Take a record without passing it on; return whether it wins."""
+        """Store a record if it beats the known one, without sending it; return whether it did."""
         known = self.records.get(record.ip)
         if known is not None and self._order(known) <= self._order(record):
             return False
@@ -210,7 +215,7 @@ class Replica:
     def on_datagram(
         self, data: bytes, *, now: float
     ) -> tuple[NodeName | None, list[Entry | FactsChanged]]:
-        """Take any bytes. Return their sender, and the news: records only if they win."""
+        """Handle a datagram; return its sender and its news, without records that have lost."""
         try:
             message = decode_message(data)
         except WireError:
@@ -259,7 +264,7 @@ class Replica:
             del self.records[key]
 
     def _on_record(self, sender: NodeName, record: Record, now: float) -> Iterable[Record]:
-        """A node that has written a losing record announces until it hears of the winning one."""
+        """Merge a received record, and send the winning one to a node that may not know it lost."""
         known = self.records.get(record.ip, record)
         if self.merge(record, now=now):
             if known.node not in {sender, record.node} and self._relays_to(known.node):
@@ -276,7 +281,7 @@ class Replica:
         return names[int(self._chance() * len(names))]
 
     def _check_complete(self) -> None:
-        """A speaker that is starting may know nothing, so one that has started has to answer."""
+        """Set `is_complete` once a started speaker has answered; others may know nothing."""
         trusted = [name for name in self._members if name in self._started]
         answers = [self._asked.get(name, False) for name in trusted or self._members[:FIRST_PEERS]]
         self.is_complete |= any(answers) if trusted else bool(answers) and all(answers)
@@ -292,7 +297,7 @@ class Replica:
         return True
 
     def _on_part(self, sender: NodeName, part: FactsPart, now: float) -> Iterable[FactsChanged]:
-        """The channel keeps the order, so the parts of one version arrive in a row."""
+        """Collect a part of a node's facts; with the last part, store them and report a change."""
         parts = self._arriving.pop(sender, []) if part.index else []
         if parts and parts[-1] == part:
             parts.pop()  # a repeated datagram
@@ -305,7 +310,7 @@ class Replica:
                 self._arriving[sender] = parts
             return ()
         try:
-            facts = decode_facts(b"".join(each.data for each in parts))
+            facts = decode_facts(b"".join(piece.data for piece in parts))
         except WireError:
             self.refused += 1
             return ()

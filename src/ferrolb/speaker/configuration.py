@@ -38,16 +38,16 @@ if TYPE_CHECKING:
 
 
 CONFIGURATION: Final = "configuration"
-"""Pools and advertisements are one configuration, so one key."""
+"""The queue key for loading the whole configuration again: pools, advertisements and peers."""
 
 NODES: Final = "nodes"
-"""Nodes change more often, and nothing else has to be read again for them."""
+"""The queue key for a change of Nodes, for which nothing else has to be read again."""
 
 FACTS: Final = "facts"
-"""Only the node's facts have changed: they are written with the conditions of the last pass."""
+"""The queue key for writing the node's changed facts, with the conditions of the last pass."""
 
 GUESTS: Final = "guests"
-"""Services have changed, and with them perhaps which of another class are announced."""
+"""The queue key for choosing again which Services of other classes (guests) are announced."""
 
 _EVERY_INTERFACE: Final = "/"
 """Published as a lost interface by a speaker that has never seen an L2Advertisement. No interface
@@ -174,22 +174,22 @@ class ConfigurationReconciler:
         return False
 
     def may_change_guests(self, change: Change[AnnouncedServiceObject]) -> bool:
-        """Return whether a change of a Service needs a pass over `GUESTS`."""
+        """Return whether a change may alter which Services of other classes are announced."""
         if self._view is None or not has_guest_pools(self._view):
             return False
-        versions = [announced_service_from(one) for one in (change.old, change.new) if one]
+        versions = [announced_service_from(obj) for obj in (change.old, change.new) if obj]
         return any(
-            not self._wanted_by_guests.isdisjoint(one.addresses_in_status)
-            if self._view.handles(one)
-            else one.ingress
-            for one in versions
+            not self._wanted_by_guests.isdisjoint(service.addresses_in_status)
+            if self._view.handles(service)
+            else service.ingress
+            for service in versions
         )
 
     def _with_guests(self, view: View) -> View:
         objects = self._watches.services.values() if has_guest_pools(view) else ()
-        services = [announced_service_from(one) for one in objects]
-        others = (one for one in services if not view.handles(one))
-        self._wanted_by_guests = {ip for one in others for ip in one.addresses_in_status}
+        services = [announced_service_from(obj) for obj in objects]
+        others = (service for service in services if not view.handles(service))
+        self._wanted_by_guests = {ip for service in others for ip in service.addresses_in_status}
         guests = guests_of(services, view)
         return view if guests == view.guests else replace(view, guests=guests)
 
@@ -209,7 +209,7 @@ class ConfigurationReconciler:
         `foreign` know nothing of maintenance and `lost_interfaces`.
         """
         if members and self._members and not members <= self._members:
-            self._former = tuple(one.kept_private() for one in self._former)
+            self._former = tuple(former.kept_private() for former in self._former)
         self._members, self._foreign = members, foreign
         self._lost_interfaces, self._fitness = lost_interfaces, fitness
         self._skips_terminating = skips_terminating
@@ -231,9 +231,9 @@ class ConfigurationReconciler:
             self._replace(view if is_same else self._with_guests(view))
 
     def _fitness_for(self, view: View) -> Fitness:
-        """Return the reports, without the subnets if their changes need no passes."""
-        every = (view, *view.former_views())
-        is_needed = not self._fitness.subnets or any(one.depends_on_subnets() for one in every)
+        """Return the speakers' reports about their nodes; without subnets if no rule reads them."""
+        views = (view, *view.former_views())
+        is_needed = not self._fitness.subnets or any(known.depends_on_subnets() for known in views)
         return self._fitness if is_needed else replace(self._fitness, subnets={})
 
     def unconfigured_interfaces(self) -> frozenset[str]:
@@ -259,7 +259,7 @@ class ConfigurationReconciler:
             self._pools = pools
 
     def _remember_what_goes(self, advertisements: AdvertisementConfig) -> None:
-        """Remember what is in force if it is not what is about to be."""
+        """Keep the outgoing configuration as a former one, if the new one differs from it."""
         view, before, now = self._view, self._advertisements, self._now()
         if view is None or before is None:
             self._since = now
@@ -272,18 +272,18 @@ class ConfigurationReconciler:
         )
         if not latest.says(self._pools, advertisements):
             known = remember(self._former, latest)
-            self._former = tuple(one.beside(advertisements) for one in known)
+            self._former = tuple(former.beside(advertisements) for former in known)
             self._since = now
 
     def _for_nodes(self, advertisements: AdvertisementConfig) -> View:
-        """Take these advertisements; return the view with them and the Nodes of now."""
-        former = [one for one in self._former if self._now() < one.ends_at]
+        """Apply these advertisements to the current Nodes, and return the resulting view."""
+        former = [earlier for earlier in self._former if self._now() < earlier.ends_at]
         labels = advertisements.node_labels.union(
-            *(one.advertisements.node_labels for one in former),
+            *(earlier.advertisements.node_labels for earlier in former),
             () if self._bgp is None else self._bgp.node_labels,
         )
         nodes = self._nodes.nodes(labels)
-        self._former = tuple(one.for_nodes(nodes) for one in former)
+        self._former = tuple(earlier.for_nodes(nodes) for earlier in former)
         self._advertisements = advertisements.for_nodes(nodes)
         return replace(
             self._view or View(),
@@ -330,10 +330,12 @@ def _unfollowed(view: View) -> list[str]:
     """Return the annotations that have no effect because of MetalLB's or older speakers."""
     if view.knows_placement:
         return []
-    every = [one for some in view.advertisements.values() for one in some]
+    advertisements = [
+        advertisement for of_pool in view.advertisements.values() for advertisement in of_pool
+    ]
     is_used = {
-        PLACEMENT: any(one.is_spread for one in every),
-        NODES_ANNOTATION: any(one.is_in_subnet for one in every),
+        PLACEMENT: any(advertisement.is_spread for advertisement in advertisements),
+        NODES_ANNOTATION: any(advertisement.is_in_subnet for advertisement in advertisements),
         PoolRule.ANNOUNCE_CLASSES.value: any(
             pool.rules.announced_classes for pool in view.pools.pools.values()
         ),

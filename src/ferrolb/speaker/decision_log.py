@@ -33,13 +33,13 @@ if TYPE_CHECKING:
     Inputs: TypeAlias = tuple[Service | None, Endpoints, View]
 
 BYTES_PER_DAY: Final = 3_400_000
-"""With a controller on the same node, 5 MB."""
+"""The daily budget of the speaker's decision log. With a controller's, a node logs 5 MB."""
 
 _MAX_NODES: Final = 8
-"""Nodes in the inputs besides the old and the new one. Losers do not change an election."""
+"""The most nodes that a record lists besides the old and the new owner; losers change no result."""
 
 _MAX_PEERS: Final = 16
-"""BGPPeers in a record."""
+"""The most BGPPeers that one log record lists."""
 
 _NO_NODE: Final = NodeName("")
 
@@ -55,7 +55,7 @@ _GONE: Final = frozenset(
 
 
 class DecisionLogger:
-    """Observes all decisions, and changes none. An unchanged result costs a few lookups."""
+    """Writes the speaker's changed decisions to the log. An unchanged one costs a few lookups."""
 
     def __init__(self, node: NodeName, life: Life) -> None:
         self._node = node
@@ -71,11 +71,11 @@ class DecisionLogger:
         self._witness = _NO_NODE
 
     def start(self) -> None:
-        """Passes begin."""
+        """Record that the speaker has begun to decide Services."""
         self._log.add("speaker", self._node, state="started")
 
     def stop(self) -> None:
-        """The program begins to hand its addresses over."""
+        """Record that the speaker is stopping, and begins to hand its addresses over."""
         self._log.add("speaker", self._node, state="stopped")
 
     def close(self) -> None:
@@ -181,7 +181,9 @@ class DecisionLogger:
         return _NO_NODE, reason.value
 
     def _is_witness(self, view: View) -> bool:
-        ready = (one for one in view.everybody if one in view.nodes and view.nodes[one].is_ready)
+        ready = (
+            name for name in view.everybody if name in view.nodes and view.nodes[name].is_ready
+        )
         return self._node == (self._witness or next(ready, None))
 
 
@@ -211,17 +213,21 @@ def _describe_layer2(
     nodes = {}
     for name in sorted({source, *verdict.order[:1], *view.everybody[:_MAX_NODES]} - {_NO_NODE}):
         lost = view.lost_interfaces.get(name)
-        own = (one.interfaces for one in advertisements if name in one.nodes)
+        own = (
+            advertisement.interfaces
+            for advertisement in advertisements
+            if name in advertisement.nodes
+        )
         attached = view.fitness.segments.get(name, frozenset())
         is_absent = view.members is not None and name not in view.members
         facts = {
             "silent": name in failed,
             "stopped": is_absent and name not in failed,
             "notSelected": name not in standing.listed,
-            "noInterface": lost and all(one and one <= lost for one in own),
+            "noInterface": lost and all(interfaces and interfaces <= lost for interfaces in own),
             "interfaceFailed": name in cut_off,
             "starting": name in view.fitness.starting,
-            "attached": any(one.segments & attached for one in cut_off.values()),
+            "attached": any(interface.segments & attached for interface in cut_off.values()),
             "metallb": name in view.foreign,
             **_node_facts(name, service, endpoints, view),
         }
@@ -240,7 +246,10 @@ def _describe_layer2(
     }
     scores = {name: standing.scores[name] for name in nodes if name in standing.scores}
     found = {"flags": _words(flags | _flags(service, endpoints)), "nodes": nodes, "scores": scores}
-    return fields | {"pool": pool, "inputs": {name: one for name, one in found.items() if one}}
+    return fields | {
+        "pool": pool,
+        "inputs": {name: value for name, value in found.items() if value},
+    }
 
 
 def _describe_routes(
@@ -263,12 +272,18 @@ def _describe_routes(
         or len(bgp.peers) > _MAX_PEERS
         or fields.get("reason") == WithholdReason.CONFLICTING_ADVERTISEMENTS
     )
-    matching = (one for one in bgp.advertisements_of(pool) if one.selects(service.labels))
+    matching = (
+        advertisement
+        for advertisement in bgp.advertisements_of(pool)
+        if advertisement.selects(service.labels)
+    )
     found = {
         "flags": _words({"partial": is_partial, **_flags(service, endpoints)}),
         "nodes": {node: _words(_node_facts(node, service, endpoints, view))},
-        "peers": [one.name for one in bgp.peers[:_MAX_PEERS]],
-        "advertisements": {one.name: sorted(one.peers) for one in matching},
+        "peers": [peer.name for peer in bgp.peers[:_MAX_PEERS]],
+        "advertisements": {
+            advertisement.name: sorted(advertisement.peers) for advertisement in matching
+        },
     }
     return fields | {"pool": pool, "inputs": found}
 

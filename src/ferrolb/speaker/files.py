@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 _EXCLUDE_KEY: Final = "announcedinterfacestoexclude"
 _EXCLUDE_MAP: Final = "metallb-excludel2"
-"""The ConfigMap that MetalLB's manifests mount there."""
+"""The ConfigMap from which MetalLB's manifests mount the list of excluded interfaces."""
 
 _SECRET_FILE: Final = "secretkey"  # noqa: S105 - the name of a file, not what is in it
 

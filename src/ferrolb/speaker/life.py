@@ -42,7 +42,7 @@ class Split(Enum):
     """Whether a partition may have let two speakers announce the same addresses."""
 
     NONE = auto()
-    """Nothing, as far as is known."""
+    """No partition is known."""
     HEALED = auto()
     """Another speaker is back that had been considered dead: both may have had its addresses."""
     OUTLIVED = auto()
@@ -73,7 +73,7 @@ PHASES: Final[Mapping[tuple[Phase, Input], Phase]] = {
     (Phase.RESUMING, Input.FIRST_ROUND_DONE): Phase.ANNOUNCING,
     **{(phase, Input.STOPPED): Phase.LEAVING for phase in Phase},
 }
-"""A pair that is not listed keeps the phase."""
+"""The next phase, by phase and input. A pair that is not listed keeps the phase."""
 
 SPLITS: Final[Mapping[tuple[Split, Input], Split]] = {
     (Split.NONE, Input.HALVES_MERGED): Split.HEALED,
@@ -83,7 +83,7 @@ SPLITS: Final[Mapping[tuple[Split, Input], Split]] = {
     **{(split, Input.READY): Split.NONE for split in Split},
     **{(split, Input.SETTLED): Split.NONE for split in Split},
 }
-"""A pair that is not listed keeps the split."""
+"""The next partition state, by state and input. A pair that is not listed keeps the state."""
 
 
 class Life:
@@ -100,7 +100,7 @@ class Life:
 
     @property
     def is_leaving(self) -> bool:
-        """Whether nothing is to be decided any more."""
+        """Whether the speaker is shutting down, and makes no more decisions."""
         return self.phase is Phase.LEAVING
 
     @property

@@ -29,7 +29,7 @@ MAX_NAMES: Final = 10
 
 
 class MaintenanceReporter:
-    """Logs each change once, and keeps an event on the Node while that state lasts."""
+    """Reports by log and event which Services a Node in maintenance still announces."""
 
     def __init__(
         self,
@@ -68,7 +68,7 @@ class MaintenanceReporter:
         self._changed.set()
 
     async def run(self) -> None:
-        """Follow what changes, until cancelled."""
+        """Update the maintenance report after each change, until cancelled."""
         while True:
             self._changed.clear()
             await self._decided.wait()
@@ -76,7 +76,7 @@ class MaintenanceReporter:
             await self._changed.wait()
 
     def look(self) -> None:
-        """Report what is new."""
+        """Update the Node's maintenance event, and log it if it is new."""
         obj = self._nodes.get(("", self._node))
         text = None if obj is None else obj.metadata.maintenance
         if is_maintenance(text) and not self._is_in_force:
@@ -105,7 +105,7 @@ def node_subject(node: NodeObject) -> EventSubject:
 
 
 def explain(text: str, kept: Collection[ServiceKey]) -> EventNote | None:
-    """Return what to say of the annotation, while these Services are announced from the node."""
+    """Return the event for a maintenance annotation, given the Services still announced here."""
     asked = is_maintenance(text)
     if asked is None:
         return EventNote(

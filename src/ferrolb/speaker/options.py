@@ -17,13 +17,13 @@ forget where a station is (C-11)."""
 
 DEFAULT_GOSSIP_PORT: Final = 7946
 FRR_K8S: Final = "frr-k8s"
-"""`METALLB_BGP_TYPE` where that program speaks BGP."""
+"""`METALLB_BGP_TYPE` for announcing through frr-k8s."""
 NATIVE: Final = "native"
-"""The same where the speaker itself does; so it does if nothing is said."""
+"""`METALLB_BGP_TYPE` for the built-in BGP engine; the default."""
 FRR: Final = "frr"
-"""The same for MetalLB, which has FRR beside it then."""
+"""`METALLB_BGP_TYPE` for MetalLB's FRR sidecar; FerroLB uses its built-in engine instead."""
 BGP_TYPES: Final = (NATIVE, FRR, FRR_K8S)
-"""All that there is."""
+"""The accepted values of `METALLB_BGP_TYPE`."""
 EXCLUDE_FILE: Final = Path("/etc/metallb/excludel2.yaml")
 TUNING_FILE: Final = Path("/etc/metallb/memberlist/config.json")
 
@@ -32,9 +32,9 @@ class FailoverProfile(StrEnum):
     """How soon the addresses of a dead speaker are taken over."""
 
     FAST = "fast"
-    """After a third of a second."""
+    """Take over from a dead node after about a third of a second."""
     METALLB = "metallb"
-    """When memberlist declares it dead."""
+    """Take over when memberlist declares the speaker dead, as MetalLB does."""
 
 
 DEFAULT_FAILOVER_PROFILE: Final = FailoverProfile.FAST
@@ -48,27 +48,27 @@ class GossipOptions:
     """How to find and understand the other speakers."""
 
     bind_address: IPAddress
-    """0.0.0.0 or :: is every interface; the own Pod's address is advertised then."""
+    """The address to gossip on. 0.0.0.0 or :: is every interface, and advertises the Pod's."""
     bind_port: int = DEFAULT_GOSSIP_PORT
     node_address: IPAddress | None = None
-    """What is advertised as long as the own Pod has no address, or where there is none."""
+    """The address to advertise to other speakers if the own Pod has none, or there is no Pod."""
     labels: str
     """Label selector of the speakers' Pods."""
     secret_folder: Path | None = None
     """Folder with the file `secretkey`; None: no encryption, unless `secret` is given."""
     secret: bytes = field(default=b"", repr=False)
-    """The secret itself, as manifests of MetalLB up to 0.13.7 hand it over; the folder beats it."""
+    """The gossip's secret, as manifests up to MetalLB 0.13.7 pass it; `secret_folder` wins."""
     is_wan: bool = False
     peers_prefer: bool = False
-    """Speakers that say nothing of themselves elect by preferences too, as MetalLB after 0.16.1."""
+    """Whether to assume that MetalLB's speakers know preferredNodeSelectors, as after 0.16.1."""
     failover_profile: FailoverProfile | None = None
-    """None: `metallb` where MetalLB's timing is given, else the default."""
+    """How fast to fail over. None: `metallb` if memberlist's timing is configured, else `fast`."""
     restart_grace_s: float = DEFAULT_RESTART_GRACE_S
     """How long addresses stay with a working node whose speaker is absent; 0: they move."""
     failover_time_s: float = DEFAULT_FAILOVER_TIME_S
     """How long a node may be silent before its addresses move."""
     tuning_file: Path = TUNING_FILE
-    """Timing of memberlist; absent: defaults."""
+    """The JSON file with memberlist's timing; if it is absent, the defaults apply."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,29 +76,29 @@ class SpeakerOptions:
     """Flags and environment of `ferrolb speaker`, resolved."""
 
     kubeconfig: Path | None = None
-    """None: `$KUBECONFIG`, else the Pod's service account."""
+    """The kubeconfig's path. None: `$KUBECONFIG`, else the Pod's service account."""
     namespace: str
     """Where the custom resources and the speakers' Pods are."""
     node_name: NodeName
     pod_name: str = ""
     """Own Pod: owner of what this speaker writes. Empty, or a Pod that is not there: no owner."""
     port: int = 9120
-    """Metrics; 0 is off."""
+    """The port for metrics; 0 is off."""
     metrics_host: str = "127.0.0.1"
-    """Plain HTTP is for loopback unless configured otherwise (C-26)."""
+    """The address for metrics. Loopback by default, because they use plain HTTP (C-26)."""
     metrics_tls: MetricsTls | None = None
     """HTTPS, for clients that the cluster's roles authorize; None: plain HTTP, for all."""
     health_probe_port: int = 17472
-    """`/healthz` and `/readyz`; 0 is off."""
+    """The port of `/healthz` and `/readyz`; 0 is off."""
     health_probe_host: str = "127.0.0.1"
-    """Speakers share the network of their node, so nothing else may ask."""
+    """The address for probes. Loopback by default, because a speaker is in its node's network."""
     lb_class: str = ""
     """Handle only Services of this loadBalancerClass; empty: only those without one."""
     ignores_exclude_label: bool = False
     refresh_s: int = DEFAULT_REFRESH_S
     """Seconds between refreshes of an address on the wire; 0: none."""
     exclude_file: Path = EXCLUDE_FILE
-    """Interfaces that nothing is announced through; absent: none excluded."""
+    """The file that lists interfaces not to announce through; if absent, none is excluded."""
     bgp_type: str = ""
     """`METALLB_BGP_TYPE`: whether frr-k8s speaks BGP; in any other mode this speaker does."""
     bgp_listen_port: int = 0
@@ -110,9 +110,9 @@ class SpeakerOptions:
     keeps_connections: bool = False
     """Pass packets of unknown TCP connections to the nodes that may have them."""
     keep_connections_s: float = DEFAULT_KEEP_CONNECTIONS_S
-    """How long after an address has left this node it still gets such packets."""
+    """How long this node still serves the connections of an address that has left it."""
     gossip: GossipOptions | None = None
-    """None: no membership, every node is assumed to run a speaker."""
+    """The gossip's settings. None: no gossip, and every node is assumed to run a speaker."""
 
     @property
     def is_frr_k8s(self) -> bool:

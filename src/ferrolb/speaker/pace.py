@@ -6,7 +6,7 @@ import math
 
 
 class Pace:
-    """Gives out turns, in order of asking: `burst` at once, then `rate` a second.
+    """A rate limiter that grants turns in order: `burst` at once, then `rate` a second.
 
     Turns that have to be waited for come due in groups of `together`.
     """

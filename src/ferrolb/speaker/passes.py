@@ -15,7 +15,7 @@ _Key: TypeAlias = tuple[str, str]
 
 
 class Passes(QueueDriver[_Key]):
-    """Works the Services with news from the segment first.
+    """The queue of Services to decide, in which those with news from the segment come first.
 
     A change of the members or the configuration queues every Service, which takes seconds if there
     are thousands. A claim or an unanswered probe cannot wait so long: two nodes or none answer
@@ -39,7 +39,7 @@ class Passes(QueueDriver[_Key]):
             self.add(key)
 
     def advance(self, keys: Iterable[_Key]) -> None:
-        """The same for those that wait already, so it causes no further pass."""
+        """Move those of these Services that are already queued to the front; add no others."""
         self.add_first(filter(self.is_ready, keys))
 
     def _rank(self, key: _Key) -> int:

@@ -78,12 +78,12 @@ _SESSIONS: Final = "BGP sessions"
 """Step of the start: a rolling update must not stop the next speaker before this one has routes."""
 
 _HASHES_AT_ONCE: Final = 3000
-"""An election hashes each speaker's name, and passes that start together run without a break.
-So many hashes take about 4 ms; fewer than 200 speakers never come to that."""
+"""The most election hashes that passes compute without a break: about 4 ms. It limits the
+concurrent passes, each of which hashes every speaker's name, from about 200 speakers on."""
 
 
 async def run_speaker(options: SpeakerOptions) -> None:
-    """Run until cancelled, then hand over.
+    """Run the speaker until cancelled, then hand its addresses over.
 
     Raises:
         StartupError: there is no usable cluster configuration, a port is taken, a file is
@@ -157,7 +157,9 @@ class _Speaker:
                 interfaces,
                 speakers.members,
                 announced=lambda: (
-                    ip for one in self._layer2.services.announced.values() for ip in one.addresses
+                    ip
+                    for announced in self._layer2.services.announced.values()
+                    for ip in announced.addresses
                 ),
                 routed=self._bgp.routed,
                 changed=lambda: self._config_queue.add(FACTS),

@@ -15,10 +15,10 @@ from typing import Final
 from ferrolb.speaker.matching import Character, Choice, Part, Place, Repetition, Sequence
 
 MAX_DEPTH: Final = 50
-"""Groups within groups. RE2 takes 1,000; each is some calls deep here."""
+"""The deepest nesting of groups. RE2 allows 1,000, but each level recurses here."""
 
 MAX_REPEAT: Final = 1000
-"""RE2's own."""
+"""The greatest count in `{n,m}`, as in RE2."""
 
 Test = Callable[[str], bool]
 
@@ -32,7 +32,7 @@ class UnsupportedError(ValueError):
 
 
 def parse(expression: str) -> Part:
-    """Return what the expression stands for.
+    """Parse an RE2 expression into a tree that `Search` can match.
 
     Raises:
         ExpressionError: it is none.
@@ -82,7 +82,7 @@ _PROPERTY: Final = re.compile(r"\\([pP])(?:\{(\^?)([^}]*)\}|([^{]))")
 
 
 class _Parser:
-    """Reads from left to right; `_flags` are those in force."""
+    """A recursive-descent parser for RE2's syntax; `_flags` are those in force."""
 
     def __init__(self, text: str) -> None:
         self._text = text
@@ -156,7 +156,7 @@ class _Parser:
         return counts
 
     def _parts(self) -> Iterable[Part]:
-        """Take what comes next; that may be none, as for flags, or several, as for a quote."""
+        """Parse the next item: no part for flags, several for quoted text, otherwise one."""
         if self._is_next("("):
             return self._group()
         if self._is_next("\\"):
@@ -166,7 +166,7 @@ class _Parser:
         character = self._character("")
         if character == ".":
             has_all = "s" in self._flags
-            return [Character(lambda one: has_all or one != "\n")]
+            return [Character(lambda char: has_all or char != "\n")]
         if character in "^$":
             return [Place(self._edge(character))]
         return [self._literal(character)]
@@ -178,12 +178,12 @@ class _Parser:
         return lambda text, at: at == len(text) or (is_by_line and text[at] == "\n")
 
     def _literal(self, character: str) -> Part:
-        return Character(self._folded(lambda one: one == character))
+        return Character(self._folded(lambda char: char == character))
 
     def _folded(self, test: Test) -> Test:
         if "i" not in self._flags:
             return test
-        return lambda one: any(map(test, _cases(one)))
+        return lambda char: any(map(test, _cases(char)))
 
     def _group(self) -> Iterable[Part]:
         before = self._flags
@@ -252,7 +252,7 @@ class _Parser:
         while not tests or not self._is_next("]"):
             tests.append(self._member())
         self._at += 1
-        return _unless(is_negated, lambda one: any(test(one) for test in tests))
+        return _unless(is_negated, lambda char: any(test(char) for test in tests))
 
     def _member(self) -> Test:
         """Take a class within brackets, or a character, or a range of them."""
@@ -270,7 +270,7 @@ class _Parser:
             last = self._class_character()
         if last < first:
             raise ExpressionError(f"invalid character class range: {first}-{last}")
-        return self._folded(lambda one: first <= one <= last)
+        return self._folded(lambda char: first <= char <= last)
 
     def _class_character(self) -> str:
         if self._is_next("\\"):
@@ -279,7 +279,7 @@ class _Parser:
 
 
 def _unless(is_negated: bool, test: Test) -> Test:  # noqa: FBT001 - read as a sentence
-    return (lambda one: not test(one)) if is_negated else test
+    return (lambda char: not test(char)) if is_negated else test
 
 
 def _cases(character: str) -> set[str]:
@@ -294,7 +294,7 @@ def _property(name: str) -> Test:
         return lambda _: True
     if not name or len(name) > 2 or name[1:] not in _CATEGORIES.get(name[0], ()):
         raise UnsupportedError(f"the Unicode class {name!r} is not known here")
-    return lambda one: unicodedata.category(one).startswith(name)
+    return lambda char: unicodedata.category(char).startswith(name)
 
 
 def _is_word_edge(text: str, at: int) -> bool:

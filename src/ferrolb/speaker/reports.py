@@ -23,10 +23,10 @@ class Announced:
     """What this node announces for one Service."""
 
     addresses: tuple[IPAddress, ...]
-    """Only those that an interface exists for."""
+    """The Service's addresses that are announced: those for which an interface exists."""
     interfaces: InterfaceRule
     uid: str = ""
-    """Of the Service: a Service recreated under the same name is another."""
+    """The Service's uid, which tells it from an earlier one with the same name."""
 
 
 def log_announced(
@@ -90,7 +90,7 @@ class Reports:
         self._is_resumed = is_resumed
 
     def counted(self) -> None:
-        """One pass began."""
+        """Count one pass over a Service in the metrics."""
         self._client_metrics.updates.inc()
 
     def announced(
@@ -114,7 +114,7 @@ class Reports:
         self.status_changed(key)
 
     def assigned(self, subject: EventSubject, node: NodeName) -> None:
-        """The node announces the Service, as before, and another node has reported the same."""
+        """Send `nodeAssigned` for this node again, after another node has reported the Service."""
         self._recorder.record(subject, node_assigned(node))
 
     def withdrawn(self, key: ServiceKey, before: Announced) -> None:
@@ -129,5 +129,5 @@ class Reports:
         self._recorder.keep((key, self.protocol), subject, events)
 
     def not_failed(self, key: ServiceKey) -> None:
-        """What failed before stands no longer."""
+        """End the Warnings that the Service could not be announced."""
         self._recorder.end((key, self.protocol))

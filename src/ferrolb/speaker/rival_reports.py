@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class RivalReports:
-    """Keeps a Warning on each Service for as long as it has a rival."""
+    """Keeps a Warning on each Service for as long as another speaker announces it too."""
 
     def __init__(
         self, shared: Shared, *, announced: Callable[[ServiceKey], Iterable[IPAddress]]
@@ -28,11 +28,11 @@ class RivalReports:
         self._addresses: dict[ServiceKey, list[IPAddress]] = {}
 
     def addresses(self) -> tuple[str, ...]:
-        """Return the addresses, sorted, so that two nodes' lists agree even when they are cut."""
-        return tuple(sorted({str(ip) for some in self._addresses.values() for ip in some}))
+        """Return the addresses announced twice; sorted, so that nodes' truncated lists agree."""
+        return tuple(sorted({str(ip) for ips in self._addresses.values() for ip in ips}))
 
     def report(self, key: ServiceKey, overlaps: Overlaps) -> None:
-        """Take the current rivals for a Service."""
+        """Begin, update or end a Service's Warning about other nodes that announce it too."""
         if not overlaps and key not in self._addresses:
             return
         shared = self._shared

@@ -23,16 +23,16 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ServiceStatusObject
 
 REPORT_AFTER_S: Final = 5.0
-"""A shorter overlap may be part of a move."""
+"""How long two nodes must announce an address before it is reported; less may be a move."""
 
 RETURN_S: Final = 3.0
 """A rival whose object is missing for longer has withdrawn or died."""
 
 CHECK_S: Final = 20.0
-"""Between two checks that a rival lives. A dead one is reported for about so long."""
+"""Seconds between two checks that a rival lives. A dead one is reported for about so long."""
 
 CHECKS_APART_S: Final = 0.3
-"""Between the checks of different Services. Each costs three writes."""
+"""The least time between the rival checks of different Services. Each costs three writes."""
 
 MEMORY_S: Final = 120.0
 """How long a missing object can still come back: twice the longest pause between two writes."""
@@ -70,7 +70,7 @@ class _Contest:
 
 
 class Rivals:
-    """The evidence for each Service that this node announces in its own name."""
+    """Detects from ServiceL2Status objects which other nodes announce this node's Services."""
 
     def __init__(self) -> None:
         self._contests: dict[ServiceKey, _Contest] = {}
@@ -112,7 +112,7 @@ class Rivals:
         self._contests.pop(key, None)
 
     def is_contested(self, key: ServiceKey) -> bool:
-        """Return whether the own object should have the mark."""
+        """Return whether to mark the own status as contested: another node's has come back."""
         return any(other.has_returned for other in self._others(key).values())
 
     def spared(self, key: ServiceKey, *, now: float) -> set[str]:
@@ -138,7 +138,7 @@ class Rivals:
         return {node: other.addresses for node, other in others if other.is_reported(now)}
 
     def next_deadline(self, key: ServiceKey, *, now: float) -> float:
-        """Return when the answers change, even if no object does."""
+        """Return when the results for a Service next change by time alone."""
         times = (at for other in self._others(key).values() for at in other.deadlines())
         return min((at for at in times if at > now), default=inf)
 

@@ -59,12 +59,12 @@ Announced = Callable[[ServiceKey], "Told | None"]
 """On which interfaces, or to which peers, this node announces a Service now; None: it does not."""
 
 WRITES_PER_S: Final = 50.0
-"""After a burst. A write costs this process about a millisecond, during which no ARP request is
-answered: this is one in twenty. A higher rate brings the objects up to date sooner after a
-failover, and costs replies and the API server."""
+"""The rate of status writes after a burst. Each costs this process about a millisecond, in which
+no ARP request is answered: 5 % of the time. A higher rate updates the objects sooner after a
+failover, but delays replies and loads the API server."""
 
 BURST: Final = 50
-"""Writes at once: an ordinary change of a few Services is not delayed at all."""
+"""Status writes allowed without delay, so that an ordinary change of a few Services never waits."""
 
 TOGETHER: Final = 8
 """Writes that are sent at once after a burst. They share wake-ups and system calls, and cost less
@@ -76,8 +76,8 @@ some 100 ms to see that it has lost the Service and to delete its object; a spea
 died leaves the object, which is then wrong by this much longer."""
 
 MAX_WRITES: Final = 16
-"""In one pass over a Service; three are usual. More are needed for many duplicates, or where
-something undoes what is written; that is tried again after `RETRY_S`."""
+"""The most writes in one pass over a Service; three are usual. More are needed for many
+duplicates, or if something undoes the writes; that is tried again after `RETRY_S`."""
 
 RETRY_S: Final = 60.0
 """Seconds until objects are tried again that cannot be made, or do not stay: the resource may be
@@ -146,7 +146,7 @@ class ServiceStatusReconciler:
         return 0 < len(self._own(key)) == len(self._objects(key))
 
     async def run(self, owner: PodOwner | None = None) -> None:
-        """Work until cancelled. Start it once it is known what is announced: it deletes the rest.
+        """Write statuses until cancelled. Start it after the first passes: it deletes the rest.
 
         Everything of this node's that the cache took in before is looked at first. New objects
         belong to `owner`, the own Pod.
@@ -170,7 +170,7 @@ class ServiceStatusReconciler:
         return key in self._stand_ins or self._announced(key) is not None or bool(self._shares(key))
 
     def _on_check(self) -> None:
-        """Count what the list has shown: a restored backup brings deleted objects back."""
+        """After a new list, queue the Services whose deleted objects a restore has brought back."""
         if self._statuses.is_checked and self._gone:
             back = [obj for obj in self._statuses.values() if obj.metadata.uid in self._gone]
             self._gone.clear()
@@ -189,7 +189,7 @@ class ServiceStatusReconciler:
         return self._stand_ins[key].owner if key in self._stand_ins else self._node
 
     async def _reconcile(self, key: ServiceKey) -> RequeueAfter | None:
-        """Make one pass; an error of the API is raised, and the pass repeated later."""
+        """Correct one Service's status objects. API errors are raised for a retry."""
         began = clock.now()
         again = await self._correct(key)
         wait_s = max(self._rivals.next_deadline(key, now=began) - clock.now(), 0.0)

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName, ServiceKey
 
 MAX_LABEL_VALUE: Final = 63
-"""Characters of a label's value; a node's name may have 253."""
+"""The most characters in a label's value; a node's name may have 253."""
 
 _DIGEST_CHARS: Final = 8
-"""Of a name that was cut: enough that two nodes with one long prefix stay apart."""
+"""The length of the hash that ends a truncated node name, to keep similar names apart."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,7 +40,7 @@ class Wanted:
     labels: ServiceStatusLabels
     status: ServiceStatusContent | BgpStatusContent
     owner_uid: str = ""
-    """Empty: whatever owner an object has is left."""
+    """The uid of the Pod that should own the object; empty: any owner is left as it is."""
 
 
 class Share(NamedTuple):
@@ -79,7 +79,7 @@ class Delete:
 
     obj: ServiceStatusObject
     is_foreign: bool = False
-    """Another node's, which deletes it itself as long as that node works."""
+    """Whether the object is another node's, which deletes it itself if it still works."""
 
 
 Told: TypeAlias = "InterfaceRule | frozenset[str]"
@@ -168,8 +168,8 @@ def plan(
     deletes = [
         Delete(obj, is_foreign=not is_own(obj, node=node)) for obj in objects if obj is not kept
     ]
-    # own ones first: they need no patience
-    deletes.sort(key=lambda one: one.is_foreign)
+    # own objects first: they are deleted without a wait
+    deletes.sort(key=lambda delete: delete.is_foreign)
     return (*deletes, *_repairs(kept, wanted))
 
 

@@ -40,7 +40,7 @@ COMPONENT: Final = "metallb-speaker"
 
 
 class Shared:
-    """Built first and handed to each component. It knows none of them."""
+    """The client, caches, queue, metrics and recorder that all components of a speaker use."""
 
     def __init__(
         self,

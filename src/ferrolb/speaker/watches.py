@@ -58,10 +58,11 @@ if TYPE_CHECKING:
 
 
 _LOAD_BALANCERS: Final = "spec.type=LoadBalancer"
-"""Served since Kubernetes 1.31; an older API server answers 400, and all Services are listed."""
+"""The field selector for LoadBalancer Services. Before Kubernetes 1.31 it gets a 400, and all
+Services are listed."""
 
 _NOT_HEADLESS: Final = "!service.kubernetes.io/headless"
-"""A headless Service cannot be a load balancer. kube-proxy skips its EndpointSlices in this way."""
+"""The label selector that skips EndpointSlices of headless Services, as kube-proxy does."""
 
 CHECK_SPREAD_S: Final = 0.1
 """Seconds per Node until a speaker lists again after a lost connection, at most. All speakers lose
@@ -77,17 +78,17 @@ class Watches(ConfigurationCaches):
     nodes: Cache[NodeObject] = field(default_factory=Cache)
     l2_statuses: Cache[ServiceStatusObject] = field(default_factory=Cache)
     frr_configurations: Cache[RawObject] = field(default_factory=Cache)
-    """That of the own node: frr-k8s's configuration, written by this or an earlier speaker."""
+    """This node's FRRConfiguration, written by this or an earlier speaker."""
     frr_node_states: Cache[FrrNodeStateObject] = field(default_factory=Cache)
-    """That of the own node, where frr-k8s speaks BGP; not waited for."""
+    """This node's FRRNodeState, if frr-k8s speaks BGP; the start does not wait for it."""
     secrets: Cache[RawObject] = field(default_factory=Cache)
-    """Those with passwords of BGP sessions; of the others, name and type."""
+    """The Secrets with BGP passwords; of other Secrets, only name and type."""
     passwords_known: asyncio.Event = field(default_factory=asyncio.Event)
     """Set once Secrets have been listed, or no BGPPeer names one."""
     bgp_extras: Cache[RawObject] = field(default_factory=Cache)
     """The ConfigMap with raw configuration for FRR; not waited for."""
     bgp_statuses: Cache[ServiceStatusObject] = field(default_factory=Cache)
-    """The own node's."""
+    """This node's ServiceBGPStatus objects."""
 
     def start(
         self,
@@ -149,7 +150,7 @@ class Watches(ConfigurationCaches):
         group.create_task(self._follow_extras(follower, namespace), name="bgp extras")
 
     def _follow_own(self, follower: Follower, options: SpeakerOptions) -> None:
-        """Follow what else BGP needs, which is optional in any mode."""
+        """Watch this node's ServiceBGPStatus objects and, with frr-k8s, its FRRNodeState."""
         namespace = options.namespace
         of_node = ReflectorOptions(
             namespace=namespace,
@@ -164,7 +165,7 @@ class Watches(ConfigurationCaches):
             follower.follow(FRR_NODE_STATES, self.frr_node_states, decode_frr_node_state, named)
 
     async def _follow_passwords(self, follower: Follower, namespace: str) -> None:
-        """Follow Secrets from when on a BGPPeer names one."""
+        """Start watching Secrets once a BGPPeer names one."""
         is_named = self._on_peer(names_password)
         await self.bgp_peers.synced.wait()
         if not is_named.is_set():
@@ -178,7 +179,7 @@ class Watches(ConfigurationCaches):
         self.passwords_known.set()
 
     async def _follow_extras(self, follower: Follower, namespace: str) -> None:
-        """Follow that ConfigMap from when on there is a BGPPeer."""
+        """Start watching the ConfigMap with raw FRR configuration once there is a BGPPeer."""
         await self._on_peer(bool).wait()
         named = ReflectorOptions(
             namespace=namespace, field_selector=f"metadata.name={EXTRAS_NAME}", optional=True
@@ -186,11 +187,11 @@ class Watches(ConfigurationCaches):
         follower.follow(CONFIG_MAPS, self.bgp_extras, decode_raw, named)
 
     def _on_peer(self, is_meant: Callable[[Json], bool]) -> asyncio.Event:
-        """Return what is set once there is a BGPPeer that is meant."""
+        """Return an event that is set once some BGPPeer satisfies `is_meant`."""
         is_there = asyncio.Event()
 
         def look(*_: Change[RawObject]) -> None:
-            if any(is_meant(one) for one in contents(self.bgp_peers)):
+            if any(is_meant(peer) for peer in contents(self.bgp_peers)):
                 is_there.set()
 
         self.bgp_peers.subscribe(look)
@@ -218,7 +219,7 @@ class Watches(ConfigurationCaches):
         )
 
     def steps(self, options: SpeakerOptions) -> dict[str, asyncio.Event]:
-        """Return, by name, what is set once that resource has been listed."""
+        """Return for each resource's name the event that is set once it has been listed."""
         of_bgp = {
             "bgppeers": self.bgp_peers.synced,
             "bgpadvertisements": self.bgp_advertisements.synced,

@@ -40,7 +40,7 @@ class NodeAddresses:
 
         An address that no interface has comes last: nodes behind NAT may share it.
         """
-        ranked = sorted(self.of_node, key=lambda one: self._link_with(one) is None)
+        ranked = sorted(self.of_node, key=lambda ip: self._link_with(ip) is None)
         return node_identifier(self._node, ranked)
 
     def is_replaced(self, local: IPAddress, *, router: IPAddress) -> bool:

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from ferrolb.speaker.bgp.router import Router
 
 CEASE_S: Final = 0.05
-"""Head start of a Cease over AdminDown. BIRD 2.0 counts AdminDown during a BGP session as an error,
-and then refuses the node for a minute."""
+"""How long BFD's AdminDown is delayed, so that BGP's Cease arrives first. BIRD 2.0 counts
+AdminDown during a BGP session as an error, and then refuses the node for a minute."""
 
 ADMIN_DOWN_S: Final = 0.3
 """How long a stopping speaker waits for routers to confirm AdminDown, once it has been sent."""
@@ -66,7 +66,7 @@ class Bfd:
         by_name = {profile.name: profile for profile in profiles}
         shared: dict[tuple[str, str], BfdPath] = {}
         self._paths, self._sessions = {}, {}
-        for router in sorted(routers, key=lambda one: one.peer.name):
+        for router in sorted(routers, key=lambda router: router.peer.name):
             profile = by_name.get(router.peer.bfd_profile)
             if profile is not None and router.address is not None:
                 path = _path_of(router)
@@ -185,7 +185,10 @@ class Bfd:
         return self._reports[path].fault if path in self._reports else self._process_error
 
     def _why_down(self, router: Router, path: BfdPath) -> str:
-        """Routers discard BFD packets silently (RFC 5880 section 6.8.6): nobody else can tell."""
+        """Return why BFD has stayed down during an established BGP session; else "".
+
+        Routers discard BFD packets silently (RFC 5880 section 6.8.6), so nobody else can tell.
+        """
         if router.record.session is None or path not in self._down_since:
             return ""
         if self._now() - max(self._down_since[path], router.record.since) < SETTLE_S:

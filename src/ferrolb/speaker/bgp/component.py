@@ -181,7 +181,9 @@ class Bgp:
 
     def _on_backend(self) -> None:
         self._routes.refresh()
-        refused = frozenset(one.peer.name for one in self.routers() if one.machine.lacks_restart)
+        refused = frozenset(
+            router.peer.name for router in self.routers() if router.machine.lacks_restart
+        )
         if self.configuration.set_shortfalls(self.bfd.faults, refused):
             self._peer_events.set_shortfalls(self.bfd.faults, refused)
             self._reload()
@@ -196,7 +198,7 @@ class Bgp:
     def _on_node(self, change: Change[NodeObject]) -> None:
         if change.key.name == self._shared.node and change.new is not None:
             parsed = map(parse_address, change.new.addresses)
-            valid = tuple(one for one in parsed if not isinstance(one, BadAddress))
+            valid = tuple(ip for ip in parsed if not isinstance(ip, BadAddress))
             self._native.set_node_addresses(valid)
 
     def _put_in_force(self, config: BgpConfig) -> None:

@@ -50,7 +50,8 @@ class BgpConfiguration:
         self.node_labels: frozenset[str] = frozenset()
         """The keys of the labels by which the configuration in force selects nodes."""
         self.remark = ""
-        """Which other program speaks BGP, or what is not served."""
+        """A line for `ferrolb bgp`: that frr-k8s speaks BGP, or what is not served as
+        configured."""
 
     def load(self, objects: ConfigurationObjects, pools: PoolConfig) -> tuple[ConfigError, ...]:
         """Put BGP's part of the objects in force; return what is wrong with it."""
@@ -81,7 +82,7 @@ class BgpConfiguration:
         return self._labels is not None and self._node_labels() != self._labels
 
     def condition(self) -> Condition | None:
-        """Return what is to be said of BGP; the log has it where there is no ConfigurationState."""
+        """Return BGP's condition for the ConfigurationState, and log it if it is a new problem."""
         peers, left = self._peers, self._watches.frr_configurations
         extras = contents(self._watches.bgp_extras)
         advertisements = tuple(self._accepted.advertisements.values())

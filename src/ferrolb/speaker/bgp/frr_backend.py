@@ -19,14 +19,14 @@ if TYPE_CHECKING:
 
 _KEPT: Final = "; until this is fixed, routers keep their old routes"
 _MAX_OMISSIONS: Final = 5
-"""Omitted fields that are listed; there may be hundreds of BGPPeers."""
+"""At most so many omitted fields of BGPPeers are reported; there may be hundreds."""
 
 _UNWRITTEN: Final = Obstacle("the route is not in the node's FRRConfiguration yet", is_pending=True)
 _ABSENT: Final = Obstacle("frr-k8s is not installed, or its resources may not be read")
 
 
 class FrrBackend:
-    """A `routing.Backend`. Sessions count as up: frr-k8s publishes their state minutes late."""
+    """Announces through frr-k8s. Sessions count as up: it publishes their state minutes late."""
 
     def __init__(
         self,
@@ -112,7 +112,12 @@ class FrrBackend:
         if any(self._errors()):
             return frozenset()
         peers = [peer for peer in self._config.peers if peer.endpoint in self._written]
-        return frozenset(session_id(one.name, v) for one in peers for v in (4, 6) if one.carries(v))
+        return frozenset(
+            session_id(peer.name, version)
+            for peer in peers
+            for version in (4, 6)
+            if peer.carries(version)
+        )
 
     def faults(self) -> list[str]:
         """Return a line for each thing that is not as configured."""
@@ -134,8 +139,8 @@ class FrrBackend:
     def _omitted(self) -> Iterator[str]:
         if (form := self._frr.form) is not None:
             for peer in self._config.peers:
-                for what in form.without(peer):
-                    yield f"BGPPeer {peer.name} is served without its {what}"
+                for omission in form.without(peer):
+                    yield f"BGPPeer {peer.name} is served without its {omission}"
 
     def _on_configuration(self, change: Change[RawObject]) -> None:
         self._written = {} if change.new is None else frr_prefixes(change.new.content)

@@ -37,14 +37,14 @@ GATHER_S: Final = 0.1
 """Seconds from the first change to the write: what changes together is written together."""
 
 PATIENCE_S: Final = 3.0
-"""Seconds that passes over Services are waited for, which would change what is written."""
+"""The longest time that a write of the FRRConfiguration waits for pending passes over Services."""
 
 SPACING_S: Final = 1.0
 """Seconds between two writes. frr-k8s gathers changes for 3 s itself, so that more writes would
 change nothing on the wire; MetalLB's speakers wait 3 s before each."""
 
 RETRY_S: Final = 60.0
-"""Seconds until it is tried again where frr-k8s is not installed."""
+"""Seconds until the write is retried if frr-k8s is not installed."""
 
 PAUSES: Final = Backoff(base_s=SPACING_S, cap_s=30.0)
 """Waits after failures in a row. For each write, frr-k8s reads all Nodes and FRRConfigurations."""
@@ -89,10 +89,10 @@ class FrrK8s:
         self._next_at = 0.0
         self._failures = 0
         self.refusal = ""
-        """Why the object is not what it should be; empty: it is."""
+        """The API's error for the last write of the FRRConfiguration; empty after a success."""
         self.form: FrrForm | None = None
-        """What frr-k8s has accepted last."""
-        # what is not to be tried before that time
+        """The variant of the FRRConfiguration that frr-k8s accepted last."""
+        # forms that are not tried again before `_recheck_at`
         self._refused: set[FrrForm] = set()
         self._recheck_at = 0.0
         self._merge_error = ""
@@ -104,14 +104,14 @@ class FrrK8s:
         configurations.subscribe(self._on_change)
 
     def touch(self) -> None:
-        """Ask for a pass: something else is wanted. After a failure, it waits for its time."""
+        """Schedule a write, because the wanted content has changed; a backoff still applies."""
         now = clock.now()
         if not self._impatient_at:
             self._impatient_at = now + PATIENCE_S
         self._driver.add_after(_KEY, max(GATHER_S, self._next_at - now))
 
     def reconsider(self) -> None:
-        """Ask for a pass: the routers are others, or what is said of them."""
+        """Schedule a write and try refused forms again, because the peers have changed."""
         self._refused.clear()
         self._failures = 0
         self._next_at = min(self._next_at, clock.now() + SPACING_S)
@@ -128,7 +128,7 @@ class FrrK8s:
         self._driver.hasten()
 
     async def run(self) -> None:
-        """Work until cancelled. Start it once all is known that is announced: the rest goes."""
+        """Write until cancelled. Start it only when all routes are known: others are removed."""
         self.touch()
         await self._driver.run()
 
@@ -137,7 +137,7 @@ class FrrK8s:
             self.touch()
 
     async def _reconcile(self, _key: str) -> RequeueAfter | None:
-        """Make one pass; an error of the API is raised, and the pass repeated later."""
+        """Write the FRRConfiguration if that is due. API errors are raised for a retry."""
         now = clock.now()
         if now < self._next_at:
             return RequeueAfter(self._next_at - now)
@@ -215,7 +215,7 @@ class FrrK8s:
         return RequeueAfter(self._recheck_at - now) if self._refused else None
 
     def _fail(self, error: ApiError, *, now: float) -> None:
-        """Have the next pass wait, however much changes until then."""
+        """Back off after a failed write; changes in the meantime do not shorten the wait."""
         if is_outage(error) or isinstance(error, ConflictError):
             wait_s = SPACING_S
         else:

@@ -26,8 +26,8 @@ if TYPE_CHECKING:
     from ferrolb.platform.net import BgpSession, Link
 
 DRAIN_S: Final = 0.5
-"""Between asking routers for other ways and taking the routes away, at the end of the speaker.
-MetalLB's manifests grant 2 s in all, of which the end of the sessions may take 1 s."""
+"""At shutdown, the time between marking routes with GRACEFUL_SHUTDOWN and withdrawing them.
+MetalLB's manifests grant 2 s in all, of which closing the sessions may take 1 s."""
 
 LEAVE_S: Final = 1.65
 """A stopping speaker no longer waits for BFD after this time; at 1.8 s it is ended by force."""
@@ -97,7 +97,7 @@ class NativeBgp:
 
     def set_peers(self, peers: Iterable[BgpPeer]) -> None:
         """Have a session with each of these routers, and with no other."""
-        # which other nodes a peer is for is no matter to its session
+        # which other nodes a peer selects does not affect its session
         self._peers = {peer.name: replace(peer, node_selectors=()) for peer in peers}
         self._changed.set()
 
@@ -235,14 +235,16 @@ class NativeBgp:
                 await asyncio.sleep(RESTART_S)
 
     def _session_with(self, address: IPAddress) -> BgpSession | None:
-        found = (one.session for one in self._routers.values() if one.peer.address == address)
+        found = (
+            router.session for router in self._routers.values() if router.peer.address == address
+        )
         return next(found, None)
 
     def _set_passwords(self) -> None:
         if self._listener is not None:
             peers = (router.peer for router in self._routers.values())
             self._listener.set_passwords(
-                {one.address: one.password for one in peers if one.address}
+                {peer.address: peer.password for peer in peers if peer.address}
             )
 
     async def _leave(self) -> None:

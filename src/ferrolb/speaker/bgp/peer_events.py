@@ -32,15 +32,15 @@ class PeerEvents:
 
     def set_errors(self, errors: Sequence[ConfigError]) -> None:
         """Take all current errors of the BGP configuration."""
-        self._errors = [one for one in errors if self._is_ours(one)]
+        self._errors = [error for error in errors if self._is_ours(error)]
         self._changed.set()
 
     def set_shortfalls(self, bfd: Mapping[str, str], without_restart: Collection[str]) -> None:
         """Take why BGPPeers lack BFD, and which lack graceful restart."""
         found = [(name, "spec.bfdProfile", without_bfd(fault)) for name, fault in bfd.items()]
         found += [(name, "spec.enableGracefulRestart", WITHOUT_RESTART) for name in without_restart]
-        present = (one.metadata for one in self._peers.values())
-        refs = {one.name: ObjectRef(BGP_PEERS.kind, one.namespace, one.name) for one in present}
+        present = (peer.metadata for peer in self._peers.values())
+        refs = {meta.name: ObjectRef(BGP_PEERS.kind, meta.namespace, meta.name) for meta in present}
         self._remarks = [
             ConfigRemark(
                 object=refs[name],
@@ -53,7 +53,7 @@ class PeerEvents:
         self._changed.set()
 
     async def run(self) -> None:
-        """Report until cancelled."""
+        """Send the events on BGPPeers until cancelled."""
         await report_lasting(
             self._changed, find=lambda: [*self._errors, *self._remarks], report=self._events.tell
         )

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 Failure: TypeAlias = SessionEnded | ConnectFailed | Unanswered
 
 MAX_LOGGED: Final = 16
-"""Causes remembered as logged. A router may find new words for each attempt."""
+"""How many logged failure causes are remembered; a router may word each one differently."""
 
 FLAPS: Final = 3
 FLAPS_WITHIN_S: Final = 600.0
@@ -34,7 +34,7 @@ STEADY_S: Final = 30.0
 """The least time without a lost session after which flapping has ended."""
 
 _VAGUE: Final = (Cease.CONNECTION_REJECTED, Cease.COLLISION_RESOLUTION)
-"""They say nothing about the cause, and replace no words that do."""
+"""Cease subcodes that do not explain a failure, and so do not replace a known cause."""
 
 
 _NOT_REACHED: Final = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH)
@@ -66,17 +66,17 @@ class SessionRecord:
     """When the session came up; else since when there is none."""
     session: Session | None = None
     error: str = ""
-    """The last one, also where all is well again."""
+    """The text of the last failure; it stays after the session has recovered."""
     error_at: float = 0.0
     cause: FailureCause | None = None
-    """That of `error`. One from the router stays through later attempts that say less."""
+    """The cause of the last failure. One that the router gave outlasts vaguer later ones."""
     _said: FailureCause | None = None
-    """What the router itself has against a session; kept until there is one."""
+    """The reason that the router gave for refusing a session; kept until one is established."""
     _logged: set[str] = field(default_factory=set)
     _losses: deque[tuple[float, str]] = field(default_factory=lambda: deque(maxlen=FLAPS))
 
     def up(self, session: Session, *, now: float) -> None:
-        """Take note of a session that stands."""
+        """Record that a session has been established."""
         self.since, self.session, self._said = now, session, None
         self._logged.clear()
 
@@ -150,7 +150,9 @@ def has_reason(failure: Failure) -> bool:
     if not isinstance(failure, SessionEnded):
         return False
     said = failure.received or (failure.sent if failure.detail else None)
-    return said is not None and not any(said.is_about(ErrorCode.CEASE, one) for one in _VAGUE)
+    return said is not None and not any(
+        said.is_about(ErrorCode.CEASE, subcode) for subcode in _VAGUE
+    )
 
 
 def describe_failure(failure: Failure, *, asn: int) -> FailureCause:

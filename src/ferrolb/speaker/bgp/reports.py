@@ -47,11 +47,11 @@ class RouteReports:
 
     def announced(self) -> Iterator[ServiceKey]:
         """Return the Services with a route that is sent or pending."""
-        return (key for key, one in self._deliveries.items() if one.peers)
+        return (key for key, delivery in self._deliveries.items() if delivery.peers)
 
     def incomplete(self) -> list[ServiceKey]:
         """Return the Services with an address that no router has from this node."""
-        return [key for key, one in self._deliveries.items() if one.missing]
+        return [key for key, delivery in self._deliveries.items() if delivery.missing]
 
     def update(
         self, key: ServiceKey, subject: EventSubject, *, pool: PoolName, delivery: Delivery

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 HOLD_TIME_S: Final = 90
 CONNECT_TIME_S: Final = 10.0
-"""Where the BGPPeer says nothing; the hold time is MetalLB's."""
+"""The default hold time (MetalLB's) and connect time, if the BGPPeer sets none."""
 
 CONNECT_TIME_MIN_S: Final = 1
 HOLD_TIME_MAX_S: Final = 65535
@@ -80,7 +80,8 @@ class Router:
         """
         self.peer = peer
         self.address = addresses[0] if addresses else None
-        """That of the latest session; before the first, the one that is tried first."""
+        """The router's address in the latest session; before the first, the one that is tried
+        first."""
         self._addresses = addresses
         self._host = host
         self._after = after
@@ -112,16 +113,16 @@ class Router:
 
     @property
     def session(self) -> BgpSession:
-        """The one at the moment; an error of ours replaces it."""
+        """The current `BgpSession`; it is replaced after an internal error."""
         return self._session
 
     @property
     def machine(self) -> Peer:
-        """What metrics are read from."""
+        """The session's BGP state machine, which has its state, routes and counters."""
         return self._session.peer
 
     async def run(self) -> None:
-        """Keep the session until `stop`; an error of ours costs this router only."""
+        """Run the session until `stop`; an internal error restarts only this router's session."""
         if self.address is not None:
             self._log.info("peer configured, starting BGP session", _event="peerAdded")
         try:
@@ -156,10 +157,10 @@ class Router:
 
     def told(self) -> Iterator[Route]:
         """Return the routes that the router knows, or is about to."""
-        return (one for one in self._routes() if one.prefix.version in self.versions)
+        return (route for route in self._routes() if route.prefix.version in self.versions)
 
     def set_route(self, prefix: IPNetwork, route: Route | None) -> None:
-        """Have the router know a route, or know it no longer."""
+        """Advertise a route to the router, or withdraw the prefix if `route` is None."""
         routes = self._session.peer.routes
         if route is None:
             routes.withdraw(prefix)
@@ -168,7 +169,7 @@ class Router:
         self._session.wake()
 
     def drain(self) -> int:
-        """Ask the router to prefer other ways; return how many routes it has of this node."""
+        """Mark the routes with GRACEFUL_SHUTDOWN; return how many the router has from this node."""
         routes = self._session.peer.routes
         routes.set_draining(is_draining=True)
         self._session.wake()
@@ -206,7 +207,7 @@ class Router:
         session.update_next_hops()
         if self.address is None or self.peer.source_address is not None:
             return
-        if any(addresses.is_replaced(one, router=self.address) for one in session.local_addresses):
+        if any(addresses.is_replaced(ip, router=self.address) for ip in session.local_addresses):
             session.reset(Cease.OTHER_CONFIGURATION_CHANGE)
 
     def not_found(self, cause: str) -> None:
@@ -236,7 +237,7 @@ class Router:
         return session
 
     def _announce(self, machine: Peer, route: Route) -> None:
-        """Have the router know a route that it can carry; others are no matter to it."""
+        """Advertise a route, unless the peer is not configured for its address family."""
         if not self.peer.carries(route.prefix.version):
             return
         try:
@@ -304,7 +305,7 @@ class Router:
 
 
 def settings_of(peer: BgpPeer) -> PeerSettings:
-    """Return what a BGPPeer means for the engine."""
+    """Convert a BGPPeer into the settings of the BGP state machine, with defaults and limits."""
     hold_time_s = HOLD_TIME_S if peer.hold_time_s is None else peer.hold_time_s
     connect_time_s = CONNECT_TIME_S if peer.connect_time_s is None else peer.connect_time_s
     return PeerSettings(
@@ -312,7 +313,7 @@ def settings_of(peer: BgpPeer) -> PeerSettings:
         peer_asn=peer.peer_asn,
         real_asn=peer.my_asn,
         router_id=peer.router_id,
-        families=frozenset(one for one in AddressFamily if peer.carries(one.version)),
+        families=frozenset(family for family in AddressFamily if peer.carries(family.version)),
         hold_time_s=int(min(hold_time_s, HOLD_TIME_MAX_S)),
         keepalive_time_s=peer.keepalive_time_s,
         connect_time_s=max(connect_time_s, CONNECT_TIME_MIN_S),

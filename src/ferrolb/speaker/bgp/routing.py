@@ -50,7 +50,7 @@ class Backend(Protocol):
         """Return the `session_id` of each session through which a new route would be sent."""
 
     async def run(self) -> None:
-        """Work until cancelled."""
+        """Deliver routes to the routers until cancelled."""
 
 
 class RouteAnnouncer:
@@ -119,7 +119,7 @@ class RouteAnnouncer:
             self._reports.forget_previous_run()
 
     def reconcile(self, key: ServiceKey, view: View) -> None:
-        """Make one pass; it costs nothing where BGP is not configured."""
+        """Decide, hand over and report one Service's routes; this is free if BGP is not used."""
         self._giving_way.discard(key)
         if key in self._without_peer:
             self._without_peer.remove(key)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.speaker.bgp.router import Router
 
 _ROUTES_A_LINE: Final = 100
-"""Some 0.5 ms of work, between which frames are answered."""
+"""Routes in one line of the status: some 0.5 ms of work, after which frames are answered."""
 
 
 def status_lines(
@@ -40,8 +40,8 @@ def status_lines(
             continue
         routes = list(router.told())
         for first in range(0, len(routes), _ROUTES_A_LINE):
-            some = routes[first : first + _ROUTES_A_LINE]
-            yield _line({"routes": [_route(router.peer.name, one) for one in some]})
+            batch = routes[first : first + _ROUTES_A_LINE]
+            yield _line({"routes": [_route(router.peer.name, route) for route in batch]})
 
 
 def _line(value: JsonObject) -> bytes:
@@ -79,7 +79,7 @@ def _address(router: Router) -> str:
 
 
 def _state(state: State) -> str:
-    """Return it as RFC 4271 spells it."""
+    """Return a session state's name as RFC 4271 spells it, such as `OpenSent`."""
     return state.name.title().replace("_", "")
 
 
@@ -98,7 +98,7 @@ def _session(session: Session) -> JsonObject:
     }
     hops: JsonObject = {
         f"ipv{family.version}": str(hop)
-        for family, hop in sorted(session.next_hops.items(), key=lambda one: one[0].version)
+        for family, hop in sorted(session.next_hops.items(), key=lambda pair: pair[0].version)
     }
     return {
         "peerASN": session.peer.asn,
@@ -111,7 +111,7 @@ def _session(session: Session) -> JsonObject:
 
 
 def _route(peer: str, route: Route) -> JsonObject:
-    communities: list[Json] = [str(one) for one in sorted(route.communities)]
+    communities: list[Json] = [str(community) for community in sorted(route.communities)]
     return {
         "peer": peer,
         "prefix": str(route.prefix),

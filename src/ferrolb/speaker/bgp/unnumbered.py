@@ -18,15 +18,15 @@ if TYPE_CHECKING:
     from ferrolb.platform.net import Link
 
 INTERVAL_S: Final = 4.0
-"""Between advertisements, and between solicitations while there is no connection. It is the
-shortest interval that RFC 4861 allows for both (sections 6.2.1 and 10)."""
+"""Seconds between router advertisements, and between solicitations while there is no connection.
+It is the shortest interval that RFC 4861 allows for both (sections 6.2.1 and 10)."""
 
 SILENT_ROUNDS: Final = 3
 """Intervals before a silent link is reported. FRR advertises every 10 s unasked."""
 
 
 class Discovery:
-    """The router on each interface that a BGPPeer names."""
+    """Finds the router's address on each interface that an unnumbered BGPPeer names."""
 
     def __init__(
         self,
@@ -65,7 +65,7 @@ class Discovery:
             return ()
         if six is None and interface in self._waiting and not self._is_connected(interface):
             return ()
-        return tuple(one for one in (six, other_end(link.preferred())) if one is not None)
+        return tuple(ip for ip in (six, other_end(link.preferred())) if ip is not None)
 
     def problem(self, interface: str) -> str:
         """Return why there is no address; empty while an answer can still be expected."""

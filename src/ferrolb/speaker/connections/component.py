@@ -1,7 +1,7 @@
-"""The connections component: offers what this node carries, and keeps the kernel's rules current.
+"""The connections component: publishes which addresses this node serves, and writes the rules.
 
-The rules for an address stand as long as another node carries it. So they are in place before any
-move, and announcing does not wait for them.
+The kernel's rules for an address stay as long as another node serves its connections. So they are
+in place before any move, and announcing does not wait for them.
 """
 
 from __future__ import annotations
@@ -57,24 +57,24 @@ RENEW_S: Final = LEASE_S / 5
 """Unchanged rules are written again this often."""
 
 LOOK_S: Final = 2.0
-"""Between two counts of connections, and the longest time between two updates."""
+"""Seconds between two counts of connections, and the longest time between two updates."""
 
 CHECK_S: Final = 1.0
-"""Between two checks that the rules are still there: a firewall's reload may remove all tables."""
+"""Seconds between two checks that the rules still exist: a firewall's reload may remove them."""
 
 PROBE_S: Final = 0.5
-"""Between two probes of a node whose speaker is absent."""
+"""Seconds between two probes of a node whose speaker is absent."""
 
 REST_TIMES: Final = 9
-"""After an update or a count, so many times as long without one. Both grow with the cluster."""
+"""An update or a count is followed by a pause this many times as long, to limit their CPU time."""
 
 
 MAX_REST_S: Final = 0.5
-"""The most that this delays an update."""
+"""The longest pause after an update of the rules."""
 
 
 class Connections:
-    """Exists only with `--keep-connections`."""
+    """Keeps TCP connections open when addresses move; exists only with `--keep-connections`."""
 
     def __init__(
         self,
@@ -113,7 +113,7 @@ class Connections:
         follow_carried(shared.registry, lambda: self._carried.connections)
 
     def facts(self) -> ConnectionFacts:
-        """Return what this node carries, and where connections are not kept."""
+        """Return how many connections this node still serves, and where they are not kept."""
         return self._facts
 
     def touch(self) -> None:
@@ -145,7 +145,7 @@ class Connections:
             await self._update()
 
     async def run(self) -> None:
-        """Work until cancelled. The rules stay, for the next speaker."""
+        """Keep the kernel's rules current until cancelled. They stay for the next speaker."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._follow_former(), name="count connections")
             group.create_task(self._probe_absent(), name="probe carriers")
@@ -192,9 +192,9 @@ class Connections:
         passing = passing_for(
             self._shared.node, self._every_address(), ports=ports, offers=self._peers.offers
         )
-        if self._written is not None:  # a node without rules would end the chain of carriers
+        if self._written is not None:  # a node without rules would break the chain
             self._offer(offer)
-        await self._write(passing, frozenset(ip.version for one in ports for ip in one.ips))
+        await self._write(passing, frozenset(ip.version for port in ports for ip in port.ips))
         self._offer(offer)
 
     async def _write(self, passing: Passing, versions: frozenset[int]) -> None:
@@ -235,7 +235,10 @@ class Connections:
             self._changed()
 
     def _filtered(self, ports: tuple[Port, ...]) -> frozenset[NodeName]:
-        """Clients are in the subnets of the Services' addresses, or behind the default gateway."""
+        """Return the nodes whose passed packets a strict `rp_filter` would drop here.
+
+        Clients are in the subnets of the Services' addresses, or behind the default gateway.
+        """
         links, several = self._interfaces.links, ports if len(ports) > 1 else ()
         strict = [port.index for port in several if read_rp_filter(links[port.index].name) == 1]
         if not strict:
@@ -269,7 +272,7 @@ class Connections:
         return await count_connections(addresses, own=self._own_addresses())
 
     async def _sweep(self, former: Iterable[IPAddress]) -> Counter[IPAddress]:
-        """Count, and forget ended connections.
+        """Count the connections to former addresses, and delete the ended ones from conntrack.
 
         A client may use their ports again through another node. This node would take the packets
         of that connection for its own, and reset it instead of passing them on.
@@ -286,7 +289,7 @@ class Connections:
             self._has_absent.clear()
 
     async def _probe(self, name: NodeName) -> None:
-        """A living kernel answers an echo, or a connection to the gossip's port.
+        """Check whether a node lives, by an echo or a connection to the gossip's port.
 
         Neither is enough: a firewall may drop echoes, and a hung speaker's backlog fills.
         """
@@ -312,8 +315,12 @@ class Connections:
 
 
 def _port(link: Link) -> Port:
-    """Take the oldest address of each family that has a subnet, or else the link-local one."""
+    """Describe a link by its oldest address of each family with a subnet, else the link-local."""
     ips: dict[int, IPAddress] = {} if link.link_local is None else {6: link.link_local}
-    ips |= {one.version: one.ip for one in link.preferred()[::-1] if one.network in link.subnets}
+    ips |= {
+        address.version: address.ip
+        for address in link.preferred()[::-1]
+        if address.network in link.subnets
+    }
     ordered = tuple(ips[version] for version in sorted(ips))
     return Port(mac=link.mac, ips=ordered, index=link.index, subnets=link.subnets)

@@ -46,10 +46,11 @@ if TYPE_CHECKING:
     from ferrolb.speaker.shared import Shared
 
 SAMPLE_S: Final = 2.0
-"""Between two samples. Sampling keeps this work out of failover and the answering of frames."""
+"""Seconds between two samples of the facts. Sampling keeps this work out of failover and
+replies."""
 
 SETTINGS_S: Final = 10.0
-"""Between two readings of unchanged links: the kernel reports no change of `arp_ignore`."""
+"""Seconds between two readings of the links' sysctls, whose changes the kernel does not report."""
 
 UNREACHED_S: Final = 3.0
 UNREACHED_PER_MEMBER_S: Final = 0.25
@@ -63,7 +64,7 @@ _OTHER_KEY: Final = (DropReason.UNDECRYPTABLE, DropReason.PLAINTEXT)
 
 
 class Facts:
-    """Reads the components, and changes nothing in them."""
+    """Samples the other components, to publish the node's facts in its ConfigurationState."""
 
     def __init__(
         self,

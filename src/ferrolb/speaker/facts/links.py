@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.speaker.interfaces.component import Interfaces
 
 MAX_SUBNETS: Final = 16
-"""Of one interface."""
+"""The most subnets of one interface that are published in the facts."""
 
 _CARD: Final = re.compile(r"(?:eth|bond|team|vlan|en[dopPs])\d|enx")
 """How the names of cards and their VLANs usually begin, and those of Pods' interfaces do not."""
@@ -38,11 +38,11 @@ def observe_links(interfaces: Interfaces, named: Collection[str]) -> LinkFacts:
 
     Pods come and go without effect.
     """
-    links = [one for one in interfaces.links.values() if one.subnets and not one.is_loopback]
-    links.sort(key=lambda one: one.index not in interfaces.usable)
+    links = [link for link in interfaces.links.values() if link.subnets and not link.is_loopback]
+    links.sort(key=lambda link: link.index not in interfaces.usable)
     del links[MAX_FACTS + 1 :]
-    has_ipvs = any(one.name == IPVS_INTERFACE for one in interfaces.links.values())
-    announcing = (one.name for one in links if one.index in interfaces.usable)
+    has_ipvs = any(link.name == IPVS_INTERFACE for link in interfaces.links.values())
+    announcing = (link.name for link in links if link.index in interfaces.usable)
     filtering = (
         link.name.encode(errors="replace").decode()
         for link in interfaces.links.values()
@@ -53,7 +53,7 @@ def observe_links(interfaces: Interfaces, named: Collection[str]) -> LinkFacts:
     )
     return LinkFacts(
         filtering_interfaces=tuple(sorted(filtering)),
-        interfaces=tuple(_facts_of(one, interfaces) for one in links),
+        interfaces=tuple(_facts_of(link, interfaces) for link in links),
         has_ipvs=has_ipvs,
         lacks_strict_arp=has_ipvs and any(map(answers_for_other_links, announcing)),
     )

@@ -12,7 +12,7 @@ T = TypeVar("T")
 
 
 class Onsets(Generic[K, T]):
-    """The time of the first observation, for each key of the latest one."""
+    """Remembers since when each key has been present in every observation."""
 
     def __init__(self) -> None:
         self._since: dict[K, T] = {}

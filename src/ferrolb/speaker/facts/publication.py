@@ -33,6 +33,6 @@ class Publication:
 
 
 def _essence(facts: NodeFacts) -> object:
-    """Leave out what changes on a node at rest: the time and the counters."""
-    questions = [(one.address, bool(one.answered)) for one in facts.questions]
+    """Return the facts without time and counters, to compare them for real changes."""
+    questions = [(question.address, bool(question.answered)) for question in facts.questions]
     return replace(facts, written=facts.started, questions=()), questions

@@ -17,19 +17,20 @@ if TYPE_CHECKING:
 
 SCAN_DOWN_S: Final = 10.0
 SCAN_UP_S: Final = 300.0
-"""Between two searches for other BGP programs, while a session is down and while all are up."""
+"""Seconds between searches for other BGP programs: while a session is down, and while all are
+up."""
 
 SCAN_REST: Final = 200
 """A search is followed by a pause this many times as long, for nodes with many connections."""
 
 MAX_MESSAGE_CHARS: Final = 300
-"""A router's own text has up to 255 bytes (RFC 9003)."""
+"""The longest published error text of a session; a router's own has up to 255 bytes (RFC 9003)."""
 
 _BGP_PORT: Final = 179
 
 
 class SessionObserver:
-    """Reads nothing from the kernel on a node without sessions."""
+    """Collects facts about the BGP sessions, and about other BGP programs on the node."""
 
     def __init__(
         self, routers: Callable[[], Iterable[Router]], bfd: Bfd, now: Callable[[], float]
@@ -50,10 +51,10 @@ class SessionObserver:
     async def scan(self) -> None:
         """Search for other BGP programs, if a session has changed or the last search is old."""
         routers, began = list(self._routers()), self._now()
-        states = {one.peer.name: one.record.session is not None for one in routers}
+        states = {router.peer.name: router.record.session is not None for router in routers}
         if began < self._rests_until or (states == self._scanned and began < self._due_at):
             return
-        ports = {_BGP_PORT, *(one.peer.port for one in routers)}
+        ports = {_BGP_PORT, *(router.peer.port for router in routers)}
         self._foreign = await foreign_sockets(ports) if routers else frozenset()
         self._scanned = states
         self._rests_until = began + min(SCAN_REST * (self._now() - began), SCAN_UP_S)
@@ -61,10 +62,10 @@ class SessionObserver:
 
     def facts(self, wall: datetime) -> tuple[SessionFacts, ...]:
         """Return the sessions, first those that are down."""
-        routers = {(one.peer.name, one.record.since): one for one in self._routers()}
+        routers = {(router.peer.name, router.record.since): router for router in self._routers()}
         onsets = self._onsets.observe(routers, wall)
         found = (self._facts_of(routers[key], since) for key, since in onsets.items())
-        return tuple(sorted(found, key=lambda one: (one.is_up, one.peer)))
+        return tuple(sorted(found, key=lambda session: (session.is_up, session.peer)))
 
     def _facts_of(self, router: Router, since: datetime) -> SessionFacts:
         is_up = router.record.session is not None
@@ -86,11 +87,11 @@ class SessionObserver:
             and self._bfd.has_lost_echo(router, since=flapping.since),
             router_asn=cause.router_asn if cause and not is_up else 0,
             missing_families=tuple(
-                one
-                for one in (4, 6)
-                if is_up and router.peer.carries(one) and one not in router.versions
+                version
+                for version in (4, 6)
+                if is_up and router.peer.carries(version) and version not in router.versions
             ),
-            has_rival=any(one.remote and one.remote == router.address for one in self._foreign),
+            has_rival=any(sock.remote and sock.remote == router.address for sock in self._foreign),
             bfd="" if bfd is None else "up" if bfd.is_up else "down",
             bfd_fault=self._bfd.faults.get(router.peer.name, "")[:MAX_MESSAGE_CHARS],
             lacks_restart=router.machine.lacks_restart,

@@ -21,9 +21,9 @@ class AnnouncerHandle:
     announcer: Announcer
     now: Callable[[], float]
     catch_up: Callable[[], None]
-    """Deals with frames that wait, as what is held now has it."""
+    """Handles all queued frames, before the set of announced addresses changes."""
     changed: Callable[[], None]
-    """Sends what the announcer has to say."""
+    """Sends the gratuitous frames that are due after a change of the announcer."""
 
     def announce(
         self, key: ServiceKey, addresses: tuple[IPAddress, ...], rule: InterfaceRule
@@ -44,6 +44,6 @@ class AnnouncerHandle:
         self.announce(key, (), InterfaceRule())
 
     def reassert(self) -> None:
-        """Announce once more what is announced."""
+        """Repeat the gratuitous ARP and NDP frames for all announced addresses."""
         self.announcer.reassert(now=self.now())
         self.changed()

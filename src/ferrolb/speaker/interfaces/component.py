@@ -70,7 +70,10 @@ class Interfaces:
         """Return the usable interfaces as failover sees them, and their gateways by name."""
         twins, gateways = self.announcer.twins, default_gateways()
         links = [self.links[index] for index in twins.places]
-        numbers = {group: n for n, group in enumerate(sorted({*twins.groups.values()}, key=min), 1)}
+        numbers = {
+            group: number
+            for number, group in enumerate(sorted({*twins.groups.values()}, key=min), 1)
+        }
         groups = {index: numbers[group] for index, group in twins.groups.items()}
         return (
             [_port(link, groups.get(link.index, 0)) for link in links],

@@ -1,4 +1,4 @@
-"""What the frame driver sees, counted and handed on; and whether it has what it needs."""
+"""Counts the frame driver's events, and reports missing sockets to the readiness probe."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _HEALTH_S: Final = 5.0
 """How often the probes' view of the sockets is renewed; kubelet asks every 10 s."""
 
 MAX_REPORTED: Final = 1024
-"""Addresses of which the log has said that another host claims them. Once each: a host that
+"""For at most so many addresses, another host's claim is logged, once each. So a host that
 claims thousands does not fill the log."""
 
 
@@ -78,7 +78,10 @@ async def report_frames(frames: FrameDriver, health: Health) -> None:
         if now.is_ok:
             health.recovered(_FRAMES)
         else:
-            failures = [f"{one.interface} {one.kind.value}: {one.error}" for one in now.sockets]
+            failures = [
+                f"{failure.interface} {failure.kind.value}: {failure.error}"
+                for failure in now.sockets
+            ]
             if now.groups:
                 failures.append(f"{now.groups} multicast groups not joined")
             health.failing(_FRAMES, "; ".join(failures))

@@ -18,7 +18,7 @@ manifests grant 2 s in all (C-12)."""
 
 
 class Handover:
-    """Falls silent for each address as soon as its next owner speaks.
+    """At shutdown, stops answering for each address as soon as its next owner announces it.
 
     That frame is the one proof that the next owner answers; events and ServiceL2Status come by the
     API server, which may be away.

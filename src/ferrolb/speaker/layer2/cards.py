@@ -58,7 +58,7 @@ class Cards:
         self._wakes.set()
 
     async def run(self) -> None:
-        """Send the greetings and report their results, until cancelled."""
+        """Probe which interfaces share a segment, and report the results, until cancelled."""
         twins, known = self._twins, None
         while True:
             self._wakes.clear()
@@ -75,7 +75,7 @@ class Cards:
                     await self._wakes.wait()
 
     def _wake(self) -> None:
-        """Wake the loop too: frames are read while it sleeps."""
+        """Wake `run`, and also the event loop, which sleeps while frames are read."""
         asyncio.get_running_loop().call_soon_threadsafe(self._wakes.set)
 
     def _report(self) -> None:

@@ -98,7 +98,7 @@ class Layer2:
             users=self.services.users_of,
             twins_changed=speakers.failover.follow_ports,
         )
-        """It must run before the first address is announced."""
+        """Finds interfaces that share a segment; it must run before the first announcement."""
         self.fitness: Final = FitnessReporter(shared, interfaces, speakers)
         self._leftovers = Leftovers(
             node=shared.node,
@@ -108,22 +108,23 @@ class Layer2:
         )
 
     def _status_of(self, key: ServiceKey) -> InterfaceRule | None:
-        """A node that only answers until the elected one does never replaces that one's object.
+        """Return the interfaces for this node's ServiceL2Status; None if it should have none.
 
-        The other's frames may not arrive here, and the two would replace each other's by turns.
+        A node that only answers until the elected one does never replaces that one's object. The
+        other's frames may not arrive here, and the two would replace each other's by turns.
         """
         if self.services.has_successor(key) and not self._statuses.is_reported_alone(key):
             return None
         return self.services.interfaces_of(key)
 
     def _shares_of(self, key: ServiceKey) -> dict[NodeName, Share]:
-        """Return what this node answers for of a Service with several parts, in whose name."""
+        """For a Service with several parts, return the addresses answered here, by their owner."""
         keys, shares = self.services.part_keys(key), dict[NodeName, Share]()
         if len(keys) == 1:
             return shares
-        for one in filter(None, map(self._speakers.stand_ins.get, keys)):
-            earlier = shares[one.owner].addresses if one.owner in shares else ()
-            shares[one.owner] = Share(one.interfaces, (*earlier, *one.addresses))
+        for stand_in in filter(None, map(self._speakers.stand_ins.get, keys)):
+            earlier = shares[stand_in.owner].addresses if stand_in.owner in shares else ()
+            shares[stand_in.owner] = Share(stand_in.interfaces, (*earlier, *stand_in.addresses))
         own = self.services.owned(key)
         if own is not None:
             shares[self._shared.node] = Share(own.interfaces, own.addresses)
@@ -203,7 +204,7 @@ class Layer2:
         self.cards.rank()
         self.fitness.publish()
         self._leftovers.set_links(interfaces.links, interfaces.usable)
-        usable = frozenset(one.name for one in interfaces.usable.values())
+        usable = frozenset(interface.name for interface in interfaces.usable.values())
         return self.services.set_interfaces(interfaces.interface_names(), usable=usable)
 
     def on_claim(self, claim: Claimed) -> bool:

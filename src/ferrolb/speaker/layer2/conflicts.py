@@ -20,12 +20,12 @@ if TYPE_CHECKING:
     _User = tuple[IPAddress, ServiceKey, EventSubject]
 
 PACE_S: Final = 0.1
-"""Seconds between two steps at least. With 64 questions a step, 5,000 new addresses have been asked
-for after 8 s, at a tenth of the frames that announce them."""
+"""The least time between two rounds of conflict probes. With 64 probes a round, 5,000 new
+addresses are checked in 8 s, with a tenth of the frames that announce them."""
 
 EXCUSED_S: Final = 10.0
-"""How long the node of another speaker is remembered: where two do not hear of each other, one
-claims hundreds of addresses, and the kernel takes a millisecond to list its neighbours."""
+"""How long a MAC address is remembered as another speaker's. In a partition, that speaker claims
+hundreds of addresses, and each lookup takes the kernel a millisecond."""
 
 
 class Conflicts:
@@ -105,16 +105,16 @@ class Conflicts:
                     await self._wakes.wait()
 
     def step(self, *, now: float) -> None:
-        """Do what is due."""
+        """Send the probes that are due, and update the events about conflicts."""
         if self._is_stale:
             self._follow(now)
         questions, ended = self._watch.on_deadline(now=now)
         for ip in questions:
             self._ask(ip)
-        for one in ended:
-            self._notes.pop(one.ip, None)
+        for conflict in ended:
+            self._notes.pop(conflict.ip, None)
             self._is_stale = True
-            get_logger().info("no other host has the address any more", ip=str(one.ip))
+            get_logger().info("no other host has the address any more", ip=str(conflict.ip))
         if self._is_stale:
             self._is_stale = False
             self._record_events()
@@ -137,6 +137,6 @@ class Conflicts:
         self._held = held
 
     def _record_events(self) -> None:
-        """Let each Service with such an address have its event, and no other."""
+        """Keep a Warning on exactly those Services whose address another host claims."""
         users = self._users(self._notes) if self._notes else ()
         self._recorder.keep_all(self, ((subject, self._notes[ip]) for ip, _, subject in users))

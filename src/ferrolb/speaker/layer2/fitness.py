@@ -38,14 +38,14 @@ if TYPE_CHECKING:
     from ferrolb.speaker.shared import Shared
 
 WAITING_S: Final = 0.25
-"""Between two looks at Node and proxy while the speaker waits for them."""
+"""Seconds between two checks of Node and service proxy while the speaker waits for them."""
 
 TOGETHER_S: Final = 1.0
 """How long speakers that start together wait for each other. Otherwise each could be the first that
 has started, for all it knows, and claim every address."""
 
 RESTING_S: Final = 5.0
-"""The same afterwards. A look then is one connection, to learn if the health port is open."""
+"""Seconds between two checks once the node is ready; each is one connection to the health port."""
 
 _WARNINGS: Final = (
     (Awaited.PROXY, proxy_not_healthy(HEALTH_PORT), "the service proxy is not healthy"),
@@ -79,7 +79,7 @@ class FitnessReporter:
         return None if self._speakers.members is None else self._reporter.awaited
 
     def set_view(self, view: View) -> None:
-        """Its pools say which subnets matter."""
+        """Use this view, whose pools say which subnets matter, and publish the report again."""
         self._view = view
         self.publish()
 
@@ -91,18 +91,18 @@ class FitnessReporter:
             self.publish()
 
     def publish(self) -> None:
-        """Tell the other speakers what is new."""
+        """Send this node's report to the other speakers if it has changed."""
         report = self._reporter.report(None if self._view is None else self._view.index)
         if (members := self._speakers.members) is not None:
             protocol = members.report.protocol
             report = replace(report, protocol=protocol, has_kubelet=self._has_kubelet)
         before, self._failed = self._failed, report.failed
         self._speakers.publish_report(report)
-        for name in sorted({one.name for one in self._failed} - {one.name for one in before}):
+        for name in sorted({card.name for card in self._failed} - {card.name for card in before}):
             get_logger().warning("an interface that served addresses has failed", interface=name)
 
     async def start(self) -> None:
-        """Take the first look, once the view is known; return when it counts in the election."""
+        """Make the first check of the node's readiness; return when it counts in the election."""
         if (members := self._speakers.members) is not None:
             is_first = members.fitness.starting == members.names
             await self._look()
@@ -115,7 +115,7 @@ class FitnessReporter:
             self._speakers.follow_members()
 
     async def run(self) -> None:
-        """Keep looking, until cancelled."""
+        """Check the Node, the service proxy and the Pod network periodically, until cancelled."""
         took_s = 0.0
         while self._speakers.members is not None:
             await asyncio.sleep(max(WAITING_S, min(took_s, RESTING_S)))
@@ -150,11 +150,11 @@ class FitnessReporter:
         if node is not None:
             self._warn(node)
 
-    def _is_decisive(self, what: Awaited) -> bool:
-        return self._reporter.awaited is not None or what in self._reporter.given_up
+    def _is_decisive(self, awaited: Awaited) -> bool:
+        return self._reporter.awaited is not None or awaited in self._reporter.given_up
 
     async def _way_to_pods(self) -> Pods:
-        """A node that is down or starting may be unreachable through no fault of this one."""
+        """Return whether Pods on other nodes are reachable, ignoring absent or starting nodes."""
         if (members := self._speakers.members) is None:
             return Pods.ROUTED
         skipped = members.missing | members.suspects
@@ -172,13 +172,16 @@ class FitnessReporter:
         )
 
     async def _find_kubelet(self) -> bool:
-        """Try the address that other speakers would check. The kubelet logs each connection."""
+        """Return whether the kubelet's port is open at the address that other speakers check.
+
+        The kubelet logs each connection.
+        """
         members = self._speakers.members
         own = members.address_of(self._shared.node) if members and members.grace_s else None
         return own is not None and bool(await is_listening(own.ip, KUBELET_PORT))
 
     async def _proxy(self, node: NodeObject | None) -> Proxy:
-        """The port may be bound to the Node's address; no address of another host is tried."""
+        """Return the health of the service proxy, sought on loopback and the Node's addresses."""
         own = {str(ip) for link in self._interfaces.links.values() for ip in link.addresses}
         host = await find_proxy(["127.0.0.1", *(own.intersection(node.addresses) if node else ())])
         if host is None:
@@ -192,7 +195,9 @@ class FitnessReporter:
         return Proxy.HEALTHY if is_healthy else Proxy.UNHEALTHY
 
     def _warn(self, node: NodeObject) -> None:
-        events = {note: text for what, note, text in _WARNINGS if what in self._reporter.given_up}
+        events = {
+            note: text for awaited, note, text in _WARNINGS if awaited in self._reporter.given_up
+        }
         for note in self._shared.recorder.keep(self, node_subject(node), [*events]):
             get_logger().warning(events[note], message=note.message)
 

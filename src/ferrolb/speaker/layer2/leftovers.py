@@ -30,18 +30,18 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import Interface
 
 PACE_S: Final = 1.0
-"""Seconds between two looks at least; kube-proxy adds addresses one by one."""
+"""The least time between two checks of the node's addresses; kube-proxy adds them one by one."""
 
 LOOK_S: Final = 10.0
-"""Seconds between two looks at most: the kernel reports no change of `arp_ignore`."""
+"""The longest time between two checks: the kernel reports no change of `arp_ignore`."""
 
 MAX_REPORTED: Final = 16
-"""Services named for one interface. What put the addresses there did so for all, and kube-proxy on
-every node: a thousand nodes would else fill the API server with events."""
+"""At most so many Services get an event for one interface. The cause is the same for all, and
+with kube-proxy on a thousand nodes the events would fill the API server."""
 
 
 class Leftovers:
-    """Keeps an event with node, interface and remedy on each affected Service."""
+    """Keeps an event on each Service whose address is configured on an interface of this node."""
 
     def __init__(
         self,
@@ -85,7 +85,7 @@ class Leftovers:
         self._changed.set()
 
     async def run(self) -> None:
-        """Look at what has changed, until cancelled."""
+        """Check the node's addresses after each change and periodically, until cancelled."""
         while True:
             self._changed.clear()
             await self.look()
@@ -120,7 +120,7 @@ class Leftovers:
         self._recorder.keep_all(self, wanted)
 
     def _of_pools(self, view: View) -> dict[IPAddress, str]:
-        """Return what the kernel answers for that may be a Service's: most nodes have nothing."""
+        """Return the pool addresses that this node's kernel answers for, with their interfaces."""
         answered = answered_by_kernel(self._links, self._interfaces, arp_ignore=self._arp_ignore)
         return {
             ip: name

@@ -19,10 +19,11 @@ if TYPE_CHECKING:
 
 MAX_SERVICES: Final = 256
 MAX_SAMPLES: Final = 16
-"""A look takes about a millisecond with these. A network plugin makes its routes together."""
+"""The most Services searched, and endpoints sampled, in one check: about a millisecond. A sample
+is enough, because a network plugin makes its routes together."""
 
 ECHO_WAITS_S: Final = (0.005, 0.05, 0.25)
-"""After each round of echoes."""
+"""How long to wait for replies after each round of echoes to endpoints."""
 
 
 def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> list[IPAddress]:
@@ -44,7 +45,7 @@ def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> list[IPAddr
 
 
 async def way_to(endpoints: Collection[IPAddress], *, sends_echoes: bool) -> Pods:
-    """Return how they are reached. Only those without a route of their own get echoes."""
+    """Return whether the endpoints have routes, else answer echoes, or are unreachable."""
     if not endpoints or not (silent := without_own_route(endpoints)):
         return Pods.ROUTED
     with closing(Echoes()) as echoes:

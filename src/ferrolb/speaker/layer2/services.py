@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 PROTOCOL: Final = Reports.protocol
 
 _NO_INTERFACE: Final = "noInterface"
-"""Reason of a withdrawal that no decision about the Service has: none of the interfaces is here."""
+"""The reason logged for a withdrawal when this node has none of the advertised interfaces."""
 
 
 class ServiceAnnouncer:
@@ -120,7 +120,9 @@ class ServiceAnnouncer:
 
     def owned(self, key: ServiceKey) -> Announced | None:
         """Return what is announced of a Service from here, without what waits for a successor."""
-        return self._sum(one for one in self.part_keys(key) if one not in self._passing)
+        return self._sum(
+            part_key for part_key in self.part_keys(key) if part_key not in self._passing
+        )
 
     def interfaces_of(self, key: ServiceKey) -> InterfaceRule | None:
         """Return through which interfaces a Service is announced from here; None: it is not."""
@@ -129,22 +131,24 @@ class ServiceAnnouncer:
 
     def has_successor(self, key: ServiceKey) -> bool:
         """Return whether a Service is announced here only until the elected node announces it."""
-        return any(one in self._passing for one in self.part_keys(key)) and not self.owned(key)
+        return any(
+            part_key in self._passing for part_key in self.part_keys(key)
+        ) and not self.owned(key)
 
     def users_of(
         self, ips: Collection[IPAddress]
     ) -> Iterator[tuple[IPAddress, ServiceKey, EventSubject]]:
-        """Return each Service that one of these addresses is announced for from here, with it."""
+        """Yield address, key and event subject of each Service announced here with one of `ips`."""
         for key, announced in self._announced.items():
             for ip in announced.addresses:
                 if ip in ips and (obj := self._services.get((key.namespace, key.name))) is not None:
                     yield ip, key, subject_of(obj)
 
     async def name_successors(self) -> None:
-        """Name the nodes that announce now what this one did before speakers met again.
+        """After a partition, send `nodeAssigned` for the nodes that now have this one's Services.
 
-        They may have done so all along, each the only one it knew of, and have nothing new to say:
-        this node's name would be the last word.
+        They may have announced them all along, and so send no new event. The last event would then
+        name this node.
         """
         given, self._given = self._given, {}
         async for key in in_pieces(given):
@@ -153,14 +157,14 @@ class ServiceAnnouncer:
                 self._reports.assigned(subject_of(obj), leader)
 
     async def reclaim(self) -> None:
-        """Name this node once more for all it announces: meanwhile others have been named."""
+        """Send `nodeAssigned` again for all Services announced here, since events named others."""
         async for key in in_pieces(self._announced):
             obj = self._services.get((key.namespace, key.name))
             if obj is not None and key in self._announced:
                 self._reports.assigned(subject_of(obj), self._node)
 
     async def reconcile(self, key: tuple[str, str]) -> RequeueAfter | None:
-        """Make one pass."""
+        """Decide one Service, announce or withdraw its addresses, and report the result."""
         whole = ServiceKey(*key)
         self._reports.counted()
         view = self.view
@@ -170,8 +174,8 @@ class ServiceAnnouncer:
         service = None if obj is None else announced_service_from(obj)
         failures: list[EventNote] = []
         recheck_at = None
-        for one, part in self._follow_parts(whole, service, view):
-            if (at := self._pass(one, part, view, failures)) is not None:
+        for part_key, part in self._follow_parts(whole, service, view):
+            if (at := self._pass(part_key, part, view, failures)) is not None:
                 recheck_at = earliest(recheck_at, at)
         self._report(whole)
         if failures and obj is not None:
@@ -260,7 +264,7 @@ class ServiceAnnouncer:
         found = [self._parts[key] for key in keys if key in self._parts]
         if len(found) < 2:
             return next(iter(found), None)
-        return replace(found[0], addresses=tuple(ip for one in found for ip in one.addresses))
+        return replace(found[0], addresses=tuple(ip for part in found for ip in part.addresses))
 
     def _report(self, key: ServiceKey) -> None:
         """Let metrics, events and status show what the parts of a Service come to."""

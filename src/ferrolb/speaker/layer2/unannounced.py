@@ -46,7 +46,7 @@ every speaker asks, and that may last."""
 
 
 class UnannouncedReporter:
-    """Follows Services, endpoints and the view; does nothing while another speaker reports."""
+    """Warns about Services that no node announces; only one speaker at a time does so."""
 
     def __init__(
         self,
@@ -117,7 +117,7 @@ class UnannouncedReporter:
             self._warner.look_at([key])
 
     async def run(self) -> None:
-        """Look at what has changed, until cancelled."""
+        """Check changed Services and send the warnings, until cancelled."""
         while True:
             await self._warner.wait(until=self._ask_at if self._lacking_speaker else None)
             await self._warner.look()
@@ -133,7 +133,7 @@ class UnannouncedReporter:
         try:
             pods = () if self._list_speakers is None else await self._list_speakers()
         except ApiError:
-            working = frozenset(self._view.nodes)  # for all that is known
+            working = frozenset(self._view.nodes)  # unknown, so assume that all work
         else:
             working = frozenset(NodeName(pod.node) for pod in pods if pod.is_at_work)
         if working != self._working:

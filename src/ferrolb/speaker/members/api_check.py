@@ -15,7 +15,7 @@ ANSWER_S: Final = 3.0
 """Time for the API to answer. Watches need half a minute to notice a silent server."""
 
 PAUSE_S: Final = 6.0
-"""Between two requests; longer than the 5 s in which watches resume after an outage."""
+"""Seconds between two tries to reach the API; more than the 5 s in which watches resume."""
 
 
 class _Result(Protocol):
@@ -23,7 +23,7 @@ class _Result(Protocol):
 
 
 class ApiCheck:
-    """Sends nothing until it is asked. After a failure it goes on until the API answers again."""
+    """Tests on demand whether the API is reachable; after a failure, until it answers again."""
 
     def __init__(self, client: ApiClient, result: _Result) -> None:
         self._client = client
@@ -35,7 +35,7 @@ class ApiCheck:
         self._is_asked.set()
 
     async def run(self) -> None:
-        """Work until cancelled."""
+        """Test the API after each `ask`, and report the result, until cancelled."""
         while await self._is_asked.wait():
             self._is_asked.clear()
             if not await self._is_reachable():

@@ -36,7 +36,7 @@ SILENT_S: Final = 10.0
 
 
 class OtherSpeakers:
-    """Knows the other speakers.
+    """The component that runs the gossip, failover, and the recovery after a partition.
 
     `members` is None without gossip. The methods work all the same.
     """
@@ -81,7 +81,7 @@ class OtherSpeakers:
 
     def stood_in_for(self) -> list[NodeName]:
         """Return each node in whose name this one answers, once for each Service."""
-        pairs = {(service_key(key), one.owner) for key, one in self.stand_ins.items()}
+        pairs = {(service_key(key), stand_in.owner) for key, stand_in in self.stand_ins.items()}
         return [owner for _, owner in pairs]
 
     def _make_members(self) -> Members | None:
@@ -185,8 +185,8 @@ class OtherSpeakers:
 
     def foreign_hosts(self, *, is_replaceable: bool = False) -> dict[IPAddress, MacAddress]:
         """Return the withheld addresses with their hosts: all, or those that may be replaced."""
-        every = (pair for hosts in self._machine.foreign_hosts.values() for pair in hosts.items())
-        return {ip: host.mac for ip, host in every if host.is_replaceable or not is_replaceable}
+        pairs = (pair for hosts in self._machine.foreign_hosts.values() for pair in hosts.items())
+        return {ip: host.mac for ip, host in pairs if host.is_replaceable or not is_replaceable}
 
     def decide(
         self, key: ServiceKey, service: Service | None, endpoints: Endpoints, view: View
@@ -223,7 +223,7 @@ class OtherSpeakers:
             )
 
     def _unanswered_since(self, name: NodeName) -> float | None:
-        """An absent speaker alone is an outage only where no other one stands in."""
+        """Return since when nobody has answered for a node's addresses; None if somebody does."""
         members = self.members
         if name in self._silent or members is None:
             return self._silent.get(name)
@@ -242,7 +242,7 @@ class OtherSpeakers:
             self._log_members()
 
     def _reassert(self) -> None:
-        """With records, a node that stops answering tells the owner, which announces again."""
+        """Repeat all gratuitous frames under the plain rule; with records, owners are told to."""
         if self._machine.is_plain:
             self._handle.reassert()
 
@@ -280,6 +280,6 @@ class OtherSpeakers:
         self.failover.act()
 
     def _on_suspected(self) -> None:
-        """Speakers up to 0.5 take over from a suspect."""
+        """Under the plain rule, recover as from a partition: up to 0.5, suspects are replaced."""
         if self._machine.is_plain:
             self.recovery.on_merged()

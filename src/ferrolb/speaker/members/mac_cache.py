@@ -18,7 +18,7 @@ MAX_KNOWN: Final = 256
 
 
 class MacCache(Generic[T]):
-    """A host that has thousands of addresses is looked up once in `keep_s` seconds."""
+    """Caches a lookup by MAC address for up to `keep_s` seconds."""
 
     def __init__(self, look_up: Callable[[MacAddress], T], *, keep_s: float) -> None:
         self._look_up = look_up

@@ -91,17 +91,17 @@ other nodes may, or another speaker has found it: two that do not know each othe
 for one address."""
 
 REST_TIMES: Final = 9
-"""After each look at changed members, that many times as long without one. A look goes through all
-members, and a sender may claim thousands: one look a datagram would leave no time to answer
-probes, and the others would consider this speaker dead. Among hundreds it makes
-milliseconds."""
+"""Handling a change of members is followed by a pause this many times as long. It goes through
+all members, and a sender may claim thousands: doing so for each datagram would leave no time
+to answer probes, and the others would consider this speaker dead. With hundreds of members
+the pause is milliseconds."""
 
 PEERS_REFRESH_S: Final = 300.0
 """How often the speakers' Pods are listed."""
 
 QUICK_REJOIN_S: Final = 5.0
-"""How often speakers with fast failover ask non-members: so long two nodes may
-answer at most after a long partition."""
+"""Seconds between tries to join non-members with fast failover. After a long partition, two
+nodes may answer for at most so long."""
 
 MAX_DEAD: Final = 5_000
 """Names remembered of members that died: a stranger can claim any number where there is no key."""
@@ -140,7 +140,7 @@ class MemberCallbacks:
     received: Callable[[bytes], None]
     """Another speaker has sent these bytes with `send`."""
     described: Callable[[bytes], None]
-    """This speaker has a new mark, which may be too long for the gossip."""
+    """Takes this speaker's new mark (its metadata), which may be too long for the gossip."""
     whole_mark: Callable[[NodeName], bytes]
     """Returns the mark that a member has published with its records, or nothing."""
     suspected: Callable[[], None]
@@ -192,7 +192,7 @@ class Members:
         if not bind.ip.is_unspecified:
             self._has_address.set()
         self.joined = asyncio.Event()
-        """Set once the others are known, or once they have had their time to be."""
+        """Set once the other speakers are known, or the wait for them has timed out."""
 
     def _make_membership(
         self, settings: GossipSettings, address: SocketAddress, keyring: Keyring | None
@@ -216,14 +216,14 @@ class Members:
 
     @property
     def older(self) -> frozenset[NodeName]:
-        """Those of them that may be MetalLB 0.16.1 or older, and elect without preferences."""
+        """The members that may be MetalLB 0.16.1 or older, and elect without preferences."""
         return frozenset() if self._gossip.peers_prefer else self.unmarked
 
     @property
     def unmarked(self) -> frozenset[NodeName]:
-        """Those of them that are MetalLB's, of whatever version, or older than our mark."""
+        """The members without FerroLB's metadata: any MetalLB, and FerroLB's earliest speakers."""
         members = self._membership.members
-        return frozenset(one.name for one in members if not knows_preferences(one.meta))
+        return frozenset(member.name for member in members if not knows_preferences(member.meta))
 
     @property
     def lost_interfaces(self) -> dict[NodeName, frozenset[str]]:
@@ -246,14 +246,18 @@ class Members:
 
     @property
     def fitness(self) -> Fitness:
-        """The same, as far as all members elect by it.
+        """What the members report about their nodes, as far as all of them elect by it.
 
         It has the last known subnets of absent speakers too: failover elects with and without them.
         """
         fitness = fitness_of(self._marks())
-        known = self._subnets | {name: some for name, some in fitness.subnets.items() if some}
+        known = self._subnets | {
+            name: subnets for name, subnets in fitness.subnets.items() if subnets
+        }
         self._subnets = {
-            n: s for n, s in known.items() if n in fitness.subnets or n in self._former
+            name: subnets
+            for name, subnets in known.items()
+            if name in fitness.subnets or name in self._former
         }
         return replace(fitness, subnets=self._subnets)
 
@@ -266,7 +270,7 @@ class Members:
     @property
     def all_know_draining(self) -> bool:
         """Whether every member passes over nodes whose endpoints are terminating."""
-        return all(knows_draining(one.meta) for one in self._membership.members)
+        return all(knows_draining(member.meta) for member in self._membership.members)
 
     @property
     def bgp_sessions(self) -> dict[NodeName, frozenset[str]]:
@@ -282,12 +286,12 @@ class Members:
 
     @property
     def working_marks(self) -> dict[NodeName, bytes]:
-        """The marks of the other members that are not suspected."""
+        """The metadata (marks) of the other members that are not suspected."""
         out = {*self.suspects, self._options.node_name}
         return {name: mark for name, mark in self._marks().items() if name not in out}
 
     def publish_offer(self, word: str, *, is_urgent: bool) -> None:
-        """Gossip which addresses this node carries connections for."""
+        """Gossip for which addresses this node serves connections."""
         if word != self._offer:
             self._offer = word
             self._describe(is_urgent=is_urgent)
@@ -304,7 +308,7 @@ class Members:
         self._warn_of_lost_words()
 
     def _reads_whole_marks(self) -> bool:
-        """All speakers must elect by the same words, so an older one limits all to the gossip's."""
+        """Return whether all members read untruncated marks; all must elect by the same data."""
         return all(protocol_of(member.meta) for member in self._membership.members)
 
     def _marks(self) -> dict[NodeName, bytes]:
@@ -342,7 +346,7 @@ class Members:
     def suspects(self) -> frozenset[NodeName]:
         """Members that are suspected."""
         members = self._membership.members
-        return frozenset(one.name for one in members if one.state is MemberState.SUSPECT)
+        return frozenset(member.name for member in members if member.state is MemberState.SUSPECT)
 
     @property
     def dead(self) -> frozenset[NodeName]:

@@ -23,7 +23,7 @@ have whole seconds, show which of two is the newer one."""
 
 
 class PartitionRecovery:
-    """Lets clients know at once, and users soon, which node announces what."""
+    """After a partition, repeats the gratuitous frames at once, and the events soon after."""
 
     def __init__(
         self,
@@ -60,7 +60,7 @@ class PartitionRecovery:
         name_successors: Callable[[], Awaitable[None]],
         reclaim: Callable[[], Awaitable[None]],
     ) -> None:
-        """Work until cancelled.
+        """Repeat frames and events after each partition that ends, until cancelled.
 
         Args:
             name_successors: names in events those that this node has given way to.

@@ -39,7 +39,7 @@ def run_bgp_demo(options: LabOptions, *, keep: bool, say: Say) -> None:
     Raises:
         DemoError: something did not start, or did not come about.
     """
-    problems = [f"{one.text}\n  {one.advice}" for one in check_machine()]
+    problems = [f"{problem.text}\n  {problem.advice}" for problem in check_machine()]
     if problems:
         raise DemoError("this machine cannot run the network lab:\n" + "\n".join(problems))
     router = find_router()

@@ -65,7 +65,8 @@ def find_router(name: str = "") -> Router:
     """
     for router in _ROUTERS:
         if name in ("", router.name) and all(
-            shutil.which(one, path="/usr/lib/frr:/usr/sbin:/usr/bin") for one in router.programs
+            shutil.which(program, path="/usr/lib/frr:/usr/sbin:/usr/bin")
+            for program in router.programs
         ):
             return router
     raise DemoError("there is no router on this machine: apt-get install frr (or bird2)")

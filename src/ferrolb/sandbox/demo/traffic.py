@@ -183,8 +183,8 @@ def _show_return(lab: Lab, judge: Judge, node: str, faults: tuple[str, ...], say
     _, address = REACHABLE[0]
     ip, since = ip_address(address), time.monotonic()
     while time.monotonic() < since + _RETURN_S and not any(
-        one.node == node and one.kind is Kind.GRATUITOUS_REQUEST
-        for one in judge.witness.claims(since, ip)
+        claim.node == node and claim.kind is Kind.GRATUITOUS_REQUEST
+        for claim in judge.witness.claims(since, ip)
     ):
         time.sleep(_POLL_S)
     time.sleep(_LOOK_BACK_S)
@@ -200,7 +200,7 @@ def _judge(judge: Judge, say: Say) -> None:
     """
     found = judge.verdict()
     if found:
-        lines = [f"{one.invariant} {one.ip}: {one.text}" for one in found]
+        lines = [f"{violation.invariant} {violation.ip}: {violation.text}" for violation in found]
         lines.append(f"logs and frames are kept in {judge.keep_records(found)}")
         raise DemoError("the wire showed what must not be:\n  " + "\n  ".join(lines))
     say("\nOn the wire no address was ever answered by two nodes past the bound, nor left alone.\n")

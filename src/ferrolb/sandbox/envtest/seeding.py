@@ -69,9 +69,11 @@ class Steps:
         for definition in definitions:
             await self._apply(_DEFINITIONS, definition)
         await self.settled()
-        for path in sorted({path for one in definitions for path in _collections(one)}):
+        for path in sorted(
+            {path for definition in definitions for path in _collections(definition)}
+        ):
             await self._until_there(f"{path}?limit=1")
-        wanted = {path for one in definitions for path in _group_versions(one)}
+        wanted = {path for definition in definitions for path in _group_versions(definition)}
         discovery = self._http.build_request("GET", "/apis", headers={"accept": _DISCOVERY})
         found: set[str] = set()
 

@@ -66,7 +66,9 @@ def write_archive(target: Path, images: Sequence[Image]) -> None:
         manifest = {"schemaVersion": 2, "mediaType": _MANIFEST, "config": config, "layers": layers}
         entry = _keep(blobs, _to_json(manifest), _MANIFEST)
         platform = {"architecture": image.config.architecture, "os": "linux"}
-        index += [{**entry, "platform": platform, "annotations": _naming(n)} for n in image.names]
+        index += [
+            {**entry, "platform": platform, "annotations": _naming(name)} for name in image.names
+        ]
         for_docker.append(
             {
                 "Config": _path(config),

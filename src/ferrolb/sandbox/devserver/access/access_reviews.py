@@ -137,4 +137,4 @@ def _text(obj: JsonObject, name: str) -> str:
 
 
 def _strings(value: Json) -> list[str]:
-    return [each for each in array_at(value) if isinstance(each, str)]
+    return [entry for entry in array_at(value) if isinstance(entry, str)]

@@ -115,7 +115,9 @@ class Authenticator:
         """Return whose token it is, if it is for one of the audiences; none: for this server."""
         if not self.is_known(token):
             return self._recognize(token, audiences)
-        met = tuple(each for each in audiences or self._audiences if each in self._audiences)
+        met = tuple(
+            audience for audience in audiences or self._audiences if audience in self._audiences
+        )
         return Recognized(ADMINISTRATOR, met) if met or not audiences else Unrecognized()
 
     def is_known(self, token: str) -> bool:

@@ -66,7 +66,7 @@ _RULES: Final[Mapping[str, tuple[JsonObject, ...]]] = {
             *("pods/status", "serviceaccounts", "services", "services/status"),
         ),
         _rule(_READ, "discovery.k8s.io", "endpointslices"),
-        _rule(_READ, "apps", *_APPS, *(f"{each}/status" for each in _APPS)),
+        _rule(_READ, "apps", *_APPS, *(f"{resource}/status" for resource in _APPS)),
     ),
     "system:aggregate-to-edit": (
         _rule(_READ, "", "secrets"),

@@ -160,7 +160,7 @@ class AccountTokens:
         if claims is None:
             return Unrecognized()
         wanted = tuple(audiences) or DEFAULT_AUDIENCES
-        met = tuple(each for each in wanted if each in claims.aud)
+        met = tuple(audience for audience in wanted if audience in claims.aud)
         if not met:
             return Unrecognized(
                 f"token audiences {_listed(claims.aud)} is invalid for the target audiences "
@@ -254,7 +254,7 @@ def _user(claims: _Claims) -> User:
 
 
 def _listed(audiences: Sequence[str]) -> str:
-    return f"[{' '.join(quote(each) for each in audiences)}]"
+    return f"[{' '.join(quote(audience) for audience in audiences)}]"
 
 
 def _split(token: str) -> tuple[bytes, bytes, bytes] | None:

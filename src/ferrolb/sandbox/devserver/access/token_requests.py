@@ -158,7 +158,7 @@ def _lifetime(spec: JsonObject) -> int:
 
 
 def _audiences(spec: JsonObject) -> tuple[str, ...]:
-    named = [each for each in array_at(spec, "audiences") if isinstance(each, str)]
+    named = [audience for audience in array_at(spec, "audiences") if isinstance(audience, str)]
     return tuple(named) or DEFAULT_AUDIENCES
 
 

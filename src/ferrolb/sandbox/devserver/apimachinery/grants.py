@@ -217,7 +217,7 @@ def _place_of(obj: JsonObject) -> _Place:
 def _objects(value: Json) -> tuple[JsonObject, ...]:
     if not isinstance(value, list):
         return ()
-    return tuple(each for each in value if isinstance(each, dict))
+    return tuple(entry for entry in value if isinstance(entry, dict))
 
 
 def _text(obj: JsonObject, name: str) -> str:

@@ -86,7 +86,7 @@ class Rule:
             return all(any(_path_covers(own, path) for own in self.paths) for path in other.paths)
         return (
             (ALL in self.groups or other.groups <= self.groups)
-            and all(_has_resource(self.resources, each) for each in other.resources)
+            and all(_has_resource(self.resources, resource) for resource in other.resources)
             and (not self.names or (bool(other.names) and other.names <= self.names))
         )
 
@@ -141,7 +141,7 @@ def _parse_rule(rule: JsonObject) -> Rule:
 def _strings(value: Json) -> frozenset[str]:
     if not isinstance(value, list):
         return frozenset()
-    return frozenset(each for each in value if isinstance(each, str))
+    return frozenset(entry for entry in value if isinstance(entry, str))
 
 
 def _parts(rule: Rule) -> Iterator[Rule]:

@@ -82,7 +82,7 @@ def _parts(rule: JsonObject) -> Iterator[tuple[_Thing, str]]:
 def _strings(value: Json) -> list[str]:
     if not isinstance(value, list):
         return []
-    return [each for each in value if isinstance(each, str)]
+    return [entry for entry in value if isinstance(entry, str)]
 
 
 def _listed(value: str | None) -> list[str]:

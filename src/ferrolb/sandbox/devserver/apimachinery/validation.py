@@ -157,7 +157,7 @@ def json_type(value: Json) -> str:
 def _check_junctors(value: Json, schema: SchemaView, path: str) -> Errors:
     yield from _check_any_of(value, schema, path)
     yield from _check_one_of(value, schema, path)
-    all_of = [list(_check(value, ABSENT, each, path)) for each in schema.branches("allOf")]
+    all_of = [list(_check(value, ABSENT, branch, path)) for branch in schema.branches("allOf")]
     for errors in all_of:
         yield from errors
     if any(all_of):
@@ -169,14 +169,14 @@ def _check_junctors(value: Json, schema: SchemaView, path: str) -> Errors:
 
 
 def _check_any_of(value: Json, schema: SchemaView, path: str) -> Errors:
-    results = [list(_check(value, ABSENT, each, path)) for each in schema.branches("anyOf")]
+    results = [list(_check(value, ABSENT, branch, path)) for branch in schema.branches("anyOf")]
     if results and all(results):
         yield _composite(f"{quote(path)} must validate at least one schema (anyOf)")
         yield from min(results, key=len)
 
 
 def _check_one_of(value: Json, schema: SchemaView, path: str) -> Errors:
-    results = [list(_check(value, ABSENT, each, path)) for each in schema.branches("oneOf")]
+    results = [list(_check(value, ABSENT, branch, path)) for branch in schema.branches("oneOf")]
     valid = sum(not errors for errors in results)
     if not results or valid == 1:
         return
@@ -247,7 +247,7 @@ def _check_enum(value: Json, schema: SchemaView, path: str) -> Errors:
     if (
         isinstance(allowed, list)
         and allowed
-        and not any(equal_json(value, each) for each in allowed)
+        and not any(equal_json(value, choice) for choice in allowed)
     ):
         yield FieldError.unsupported(path, value, allowed)
 

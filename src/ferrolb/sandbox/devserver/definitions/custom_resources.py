@@ -152,9 +152,13 @@ def _served_version(
         rules = compile_rules(view)
     name = str(version.get("name") or "")
     columns = [
-        one for one in array_at(version, "additionalPrinterColumns") if isinstance(one, dict)
+        column
+        for column in array_at(version, "additionalPrinterColumns")
+        if isinstance(column, dict)
     ]
-    selectable = [one for one in array_at(version, "selectableFields") if isinstance(one, dict)]
+    selectable = [
+        field for field in array_at(version, "selectableFields") if isinstance(field, dict)
+    ]
     return ServedResource(
         group=group,
         version=name,
@@ -170,7 +174,7 @@ def _served_version(
             is_custom=True,
             needs_version_on_update=True,
         ),
-        selectable_fields=tuple(str(one.get("jsonPath")) for one in selectable),
+        selectable_fields=tuple(str(field.get("jsonPath")) for field in selectable),
         deprecation=_deprecation(version, f"{group}/{name} {names.kind}"),
     )
 

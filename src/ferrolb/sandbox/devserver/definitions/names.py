@@ -67,9 +67,9 @@ def status_of(naming: Naming, before: JsonObject, storage: str, *, now: datetime
         stored.append(storage)
     is_accepted = not naming.problem
     was_established = any(
-        one.get("type") == "Established" and one.get("status") == "True"
-        for one in array_at(before, "conditions")
-        if isinstance(one, dict)
+        condition.get("type") == "Established" and condition.get("status") == "True"
+        for condition in array_at(before, "conditions")
+        if isinstance(condition, dict)
     )
     accepted = ("NamesAccepted", "NoConflicts", _AS_OTHERS)
     established = (

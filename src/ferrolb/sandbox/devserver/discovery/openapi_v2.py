@@ -146,7 +146,7 @@ def _schema(schema: JsonObject) -> JsonObject:
             made[word] = _schema(inner)
     properties = made.pop("properties", None)
     if isinstance(properties, dict) and properties:
-        made["properties"] = {name: _schema(each) for name, each in _objects(properties)}
+        made["properties"] = {name: _schema(child) for name, child in _objects(properties)}
         if schema.get("x-kubernetes-embedded-resource") is True:
             made["properties"] = {**object_at(made["properties"]), **_IDENTITY}
         _forgive_nulls(made, properties)
@@ -165,7 +165,7 @@ def _forgive_nulls(made: JsonObject, properties: JsonObject) -> None:
     """Never require a field that may be null: to kubectl a null is as good as absent."""
     required = made.get("required")
     if isinstance(required, list):
-        nullable = {name for name, each in _objects(properties) if each.get("nullable")}
+        nullable = {name for name, child in _objects(properties) if child.get("nullable")}
         kept: JsonArray = [name for name in required if name not in nullable]
         made["required"] = kept
 
@@ -205,8 +205,8 @@ def _operation(operation: JsonObject) -> JsonObject:
 def _parameters(parameters: Json) -> JsonArray:
     """Convert parameters of path and query: their type stands beside their name."""
     made: JsonArray = []
-    for one in array_at(parameters):
-        parameter = object_at(one)
+    for declared in array_at(parameters):
+        parameter = object_at(declared)
         rest = {word: value for word, value in parameter.items() if word != "schema"}
         made.append({**rest, **object_at(parameter["schema"])})
     return made
@@ -225,4 +225,4 @@ def _content_schema(content: JsonObject) -> JsonObject:
 
 def _objects(value: Json) -> Iterable[tuple[str, JsonObject]]:
     """Return what an object has by name, as far as it is objects."""
-    return [(name, each) for name, each in object_at(value).items() if isinstance(each, dict)]
+    return [(name, child) for name, child in object_at(value).items() if isinstance(child, dict)]

@@ -45,12 +45,12 @@ def _field(number: int, content: bytes) -> bytes:
 def _encode(value: Json, fields: Mapping[str, tuple[int, Write]], *, extensions: int) -> bytes:
     """Return an object as a message; extensions go into the field of that number."""
     parts: list[bytes] = []
-    for name, each in object_at(value).items():
+    for name, child in object_at(value).items():
         if name in fields:
             number, write = fields[name]
-            parts.append(write(number, each))
+            parts.append(write(number, child))
         elif name.startswith(_EXTENSION):
-            parts.append(_field(extensions, _named(name, _any_content(each))))
+            parts.append(_field(extensions, _named(name, _any_content(child))))
     return b"".join(parts)
 
 
@@ -100,7 +100,7 @@ def _map(write: Write) -> Write:
 
     def write_map(number: int, value: Json) -> bytes:
         entries = object_at(value).items()
-        listed = (_field(1, _field(1, name.encode()) + write(2, each)) for name, each in entries)
+        listed = (_field(1, _field(1, name.encode()) + write(2, child)) for name, child in entries)
         return _field(number, b"".join(listed))
 
     return write_map
@@ -137,14 +137,15 @@ def _parameter(number: int, value: Json) -> bytes:
 
 def _paths(number: int, value: Json) -> bytes:
     entries = object_at(value).items()
-    items = (_named(name, _encode(each, _PATH_ITEM, extensions=10)) for name, each in entries)
+    items = (_named(name, _encode(item, _PATH_ITEM, extensions=10)) for name, item in entries)
     return _field(number, b"".join(_field(2, item) for item in items))
 
 
 def _responses(number: int, value: Json) -> bytes:
     entries = object_at(value).items()
     answers = (
-        _named(code, _field(1, _encode(each, _RESPONSE, extensions=5))) for code, each in entries
+        _named(code, _field(1, _encode(response, _RESPONSE, extensions=5)))
+        for code, response in entries
     )
     return _field(number, b"".join(_field(1, answer) for answer in answers))
 

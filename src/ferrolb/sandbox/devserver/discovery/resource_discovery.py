@@ -111,7 +111,7 @@ def resource_list(registry: Registry, group: str, version: str) -> JsonObject | 
     if not served:
         return None
     entries: list[Json] = []
-    for resource in sorted(served, key=lambda one: one.plural):
+    for resource in sorted(served, key=lambda resource: resource.plural):
         entries.append(_entry(resource))
         entries += [
             {
@@ -143,16 +143,17 @@ def aggregated(registry: Registry, version: str, *, is_core: bool) -> JsonObject
                 "metadata": {"name": name} if name else {},
                 "versions": [
                     {
-                        "version": each,
+                        "version": version,
                         "resources": [
                             _aggregated_entry(resource)
                             for resource in sorted(
-                                registry.of_version(name, each), key=lambda one: one.plural
+                                registry.of_version(name, version),
+                                key=lambda resource: resource.plural,
                             )
                         ],
                         "freshness": "Current",
                     }
-                    for each in groups[name]
+                    for version in groups[name]
                 ],
             }
             for name in sorted(groups, key=_group_rank)

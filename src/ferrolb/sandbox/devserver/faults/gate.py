@@ -221,9 +221,9 @@ class FaultGate:
 
     def _delete(self, key: str) -> Response:
         keys = (key,) if key else self._table.keys()
-        shown = [self._shown(each) for each in keys]
-        for each in keys:
-            self._table.remove(each)
+        shown = [self._shown(rule_key) for rule_key in keys]
+        for rule_key in keys:
+            self._table.remove(rule_key)
         for watch in self._watches:
             watch.let_go(keys)
         return json_response({"rules": [*shown]})

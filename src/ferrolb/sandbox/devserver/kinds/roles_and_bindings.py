@@ -173,4 +173,4 @@ def _reference(role: JsonObject) -> JsonObject:
 def _objects(value: Json) -> list[JsonObject]:
     if not isinstance(value, list):
         return []
-    return [each for each in value if isinstance(each, dict)]
+    return [entry for entry in value if isinstance(entry, dict)]

@@ -238,7 +238,9 @@ _POD_DEFAULTS: Final[JsonObject] = {
 
 def _qos_class(spec: JsonObject) -> str:
     entries = array_at(spec, "containers")
-    has_needs = any(object_at(one, "resources") for one in entries if isinstance(one, dict))
+    has_needs = any(
+        object_at(container, "resources") for container in entries if isinstance(container, dict)
+    )
     return "Burstable" if has_needs else "BestEffort"
 
 

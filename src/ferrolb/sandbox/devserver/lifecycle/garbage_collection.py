@@ -154,7 +154,7 @@ class GarbageCollector:
                 await self._drop_owners(dependent, {uid})
             await self._remove_finalizer(key, ORPHAN)
             return
-        blocking = [one for one in dependents if self._blocks(one, uid)]
+        blocking = [dependent for dependent in dependents if self._blocks(dependent, uid)]
         if FOREGROUND in finalizers_of(metadata) and not blocking:
             await self._remove_finalizer(key, FOREGROUND)
         for dependent in blocking:
@@ -235,7 +235,7 @@ class GarbageCollector:
         if obj is None:
             return
         metadata = {**metadata_of(obj)}
-        kept: list[Json] = [one for one in owners_of(metadata) if one.get("uid") not in lost]
+        kept: list[Json] = [owner for owner in owners_of(metadata) if owner.get("uid") not in lost]
         metadata.pop("ownerReferences", None)
         if kept:
             metadata["ownerReferences"] = kept
@@ -247,7 +247,7 @@ class GarbageCollector:
         if obj is None:
             return
         metadata = {**metadata_of(obj)}
-        kept: list[Json] = [one for one in finalizers_of(metadata) if one != finalizer]
+        kept: list[Json] = [name for name in finalizers_of(metadata) if name != finalizer]
         metadata.pop("finalizers", None)
         if kept:
             metadata["finalizers"] = kept

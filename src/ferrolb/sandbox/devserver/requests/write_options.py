@@ -47,7 +47,7 @@ def check_options(call: Call) -> None:
 
 def dry_run_errors(asked: list[Json]) -> list[FieldError]:
     """Return what is wrong with the kinds of dry run that are asked for."""
-    if all(one == _DRY_RUN for one in asked):
+    if all(value == _DRY_RUN for value in asked):
         return []
     return [FieldError.unsupported("dryRun", asked, [_DRY_RUN])]
 

@@ -57,6 +57,6 @@ def tagged_response(
     tag = f'"{hashlib.sha256(content).hexdigest().upper()}"'
     kept = {"etag": tag, "vary": "Accept", "cache-control": "public"}
     known = headers.get("if-none-match", "").split(",", MAX_TAGS)
-    if tag in (each.strip() for each in known):
+    if tag in (entry.strip() for entry in known):
         return Response(status_code=HTTPStatus.NOT_MODIFIED, headers=kept)
     return Response(content, media_type=media_type, headers=kept)

@@ -75,7 +75,9 @@ def has_finalizers(key: ObjectKey, obj: JsonObject) -> bool:
 def with_finalizers(obj: JsonObject, choose: Callable[[list[str]], list[str]]) -> JsonObject:
     """Return the object with the finalizers that are chosen from its own, itself if all stay."""
     metadata = metadata_of(obj)
-    given = [one for one in array_at(metadata, "finalizers") if isinstance(one, str)]
+    given = [
+        finalizer for finalizer in array_at(metadata, "finalizers") if isinstance(finalizer, str)
+    ]
     chosen = choose(given)
     if chosen == given:
         return obj

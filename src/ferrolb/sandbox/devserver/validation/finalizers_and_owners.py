@@ -60,13 +60,13 @@ def deletion_finalizers(policy: Policy | None, given: list[str]) -> list[str]:
 
 def owners_of(metadata: JsonObject) -> list[JsonObject]:
     """Return the owner references of an object, without malformed ones."""
-    return [one for one in array_at(metadata, "ownerReferences") if isinstance(one, dict)]
+    return [owner for owner in array_at(metadata, "ownerReferences") if isinstance(owner, dict)]
 
 
 def finalizers_of(metadata: JsonObject) -> list[str]:
     """Return the finalizers of an object."""
     given = array_at(metadata, "finalizers")
-    return [one for one in given if isinstance(one, str)]
+    return [finalizer for finalizer in given if isinstance(finalizer, str)]
 
 
 def validate_finalizers(

@@ -120,13 +120,17 @@ class Violation:
 
 def violations(evidence: Evidence, bounds: Bounds) -> list[Violation]:
     """Return every breach of L1, L2, L3 and K1, in the order of time."""
-    addresses = {*evidence.spans, *evidence.eligible, *(one.ip for one in evidence.sightings)}
+    addresses = {
+        *evidence.spans,
+        *evidence.eligible,
+        *(sighting.ip for sighting in evidence.sightings),
+    }
     claims = _claims(evidence)
     found: list[Violation] = []
     for ip in addresses:
         case = _Case(evidence, ip, bounds, claims.get(ip, ()))
         found += [*case.l1(), *case.l2(), *case.l3(), *case.k1()]
-    return sorted(found, key=lambda one: (one.at, str(one.ip)))
+    return sorted(found, key=lambda violation: (violation.at, str(violation.ip)))
 
 
 def judged_s(evidence: Evidence, bounds: Bounds) -> float:
@@ -138,9 +142,9 @@ def judged_s(evidence: Evidence, bounds: Bounds) -> float:
 def _claims(evidence: Evidence) -> dict[IPAddress, list[Sighting]]:
     """Return the claims by address, in one go: there may be thousands of addresses."""
     found: dict[IPAddress, list[Sighting]] = {}
-    for one in evidence.sightings:
-        if one.kind.is_claim:
-            found.setdefault(one.ip, []).append(one)
+    for sighting in evidence.sightings:
+        if sighting.kind.is_claim:
+            found.setdefault(sighting.ip, []).append(sighting)
     return found
 
 
@@ -173,7 +177,7 @@ class _Case:
                     yield self._violation(Invariant.L1, at, f"{who} answer the same question")
                     break
         for start, end in self._quiet:
-            claims = [one for one in self._claims if start <= one.t < end]
+            claims = [claim for claim in self._claims if start <= claim.t < end]
             changes = [*_turns(claims, self._bounds.handover_s)][1:]
             for before, back in pairwise(changes):
                 # one change is a handover; there and back again is a quarrel
@@ -201,7 +205,7 @@ class _Case:
         for claim in self._claims:
             since = claim.t - self._bounds.withdraw_s
             lately = [self._eligible(claim.t), self._eligible(since)]
-            lately += [one.nodes for one in self._history if since <= one.since <= claim.t]
+            lately += [period.nodes for period in self._history if since <= period.since <= claim.t]
             is_excused = any(claim.node in nodes for nodes in lately)
             if (
                 not is_excused
@@ -244,8 +248,8 @@ class _Case:
         """Return for each upset from when to when it excuses what would be a breach."""
         evidence, bounds = self._evidence, self._bounds
         yield evidence.start, evidence.start + bounds.failover_s
-        for one in self._history:
-            since = self._known_from(one.since)
+        for period in self._history:
+            since = self._known_from(period.since)
             yield since, since + bounds.failover_s
         for fault in evidence.faults:
             end = evidence.end if fault.end is None else fault.end
@@ -270,7 +274,7 @@ class _Case:
                     yield fault.end
 
     def _eligible(self, t: float) -> frozenset[NodeName]:
-        place = bisect_right(self._history, t, key=lambda one: one.since)
+        place = bisect_right(self._history, t, key=lambda period: period.since)
         return self._history[place - 1].nodes if place else frozenset()
 
     def _able(self, t: float) -> frozenset[NodeName]:
@@ -322,11 +326,11 @@ def _turns(claims: Iterable[Sighting], handover_s: float) -> Iterator[Sighting]:
     """Return the first claim of each owner in turn."""
     before: Sighting | None = None
     owner: Sighting | None = None
-    for one in claims:
+    for claim in claims:
         if owner is not None:
-            if one.node == owner.node:
+            if claim.node == owner.node:
                 continue
-            if before is not None and one.node == before.node and one.t - owner.t < handover_s:
+            if before is not None and claim.node == before.node and claim.t - owner.t < handover_s:
                 continue
-        yield one
-        before, owner = owner, one
+        yield claim
+        before, owner = owner, claim

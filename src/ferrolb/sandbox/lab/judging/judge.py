@@ -82,10 +82,10 @@ class Judge:
         effect = self._lab.heal(kind, target)
         node, now = _node(target), time.monotonic()
         self._faults = [
-            FaultPeriod(kind=kind, node=node, start=one.start, end=now)
-            if (one.kind, one.node, one.end) == (kind, node, None)
-            else one
-            for one in self._faults
+            FaultPeriod(kind=kind, node=node, start=period.start, end=now)
+            if (period.kind, period.node, period.end) == (kind, node, None)
+            else period
+            for period in self._faults
         ]
         return effect
 
@@ -148,7 +148,7 @@ class Judge:
         return Evidence(
             start=self.start,
             end=time.monotonic(),
-            sightings=sorted(seen, key=lambda one: one.t),
+            sightings=sorted(seen, key=lambda sighting: sighting.t),
             spans={ip: spans.get(ip, ()) for ip in self._asked},
             eligible=self._eligible,
             faults=self._faults,

@@ -58,15 +58,15 @@ class Observer:
         """Watch nothing, and cost nothing; what was seen is kept."""
         loop = asyncio.get_running_loop()
         self._count_lost(*self._sockets)
-        for one in self._sockets:
-            loop.remove_reader(one)
-            one.close()
+        for sock in self._sockets:
+            loop.remove_reader(sock)
+            sock.close()
         self._sockets.clear()
 
     def read_all(self) -> None:
         """Read what waits, so that the log is complete up to now."""
-        for one in self._sockets:
-            self._read(one)
+        for sock in self._sockets:
+            self._read(sock)
 
     def _open(self) -> dict[socket.socket, NodeName]:
         return {open_capture(port): node for port, node in self._ports.items()}
@@ -79,4 +79,4 @@ class Observer:
                 self._log.add(node, read_frame(frame), now=at)
 
     def _count_lost(self, *sources: socket.socket) -> None:
-        self._lost += sum(dropped(one) for one in sources)
+        self._lost += sum(dropped(source) for source in sources)

@@ -139,8 +139,8 @@ class Prober:
             return
         with contextlib.suppress(OSError):
             for frame, at in received(self._socket, _BATCH):
-                for one in read_frame(frame):
-                    is_mine = one.asker in (self._asker.ipv4, self._asker.ipv6)
-                    if is_mine and one.kind.is_answer and one.ip in self._timelines:
-                        node = self._nodes.get(one.mac, STRANGER)
-                        self._timelines[one.ip].on_answer(node, now=at)
+                for statement in read_frame(frame):
+                    is_mine = statement.asker in (self._asker.ipv4, self._asker.ipv6)
+                    if is_mine and statement.kind.is_answer and statement.ip in self._timelines:
+                        node = self._nodes.get(statement.mac, STRANGER)
+                        self._timelines[statement.ip].on_answer(node, now=at)

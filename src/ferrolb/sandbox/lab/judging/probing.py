@@ -132,7 +132,7 @@ def read_spans(value: Json) -> dict[IPAddress, tuple[Span, ...]]:
     if not isinstance(value, dict):
         return {}
     return {
-        ip_address(ip): tuple(Span.from_json(one) for one in spans if isinstance(one, dict))
+        ip_address(ip): tuple(Span.from_json(span) for span in spans if isinstance(span, dict))
         for ip, spans in value.items()
         if isinstance(spans, list)
     }

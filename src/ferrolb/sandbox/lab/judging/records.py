@@ -30,9 +30,15 @@ def save_records(lab_folder: Path, evidence: Evidence, found: Iterable[Violation
         folder = Path(tempfile.mkdtemp(prefix="ferrolb-violation-"))
         for log in lab_folder.glob("*.log"):
             shutil.copyfile(log, folder / log.name)
-        _write(folder / "frames.jsonl", ((one.t, one.to_json()) for one in evidence.sightings))
-        _write(folder / "faults.jsonl", ((one.start, asdict(one)) for one in evidence.faults))
-        _write(folder / "violations.jsonl", ((one.at, one.to_json()) for one in found))
+        _write(
+            folder / "frames.jsonl",
+            ((sighting.t, sighting.to_json()) for sighting in evidence.sightings),
+        )
+        _write(folder / "faults.jsonl", ((fault.start, asdict(fault)) for fault in evidence.faults))
+        _write(
+            folder / "violations.jsonl",
+            ((violation.at, violation.to_json()) for violation in found),
+        )
     except OSError as error:
         raise LabError(f"cannot keep the logs and frames of a violation: {error}") from error
     return folder

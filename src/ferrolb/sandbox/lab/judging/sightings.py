@@ -70,12 +70,17 @@ class SightingLog:
 
     def add(self, node: NodeName, statements: Iterable[Statement], *, now: float) -> None:
         """Take what a frame from the node says."""
-        for one in statements:
-            if not any(one.ip.version == p.version and one.ip in p for p in self.prefixes):
+        for statement in statements:
+            if not any(
+                statement.ip.version == prefix.version and statement.ip in prefix
+                for prefix in self.prefixes
+            ):
                 continue
-            named = self.nodes.get(one.mac, node) if one.kind.is_answer else node
+            named = self.nodes.get(statement.mac, node) if statement.kind.is_answer else node
             stand_in = None if named == node else node
-            self._kept.append(Sighting(now, named, one.kind, one.ip, one.mac, stand_in))
+            self._kept.append(
+                Sighting(now, named, statement.kind, statement.ip, statement.mac, stand_in)
+            )
             if len(self._kept) > self.limit:
                 self.blind_until(self._kept.popleft().t)
 
@@ -86,11 +91,11 @@ class SightingLog:
     def since(self, t: float, ip: IPAddress | None = None) -> list[Sighting]:
         """Return what was seen from `t` on, of one address or of all."""
         newest_first = []
-        for one in reversed(self._kept):
-            if one.t < t - _DISORDER_S:
+        for sighting in reversed(self._kept):
+            if sighting.t < t - _DISORDER_S:
                 break
-            if one.t >= t and ip in (None, one.ip):
-                newest_first.append(one)
+            if sighting.t >= t and ip in (None, sighting.ip):
+                newest_first.append(sighting)
         return newest_first[::-1]
 
 

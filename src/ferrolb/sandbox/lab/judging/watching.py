@@ -37,14 +37,16 @@ class _Process:
         ports = {port: NodeName(name) for port, name in _texts(settings["ports"]).items()}
         macs = {_mac(mac): NodeName(name) for mac, name in _texts(settings["macs"]).items()}
         self._log = SightingLog(
-            prefixes=tuple(ip_network(str(one)) for one in array_at(prefixes)), nodes=macs
+            prefixes=tuple(ip_network(str(prefix)) for prefix in array_at(prefixes)), nodes=macs
         )
         asker = Asker(
             mac=_mac(str(settings["mac"])),
             ipv4=IPv4Address(str(settings["ipv4"])),
             ipv6=IPv6Address(str(settings["ipv6"])),
         )
-        switch, client, interface = (str(settings[k]) for k in ("switch", "client", "interface"))
+        switch, client, interface = (
+            str(settings[key]) for key in ("switch", "client", "interface")
+        )
         self.observer = Observer(ports, self._log, namespace=switch)
         self.prober = Prober(interface, asker, macs, namespace=client)
 
@@ -64,7 +66,7 @@ class _Process:
             float(str(arguments.get("since", 0.0))), None if ip is None else _address(ip)
         )
         return {
-            "claims": [one.to_json() for one in seen],
+            "claims": [sighting.to_json() for sighting in seen],
             "lost": self.observer.lost,
             "whole_since": self._log.whole_since,
         }
@@ -72,7 +74,7 @@ class _Process:
     async def _probe(self, arguments: JsonObject) -> JsonObject:
         try:
             self.prober.probe(
-                [_address(one) for one in array_at(arguments, "addresses")],
+                [_address(address) for address in array_at(arguments, "addresses")],
                 interval_s=float(str(arguments.get("interval_s", 0.01))),
             )
         except ValueError as error:
@@ -82,7 +84,9 @@ class _Process:
     async def _timeline(self, arguments: JsonObject) -> JsonObject:
         since = float(str(arguments.get("since", 0.0)))
         spans = self.prober.spans(since=since)
-        return {"spans": {str(ip): [one.to_json() for one in found] for ip, found in spans.items()}}
+        return {
+            "spans": {str(ip): [span.to_json() for span in found] for ip, found in spans.items()}
+        }
 
     async def _pause(self, _arguments: JsonObject) -> JsonObject:
         self.observer.stop()
@@ -113,7 +117,7 @@ async def serve(folder: Path) -> None:
 
 
 def _texts(value: Json) -> dict[str, str]:
-    return {name: str(one) for name, one in object_at(value).items()}
+    return {name: str(entry) for name, entry in object_at(value).items()}
 
 
 def _mac(text: str) -> MacAddress:

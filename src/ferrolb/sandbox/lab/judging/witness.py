@@ -68,7 +68,7 @@ class Witness:
         if answer["lost"] or float(str(answer["whole_since"])) > since:
             raise LabError(f"the witness has missed frames: {answer['lost']} lost")
         found = answer["claims"]
-        return [Sighting.from_json(one) for one in array_at(found) if isinstance(one, dict)]
+        return [Sighting.from_json(entry) for entry in array_at(found) if isinstance(entry, dict)]
 
     def probe(self, addresses: Iterable[IPAddress], *, interval_s: float = 0.01) -> None:
         """Ask for these addresses from now on, for no others.

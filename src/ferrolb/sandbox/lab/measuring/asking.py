@@ -134,9 +134,9 @@ def _by_number(answers: Sequence[tuple[bytes, float]], ip: IPAddress) -> dict[in
     """Return when each question was answered first."""
     answered: dict[int, float] = {}
     for frame, at in answers:
-        for one in read_frame(frame):
-            if one.kind.is_answer and one.ip == ip and one.asker is not None:
-                answered.setdefault(_number_of(one.asker), at)
+        for statement in read_frame(frame):
+            if statement.kind.is_answer and statement.ip == ip and statement.asker is not None:
+                answered.setdefault(_number_of(statement.asker), at)
     return answered
 
 
@@ -148,14 +148,14 @@ def _await_answer(asker: socket.socket, settings: Settings, sent: int) -> float 
         except BlockingIOError:
             return None
         taken_us = (time.perf_counter_ns() - sent) / 1000
-        if any(_is_answer(one, settings) for one in read_frame(frame)):
+        if any(_is_answer(statement, settings) for statement in read_frame(frame)):
             return taken_us
     return None
 
 
-def _is_answer(one: Statement, settings: Settings) -> bool:
-    is_mine = one.asker in (settings.ipv4, settings.ipv6)
-    return is_mine and one.kind.is_answer and one.ip == settings.ip
+def _is_answer(statement: Statement, settings: Settings) -> bool:
+    is_mine = statement.asker in (settings.ipv4, settings.ipv6)
+    return is_mine and statement.kind.is_answer and statement.ip == settings.ip
 
 
 def _question(settings: Settings, sender4: IPv4Address, sender6: IPv6Address) -> bytes:

@@ -43,7 +43,7 @@ def drain(stage: Stage, how: str, samples: int) -> JsonObject:
         if is_taken:
             spans = stage.witness.timeline(begin).get(IPV4, ())
             gaps_ms.append(1000 * max((to - since for since, to in silences(spans)), default=0.0))
-            questions = max((one.questions for one in doubles(spans)), default=0)
+            questions = max((span.questions for span in doubles(spans)), default=0)
             overlaps_ms.append(1000 * ASK_S * questions)
         stage.stir()
         _return(stage, how, owner)

@@ -124,8 +124,14 @@ async def _main(address: str, count: int, answer_s: float) -> None:
     waits = await asyncio.gather(
         _talk(download, end, delay_s=0, pause_s=0.01, answer_s=answer_s, requests=_DOWNLOAD_WINDOW),
         *(
-            _talk(one, end, delay_s=pause_s * number / count, pause_s=pause_s, answer_s=answer_s)
-            for number, one in enumerate(others)
+            _talk(
+                connection,
+                end,
+                delay_s=pause_s * number / count,
+                pause_s=pause_s,
+                answer_s=answer_s,
+            )
+            for number, connection in enumerate(others)
         ),
     )
     longest = max(filter(None, waits[1:]), default=0)

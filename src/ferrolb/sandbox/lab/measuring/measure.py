@@ -239,10 +239,10 @@ def failover(stage: Stage, fault: str, samples: int) -> JsonObject:
 
 
 def _figures(*results: JsonObject) -> JsonObject:
-    times = [one["times_us"] for one in results]
+    times = [result["times_us"] for result in results]
     return summary(
-        [float(str(one)) for some in times if isinstance(some, list) for one in some],
-        sum(int(str(one["lost"])) for one in results),
+        [float(str(time_us)) for series in times if isinstance(series, list) for time_us in series],
+        sum(int(str(result["lost"])) for result in results),
     )
 
 

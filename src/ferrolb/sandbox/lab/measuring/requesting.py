@@ -101,14 +101,14 @@ def make_requests(
         while (is_on := running.exists()) or waiting:
             now = time.monotonic()
             if is_on and now >= due:
-                one = _ask(address, port)
-                waiting[one.fileno()] = (one, now)
-                answers.register(one, select.EPOLLIN)
+                sock = _ask(address, port)
+                waiting[sock.fileno()] = (sock, now)
+                answers.register(sock, select.EPOLLIN)
                 made += 1
                 due += EVERY_S
             for number, _ in answers.poll(max(0.0, due - now) if is_on else EVERY_S):
-                one, asked_at = waiting.pop(number)
-                if _is_answered(one):
+                sock, asked_at = waiting.pop(number)
+                if _is_answered(sock):
                     late += now - asked_at > ANSWER_S
                 else:
                     unanswered += 1
@@ -119,18 +119,18 @@ def make_requests(
 
 
 def _ask(address: str, port: int) -> socket.socket:
-    one = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    one.settimeout(0.0)
-    one.connect((address, port))
+    sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    sock.settimeout(0.0)
+    sock.connect((address, port))
     with contextlib.suppress(OSError):  # then it has no answer either
-        one.send(b"?")
-    return one
+        sock.send(b"?")
+    return sock
 
 
-def _is_answered(one: socket.socket) -> bool:
-    with one:
+def _is_answered(sock: socket.socket) -> bool:
+    with sock:
         try:
-            return bool(one.recv(_ANSWER_BYTES))
+            return bool(sock.recv(_ANSWER_BYTES))
         except OSError:  # refused
             return False
 

@@ -27,12 +27,12 @@ def returning(stage: Stage, fault: str, samples: int) -> JsonObject:
     for _ in range(samples):
         owner = stage.steady_owner()
         if fault == RESTART:
-            other = next(NodeName(one.name) for one in stage.status.nodes if one.name != owner)
+            other = next(NodeName(node.name) for node in stage.status.nodes if node.name != owner)
             effect = stage.judge.fault(fault, other)
             since = effect.at - effect.took_s
             time.sleep(2 * SETTLE_S)
             claims = stage.witness.claims(since, IPV4)
-            thefts += any(one.kind.is_claim and one.node == other for one in claims)
+            thefts += any(claim.kind.is_claim and claim.node == other for claim in claims)
         else:
             stage.judge.fault(fault, owner)
             time.sleep(_AWAY_S)
@@ -43,7 +43,7 @@ def returning(stage: Stage, fault: str, samples: int) -> JsonObject:
         overlaps_ms.append(1000 * (twice[-1].last - twice[0].first) if twice else 0.0)
     return {
         "name": f"back after {fault}",
-        "series": {"two answer": [round(one, 1) for one in overlaps_ms]},
+        "series": {"two answer": [round(overlap, 1) for overlap in overlaps_ms]},
         "answered_twice": answered_twice,
         "thefts": thefts,
     }

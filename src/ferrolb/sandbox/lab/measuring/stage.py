@@ -88,7 +88,7 @@ class Stage:
 
     def node(self, name: NodeName) -> NodeStatus:
         """Return the node of that name."""
-        return next(one for one in self.status.nodes if one.name == name)
+        return next(node for node in self.status.nodes if node.name == name)
 
     def owner(self, ip: IPAddress, *, but: NodeName | None = None) -> NodeName:
         """Wait until one node alone has answered for a moment, and return it.
@@ -127,7 +127,9 @@ class Stage:
 
         def seen() -> Sighting | None:
             claims = self.witness.claims(since, ip)
-            return next((one for one in claims if one.kind.is_claim and one.node != but), None)
+            return next(
+                (claim for claim in claims if claim.kind.is_claim and claim.node != but), None
+            )
 
         return _await_some(seen, _OWNER_S)
 
@@ -136,7 +138,7 @@ class Stage:
 
         def seen() -> float | None:
             spans = self.witness.timeline(since).get(ip, ())
-            answers = (one.first_answer for one in spans if {*one.nodes} - {but})
+            answers = (span.first_answer for span in spans if {*span.nodes} - {but})
             return next((at for at in answers if at is not None), None)
 
         return _await_some(seen, _OWNER_S)
@@ -154,7 +156,7 @@ class Stage:
     def speaker_pid(self, node: NodeName) -> int:
         """Return the process of a node's speaker, as the lab sees it."""
         name = f"speaker-{node}"
-        return next(one.pid for one in self.lab.status().programs if one.name == name)
+        return next(program.pid for program in self.lab.status().programs if program.name == name)
 
     def pin(self, node: NodeName, cpu: int) -> None:
         """Let a node's speaker run on one CPU only."""
@@ -172,7 +174,7 @@ class Stage:
         """
         speaker = f"speaker-{node}"
         programs = self.lab.status().programs
-        pids = [str(one.pid) for one in programs if one.pid and one.name != speaker]
+        pids = [str(program.pid) for program in programs if program.pid and program.name != speaker]
         self.pin(node, cpu)
         for pid in ("1", *pids):
             self._pin(node, cpu, pid)
@@ -227,7 +229,7 @@ class Stage:
         while time.monotonic() < end:
             time.sleep(_POLL_S)
         broken = self.judge.verdict(bounds)
-        found: list[Json] = [one.to_json() for one in broken]
+        found: list[Json] = [violation.to_json() for violation in broken]
         kept: JsonObject = {"records": str(self.judge.keep_records(broken))} if broken else {}
         return {"violations": found, "judged_s": round(self.judge.judged_s(bounds), 1), **kept}
 

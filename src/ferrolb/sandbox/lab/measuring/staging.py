@@ -100,9 +100,9 @@ async def _annotate(kubeconfig: Path, node: str, value: str) -> None:
 async def _addresses(client: ApiClient) -> Sequence[IPAddress]:
     service = parse_object(await client.get(SERVICES.path(_NAMESPACE, SERVICE)))
     return [
-        ip_address(str(one["ip"]))
-        for one in array_at(service, "status", "loadBalancer", "ingress")
-        if isinstance(one, dict)
+        ip_address(str(entry["ip"]))
+        for entry in array_at(service, "status", "loadBalancer", "ingress")
+        if isinstance(entry, dict)
     ]
 
 

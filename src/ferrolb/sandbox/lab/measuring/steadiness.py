@@ -94,5 +94,5 @@ def _freeze(stage: Stage, owner: NodeName, samples: int) -> tuple[int, int]:
 
 def _moves(stage: Stage, since: float, owner: NodeName) -> int:
     claims = stage.witness.claims(since)
-    times = [one.t for one in claims if one.kind.is_claim and one.node != owner]
+    times = [claim.t for claim in claims if claim.kind.is_claim and claim.node != owner]
     return sum(after - before > _APART_S for before, after in pairwise([0.0, *times]))

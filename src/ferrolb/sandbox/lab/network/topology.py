@@ -130,8 +130,8 @@ def plan(
     """Return the topology of a lab with `nodes` nodes, n1 to nN."""
     return Topology(
         nodes=tuple(
-            NodeHost(name=f"n{one}", number=_FIRST_NODE_NUMBER + one - 1, ordinal=one)
-            for one in range(1, nodes + 1)
+            NodeHost(name=f"n{ordinal}", number=_FIRST_NODE_NUMBER + ordinal - 1, ordinal=ordinal)
+            for ordinal in range(1, nodes + 1)
         ),
         service_networks=tuple(service_networks),
         has_real_pods=has_real_pods,

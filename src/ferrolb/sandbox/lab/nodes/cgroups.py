@@ -36,7 +36,7 @@ def remove_groups(groups: list[Path]) -> None:
 
 def empty_groups(groups: Iterable[Path]) -> None:
     """Remove what is below groups: a machine that boots has no containers, and so no groups."""
-    remove_groups([one for group in groups for one in group.iterdir() if one.is_dir()])
+    remove_groups([child for group in groups for child in group.iterdir() if child.is_dir()])
 
 
 def has_hierarchies() -> bool:

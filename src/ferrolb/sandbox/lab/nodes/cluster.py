@@ -59,7 +59,7 @@ class RealCluster:
         self._options = options
         self._topology = topology
         self._folder = folder
-        self._access = NodeAccess(names=tuple(one.name for one in topology.nodes), folder=folder)
+        self._access = NodeAccess(names=tuple(node.name for node in topology.nodes), folder=folder)
         self._egress = Egress(ROUTER)
         self._pods: Cache[PodObject] = Cache()
         self._client: ApiClient | None = None
@@ -82,7 +82,9 @@ class RealCluster:
     @property
     def programs(self) -> dict[str, Program]:
         """The programs of all nodes by name."""
-        return {name: one for node in self.nodes.values() for name, one in node.programs.items()}
+        return {
+            name: program for node in self.nodes.values() for name, program in node.programs.items()
+        }
 
     async def open_egress(self) -> None:
         """Open the API server's way to the nodes; it has to be there before the API server is."""
@@ -243,8 +245,9 @@ async def _until(what: str, is_so: Callable[[], bool]) -> None:
 
 def _has_condition(obj: JsonObject, name: str) -> bool:
     return any(
-        isinstance(one, dict) and (one.get("type"), one.get("status")) == (name, "True")
-        for one in array_at(obj, "status", "conditions")
+        isinstance(condition, dict)
+        and (condition.get("type"), condition.get("status")) == (name, "True")
+        for condition in array_at(obj, "status", "conditions")
     )
 
 

@@ -55,7 +55,7 @@ class RealNode:
     @property
     def programs(self) -> dict[str, Program]:
         """Its programs by name."""
-        return {one.name: one for one in (self._machine, self._runtime, *self._others)}
+        return {program.name: program for program in (self._machine, self._runtime, *self._others)}
 
     @property
     def is_on(self) -> bool:

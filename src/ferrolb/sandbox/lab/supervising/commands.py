@@ -43,7 +43,7 @@ class Commands:
         # a real one keeps keys in a temporary folder, and the process that would remove that is
         # killed with the supervisor: this way it goes with the lab's own
         if self._options.kubelet is KubeletKind.REAL:
-            argv += [f"--node=n{one}" for one in range(1, self._options.nodes + 1)]
+            argv += [f"--node=n{ordinal}" for ordinal in range(1, self._options.nodes + 1)]
             argv.append(f"--node-folder={self._folder}")
         return argv, {"TMPDIR": str(self._folder)}
 

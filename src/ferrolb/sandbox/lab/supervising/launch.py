@@ -89,7 +89,7 @@ def launch(options: LabOptions, folder: Path, *, is_owned: bool) -> Launched:
     """
     problems = check_machine()
     if problems:
-        raise LabError("\n".join(f"{one.text}: {one.advice}" for one in problems))
+        raise LabError("\n".join(f"{problem.text}: {problem.advice}" for problem in problems))
     make_folder(folder)
     settings = folder / OPTIONS_NAME
     settings.write_bytes(options.encode())

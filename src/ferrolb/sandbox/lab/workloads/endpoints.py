@@ -60,8 +60,8 @@ class EndpointKeeper:
         self._slices.subscribe(self._on_slice)
         for key in self._services:
             self._queue.add(key)
-        for one in self._slices.values():
-            self._wake_owner(one)
+        for endpoint_slice in self._slices.values():
+            self._wake_owner(endpoint_slice)
 
     async def run(self) -> None:
         """Work until cancelled."""
@@ -77,18 +77,18 @@ class EndpointKeeper:
         for key, service in ((key, self._services.get(key)) for key in self._services):
             if service is not None and key.namespace == change.key.namespace:
                 selector = service.spec.selector
-                if any(is_selected(selector, one) for one in labels):
+                if any(is_selected(selector, pod_labels) for pod_labels in labels):
                     self._queue.add(key)
 
     def _on_slice(self, change: Change[SliceObject]) -> None:
-        for one in (change.old, change.new):
-            if one is not None:
-                self._wake_owner(one)
+        for endpoint_slice in (change.old, change.new):
+            if endpoint_slice is not None:
+                self._wake_owner(endpoint_slice)
 
-    def _wake_owner(self, one: SliceObject) -> None:
-        labels = one.metadata.labels or {}
+    def _wake_owner(self, endpoint_slice: SliceObject) -> None:
+        labels = endpoint_slice.metadata.labels or {}
         if labels.get(MANAGED_LABEL) == MANAGER and SERVICE_LABEL in labels:
-            self._queue.add((one.metadata.namespace, labels[SERVICE_LABEL]))
+            self._queue.add((endpoint_slice.metadata.namespace, labels[SERVICE_LABEL]))
 
     async def _reconcile(self, key: tuple[str, str]) -> RequeueAfter | None:
         namespace, name = key
@@ -130,8 +130,8 @@ def _is_same(known: SliceObject, body: JsonObject) -> bool:
     return _usable(known) == _usable(wanted) and known.ports == wanted.ports
 
 
-def _usable(one: SliceObject) -> list[tuple[tuple[str, ...], str, Conditions]]:
+def _usable(endpoint_slice: SliceObject) -> list[tuple[tuple[str, ...], str, Conditions]]:
     return [
         (endpoint.addresses or (), endpoint.node_name or "", endpoint.conditions or Conditions())
-        for endpoint in one.endpoints or ()
+        for endpoint in endpoint_slice.endpoints or ()
     ]

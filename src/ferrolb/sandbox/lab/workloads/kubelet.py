@@ -99,7 +99,7 @@ class Kubelet:
             get_logger().warning("no pod address left", node=node.name, pod=pod.metadata.name)
             return
         ips = tuple(str(network[number]) for network in node.pods)
-        ports = tuple((one.protocol, one.container_port) for one in pod.ports) or _DEFAULT_PORTS
+        ports = tuple((port.protocol, port.container_port) for port in pod.ports) or _DEFAULT_PORTS
         status = PodStatus(
             namespace=pod.metadata.namespace, name=pod.metadata.name, node=node.name, ips=ips
         )
@@ -108,7 +108,7 @@ class Kubelet:
         try:
             await backend.open()
             path = PODS.path(pod.metadata.namespace, pod.metadata.name, "status")
-            containers = [one.name for one in pod.spec.containers or ()]
+            containers = [container.name for container in pod.spec.containers or ()]
             await self._client.patch(path, {"status": running_status(node, ips, containers)})
         except (OSError, ApiError) as error:
             backend.close()
@@ -160,7 +160,7 @@ class Kubelet:
 
     def _free_number(self, node: str) -> int | None:
         taken = {number for name, number in self._numbers.values() if name == node}
-        free = (one for one in range(_FIRST_NUMBER, _LAST_NUMBER + 1) if one not in taken)
+        free = (number for number in range(_FIRST_NUMBER, _LAST_NUMBER + 1) if number not in taken)
         return next(free, None)
 
     async def _notify(self) -> None:

@@ -67,13 +67,14 @@ class PodObject(msgspec.Struct, frozen=True, gc=False):
     @property
     def ips(self) -> tuple[str, ...]:
         """The Pod's addresses, none before it runs."""
-        return tuple(one.ip for one in self.status.pod_ips or ())
+        return tuple(entry.ip for entry in self.status.pod_ips or ())
 
     @property
     def is_ready(self) -> bool:
         """Whether its condition `Ready` is true, which it may be while the Pod is going."""
         return any(
-            one.type == "Ready" and one.status == "True" for one in self.status.conditions or ()
+            condition.type == "Ready" and condition.status == "True"
+            for condition in self.status.conditions or ()
         )
 
     @property

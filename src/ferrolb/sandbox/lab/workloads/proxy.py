@@ -83,9 +83,9 @@ class ProxyKeeper:
         """Look at everything there is, and at every change from now on."""
         self._services.subscribe(lambda change: self._look(change.key))
         self._slices.subscribe(self._on_slice)
-        for key, one in [(key, self._slices.get(key)) for key in self._slices]:
-            if one is not None:
-                self._note(key, one)
+        for key, endpoint_slice in [(key, self._slices.get(key)) for key in self._slices]:
+            if endpoint_slice is not None:
+                self._note(key, endpoint_slice)
         for key in list(self._services):
             self._look(key)
 
@@ -98,7 +98,7 @@ class ProxyKeeper:
             began = loop.time()
             try:
                 services = list(self._wanted.values())
-                await asyncio.gather(*(one.program(services) for one in self._proxies.values()))
+                await asyncio.gather(*(proxy.program(services) for proxy in self._proxies.values()))
             except LabError as error:
                 get_logger().error("cannot program the service proxy", error=str(error))
                 self._dirty.set()
@@ -113,8 +113,8 @@ class ProxyKeeper:
         if change.new is not None:
             self._look(self._note(change.key, change.new))
 
-    def _note(self, key: ObjectKey, one: SliceObject) -> ObjectKey:
-        owner = _owner(key, one)
+    def _note(self, key: ObjectKey, endpoint_slice: SliceObject) -> ObjectKey:
+        owner = _owner(key, endpoint_slice)
         self._slices_of.setdefault(owner, set()).add(key)
         return owner
 
@@ -126,8 +126,10 @@ class ProxyKeeper:
             self._wanted.pop(key, None)
             after = None
         else:
-            found = (self._slices.get(one) for one in sorted(self._slices_of.get(key, ())))
-            after = proxy_service(service, [one for one in found if one is not None])
+            found = (
+                self._slices.get(slice_key) for slice_key in sorted(self._slices_of.get(key, ()))
+            )
+            after = proxy_service(service, [obj for obj in found if obj is not None])
             self._wanted[key] = after
         if after != before:
             self._dirty.set()
@@ -139,9 +141,9 @@ def proxy_service(service: ServiceObject, slices: Sequence[SliceObject]) -> Prox
     return ProxyService(
         name=f"{service.metadata.namespace}/{service.metadata.name}",
         internal=_addresses(spec.cluster_ips or ()),
-        external=_addresses([one.ip for one in service.status.load_balancer.ingress or ()]),
+        external=_addresses([entry.ip for entry in service.status.load_balancer.ingress or ()]),
         is_local=spec.external_traffic_policy == "Local",
-        sources=tuple(ip_network(one.strip(), strict=False) for one in spec.source_ranges or ()),
+        sources=tuple(ip_network(text.strip(), strict=False) for text in spec.source_ranges or ()),
         ports=tuple(
             ProxyPort(
                 protocol=port.protocol, port=port.port, endpoints=_endpoints(port.name, slices)
@@ -154,9 +156,9 @@ def proxy_service(service: ServiceObject, slices: Sequence[SliceObject]) -> Prox
 def _endpoints(port: str, slices: Sequence[SliceObject]) -> tuple[ProxyEndpoint, ...]:
     """Return the endpoints of a port, in the slices' order; a slice names ports as the Service."""
     found: list[ProxyEndpoint] = []
-    for one in slices:
-        numbers = [each.port for each in one.ports or () if (each.name or "") == port]
-        for endpoint in one.endpoints or ():
+    for endpoint_slice in slices:
+        numbers = [entry.port for entry in endpoint_slice.ports or () if (entry.name or "") == port]
+        for endpoint in endpoint_slice.endpoints or ():
             conditions = endpoint.conditions
             # nothing said means ready
             if not numbers or not numbers[0] or (conditions and conditions.ready is False):
@@ -179,5 +181,5 @@ def _addresses(texts: Sequence[str]) -> tuple[IPAddress, ...]:
     return tuple(found)
 
 
-def _owner(key: ObjectKey, one: SliceObject) -> ObjectKey:
-    return ObjectKey(key.namespace, (one.metadata.labels or {}).get(SERVICE_LABEL, ""))
+def _owner(key: ObjectKey, endpoint_slice: SliceObject) -> ObjectKey:
+    return ObjectKey(key.namespace, (endpoint_slice.metadata.labels or {}).get(SERVICE_LABEL, ""))

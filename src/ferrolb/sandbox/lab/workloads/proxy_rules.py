@@ -78,7 +78,7 @@ class _Rules:
 def proxy_rules(services: Iterable[ProxyService], node: NodeHost) -> str:
     """Return the table of one node, replacing the one there is in one transaction."""
     rules = _Rules()
-    for service in sorted(services, key=lambda one: one.name):
+    for service in sorted(services, key=lambda port: port.name):
         _add(rules, service, node.name)
     return "".join(f"{line}\n" for line in _lines(rules, node))
 
@@ -91,7 +91,11 @@ def _add(rules: _Rules, service: ProxyService, node: str) -> None:
         for port in service.ports:
             if port.protocol not in _PROTOCOLS:
                 continue
-            usable = tuple(one for one in port.endpoints if one.address.version == address.version)
+            usable = tuple(
+                endpoint
+                for endpoint in port.endpoints
+                if endpoint.address.version == address.version
+            )
             key = (address, port.protocol.lower(), port.port)
             if is_external:
                 rules.filters += _filter(key, service.sources)
@@ -100,7 +104,7 @@ def _add(rules: _Rules, service: ProxyService, node: str) -> None:
                 rules.leaving.setdefault(key, rules.chain(usable, hides_client=False))
             is_local = is_external and service.is_local
             if is_local:
-                usable = tuple(one for one in usable if one.node == node)
+                usable = tuple(endpoint for endpoint in usable if endpoint.node == node)
             if usable:
                 hides = is_external and not is_local
                 rules.arriving.setdefault(key, rules.chain(usable, hides_client=hides))
@@ -110,7 +114,9 @@ def _filter(key: tuple[IPAddress, str, int], sources: Iterable[IPNetwork]) -> It
     """Yield the rule that keeps other clients than these from a port, if it needs one."""
     address, protocol, port = key
     family = "ip" if address.version == 4 else "ip6"
-    if others := [f"{family} saddr != {one}" for one in sources if one.version == address.version]:
+    if others := [
+        f"{family} saddr != {source}" for source in sources if source.version == address.version
+    ]:
         yield f"  {family} daddr {address} {protocol} dport {port} {' '.join(others)} drop"
 
 
@@ -123,7 +129,7 @@ def _lines(rules: _Rules, node: NodeHost) -> Iterator[str]:
     for version, kind in ((4, "ipv4_addr"), (6, "ipv6_addr")):
         yield from _map(f"arriving{version}", kind, _of(rules.arriving, version))
         yield from _map(f"leaving{version}", kind, _of(rules.leaving, version))
-        known = ", ".join(sorted(str(one) for one in rules.known if one.version == version))
+        known = ", ".join(sorted(str(ip) for ip in rules.known if ip.version == version))
         elements = f" elements = {{ {known} }};" if known else ""
         yield f" set known{version} {{ type {kind};{elements} }}"
     if rules.filters:
@@ -159,7 +165,8 @@ def _chain(
 ) -> Iterator[str]:
     family = "ip" if version == 4 else "ip6"
     targets = ", ".join(
-        f"{number} : {one.address} . {one.port}" for number, one in enumerate(endpoints)
+        f"{number} : {endpoint.address} . {endpoint.port}"
+        for number, endpoint in enumerate(endpoints)
     )
     choice = f"numgen random mod {len(endpoints)} map {{ {targets} }}"
     yield f" chain {name} {{"

@@ -102,7 +102,10 @@ def _target(port: ServicePort, pods: list[PodObject]) -> int | None:
     """Return the number that a port leads to; a name leads nowhere unless a Pod has it."""
     if isinstance(port.target_port, str):
         named = (
-            one.container_port for pod in pods for one in pod.ports if one.name == port.target_port
+            declared.container_port
+            for pod in pods
+            for declared in pod.ports
+            if declared.name == port.target_port
         )
         return next(named, None)
     return port.target_port or port.port

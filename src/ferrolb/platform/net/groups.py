@@ -34,7 +34,7 @@ class GroupReport:
     """Wanted and not joined, each with its errno; the next `sync` tries again."""
 
 
-class _Carrier:
+class _GroupSocket:
     """One socket and the number of its memberships."""
 
     __slots__ = ("count", "is_full", "sock")
@@ -49,8 +49,8 @@ class GroupMemberships:
     """Keeps exactly the wanted memberships, spread over as many sockets as they need."""
 
     def __init__(self) -> None:
-        self._by_group: dict[Group, _Carrier] = {}
-        self._carriers: list[_Carrier] = []
+        self._by_group: dict[Group, _GroupSocket] = {}
+        self._holders: list[_GroupSocket] = []
 
     @property
     def joined(self) -> Set[Group]:
@@ -60,7 +60,7 @@ class GroupMemberships:
     @property
     def sockets(self) -> int:
         """How many sockets are open to hold the memberships."""
-        return len(self._carriers)
+        return len(self._holders)
 
     def sync(self, wanted: Set[Group]) -> GroupReport:
         """Join and leave multicast groups so that exactly `wanted` are joined."""
@@ -82,54 +82,54 @@ class GroupMemberships:
 
     def close(self) -> None:
         """Leave all groups and close the sockets."""
-        for carrier in self._carriers:
-            carrier.sock.close()
-        self._carriers.clear()
+        for holder in self._holders:
+            holder.sock.close()
+        self._holders.clear()
         self._by_group.clear()
 
     def _join(self, group: Group) -> int:
         """Join by the first socket with room; 0, or the errno of the refusal."""
-        for carrier in self._carriers:
-            if carrier.is_full:
+        for holder in self._holders:
+            if holder.is_full:
                 continue
-            error = _set(carrier.sock, socket.IPV6_JOIN_GROUP, group)
+            error = _set(holder.sock, socket.IPV6_JOIN_GROUP, group)
             if error not in _NO_ROOM:
-                return self._note(group, carrier, error)
-            carrier.is_full = True
+                return self._note(group, holder, error)
+            holder.is_full = True
         try:
-            carrier = self._open()
+            holder = self._open()
         except OSError as error:
             return error.errno or errno.EMFILE
-        error_number = _set(carrier.sock, socket.IPV6_JOIN_GROUP, group)
-        return self._note(group, carrier, error_number)
+        error_number = _set(holder.sock, socket.IPV6_JOIN_GROUP, group)
+        return self._note(group, holder, error_number)
 
-    def _open(self) -> _Carrier:
-        if len(self._carriers) >= MAX_SOCKETS:
+    def _open(self) -> _GroupSocket:
+        if len(self._holders) >= MAX_SOCKETS:
             raise OSError(errno.EMFILE, "sockets for groups are all in use")
-        carrier = _Carrier(socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
-        self._carriers.append(carrier)
-        return carrier
+        holder = _GroupSocket(socket.socket(socket.AF_INET6, socket.SOCK_DGRAM))
+        self._holders.append(holder)
+        return holder
 
-    def _note(self, group: Group, carrier: _Carrier, error: int) -> int:
+    def _note(self, group: Group, holder: _GroupSocket, error: int) -> int:
         if error:
-            self._drop_if_empty(carrier)
+            self._drop_if_empty(holder)
             return error
-        carrier.count += 1
-        self._by_group[group] = carrier
+        holder.count += 1
+        self._by_group[group] = holder
         return 0
 
     def _leave(self, group: Group) -> None:
-        carrier = self._by_group.pop(group)
+        holder = self._by_group.pop(group)
         # Fails only where the kernel has dropped the membership itself, with the interface.
-        _set(carrier.sock, socket.IPV6_LEAVE_GROUP, group)
-        carrier.count -= 1
-        carrier.is_full = False
-        self._drop_if_empty(carrier)
+        _set(holder.sock, socket.IPV6_LEAVE_GROUP, group)
+        holder.count -= 1
+        holder.is_full = False
+        self._drop_if_empty(holder)
 
-    def _drop_if_empty(self, carrier: _Carrier) -> None:
-        if carrier.count == 0:
-            carrier.sock.close()
-            self._carriers.remove(carrier)
+    def _drop_if_empty(self, holder: _GroupSocket) -> None:
+        if holder.count == 0:
+            holder.sock.close()
+            self._holders.remove(holder)
 
 
 def _set(sock: socket.socket, option: int, group: Group) -> int:

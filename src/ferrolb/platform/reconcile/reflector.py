@@ -320,7 +320,7 @@ class ReflectorState(Generic[K]):
     def on_unreachable(self, *, now: float, at_least_s: float = 0.0) -> None:
         """No answer, or a connection that broke."""
         self._forgive(now)
-        self._doubt()
+        self._require_check()
         self._is_checked = False
         self._failing_since = None
         self._enter(Input.UNREACHABLE, now, at_least_s=at_least_s)
@@ -328,14 +328,14 @@ class ReflectorState(Generic[K]):
     def on_throttled(self, *, now: float, at_least_s: float = 0.0) -> None:
         """429: the server is busy, or it is starting, or rebuilding its cache from etcd."""
         self._forgive(now)
-        self._doubt()
+        self._require_check()
         self._failing_since = None
         happened = Input.STRIKE if self._state is State.PAGE else Input.UNREACHABLE
         self._enter(happened, now, at_least_s=at_least_s)
 
     def on_server_error(self, *, now: float, at_least_s: float = 0.0) -> None:
         """Note a 5xx or an unreadable response, and back off."""
-        self._doubt()
+        self._require_check()
         if self._state is State.RELIST:
             self._enter(Input.STRIKE, now, at_least_s=at_least_s)
         elif self._state is not State.WATCH:
@@ -388,7 +388,7 @@ class ReflectorState(Generic[K]):
             self._forgive(now)
             self._enter(Input.STRIKE, now)
         else:
-            self._doubt()
+            self._require_check()
             self._strike(now)
 
     def _strike(self, now: float, *, at_least_s: float = 0.0) -> None:
@@ -396,7 +396,7 @@ class ReflectorState(Generic[K]):
         struck_out = self._strikes >= MAX_STRIKES
         self._enter(Input.STRUCK_OUT if struck_out else Input.STRIKE, now, at_least_s=at_least_s)
 
-    def _doubt(self) -> None:
+    def _require_check(self) -> None:
         """The next server to answer may have been restored from a backup."""
         self._is_version_known = False
         self._is_quiet = False

@@ -148,7 +148,7 @@ class Connections:
         """Keep the kernel's rules current until cancelled. They stay for the next speaker."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._follow_former(), name="count connections")
-            group.create_task(self._probe_absent(), name="probe carriers")
+            group.create_task(self._probe_absent(), name="probe serving nodes")
             while True:
                 await self._wait_for_work()
                 began = self._shared.now()

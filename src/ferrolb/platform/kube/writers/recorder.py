@@ -83,7 +83,7 @@ class RecorderSettings:
 
 
 @dataclass(frozen=True, slots=True)
-class _Doubt:
+class _UnconfirmedWrite:
     """An event write that got no response. If it succeeded, the event's count is `total`."""
 
     total: int
@@ -131,7 +131,7 @@ class EventRecorder(Recorder):
         self._is_back = asyncio.Event()
         self._reported: set[DropCause] = set()
         # the possible results of writes without a response; dropped with the next response
-        self._doubts: dict[EventKey, set[_Doubt]] = {}
+        self._unconfirmed: dict[EventKey, set[_UnconfirmedWrite]] = {}
         # events that were dropped because the API was unreachable, by object and note
         self._lost: dict[tuple[Hashable, EventNote], EventSubject] = {}
 
@@ -259,13 +259,13 @@ class EventRecorder(Recorder):
                 await self._patch(write, {**_last_said(write), "count": write.count})
                 return 0
         try:
-            with self._doubting(
-                write.key, _Doubt(write.count, write.count, _timestamp(write.first))
+            with self._attempting(
+                write.key, _UnconfirmedWrite(write.count, write.count, _timestamp(write.first))
             ):
                 await self._client.create(EVENTS.path(_namespace(write)), self._body(write))
         except AlreadyExistsError:
             return await self._count_on(write)
-        self._doubts.pop(write.key, None)
+        self._unconfirmed.pop(write.key, None)
         return 0
 
     async def _count_on(self, write: EventWrite) -> int:
@@ -279,25 +279,25 @@ class EventRecorder(Recorder):
         counted = count if isinstance(count, int) else 1
         first = found.get("firstTimestamp")
         earlier = counted
-        for doubt in self._doubts.get(write.key, ()):
-            if doubt.total == counted and doubt.created_at in ("", first):
-                earlier = doubt.total - doubt.own
+        for attempt in self._unconfirmed.get(write.key, ()):
+            if attempt.total == counted and attempt.created_at in ("", first):
+                earlier = attempt.total - attempt.own
         total = earlier + write.count
         if total != counted:
-            with self._doubting(write.key, _Doubt(total, write.count)):
+            with self._attempting(write.key, _UnconfirmedWrite(total, write.count)):
                 await self._patch(write, {"count": total})
-        self._doubts.pop(write.key, None)
+        self._unconfirmed.pop(write.key, None)
         return earlier
 
     @contextmanager
-    def _doubting(self, key: EventKey, doubt: _Doubt) -> Iterator[None]:
+    def _attempting(self, key: EventKey, attempt: _UnconfirmedWrite) -> Iterator[None]:
         """Enclose a write, and remember its possible result if it gets no response."""
         try:
             yield
         except (UnreachableError, asyncio.CancelledError):
-            self._doubts.setdefault(key, set()).add(doubt)
-            if len(self._doubts) > self._settings.limits.known:
-                del self._doubts[next(iter(self._doubts))]
+            self._unconfirmed.setdefault(key, set()).add(attempt)
+            if len(self._unconfirmed) > self._settings.limits.known:
+                del self._unconfirmed[next(iter(self._unconfirmed))]
             raise
 
     async def _patch(self, write: EventWrite, change: JsonObject) -> JsonObject:

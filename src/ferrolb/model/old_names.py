@@ -13,6 +13,11 @@ OLD_NAMES: Final = {
     "ferrolb.decisions.announce.Silences": "ferrolb.decisions.announce:WarningDelays",
     "ferrolb.decisions.announce.Succession": "ferrolb.decisions.succession:Succession",
     "ferrolb.protocols.arp_ndp.Inquiry": "ferrolb.decisions.succession:AddressProbe",
+    "ferrolb.platform.kube.L2StatusContent": "ferrolb.platform.kube:ServiceStatusContent",
+    "ferrolb.platform.kube.L2StatusLabels": "ferrolb.platform.kube:ServiceStatusLabels",
+    "ferrolb.platform.kube.L2StatusMeta": "ferrolb.platform.kube:ServiceStatusMeta",
+    "ferrolb.platform.kube.L2StatusObject": "ferrolb.platform.kube:ServiceStatusObject",
+    "ferrolb.platform.kube.L2StatusWriter": "ferrolb.platform.kube:ServiceStatusWriter",
     "ferrolb.platform.runtime.SilenceTeller": "ferrolb.platform.runtime:UnannouncedWarner",
     "ferrolb.platform.runtime.settle": "ferrolb.platform.runtime:freeze_loaded_objects",
 }
@@ -22,6 +27,11 @@ OLD_METHODS: Final = {
     "ferrolb.decisions.announce.unannounced.WarningDelays": {"judge": "update"},
     "ferrolb.decisions.assign.engine.Engine": {"settle": "on_status_written"},
     "ferrolb.decisions.ipam.allocator.Allocator": {"hold": "hold_frozen"},
+    "ferrolb.platform.net.frames.FrameDriver": {
+        "ask": "probe_held",
+        "challenge": "probe_unicast",
+        "search": "probe_unheld",
+    },
     "ferrolb.protocols.arp_ndp.announcer.Announcer": {
         "challenges": "probes_unicast",
         "questions": "probes_held",

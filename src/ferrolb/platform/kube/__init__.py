@@ -7,6 +7,7 @@ speaker and the controller use this package alike. Times are the event loop's.
 
 from __future__ import annotations
 
+from ferrolb.model import find_old_name
 from ferrolb.platform.kube.api.client import (
     USER_AGENT,
     ApiClient,
@@ -163,13 +164,6 @@ from ferrolb.platform.kube.writers.service_status import ServiceStatusWriter
 from ferrolb.platform.kube.writers.status import PoolCounters, StatusWriter
 from ferrolb.platform.kube.writers.subjects import find_subject, subject_of
 
-# Released names, from before these also served ServiceBGPStatus.
-L2StatusContent = ServiceStatusContent
-L2StatusLabels = ServiceStatusLabels
-L2StatusMeta = ServiceStatusMeta
-L2StatusObject = ServiceStatusObject
-L2StatusWriter = ServiceStatusWriter
-
 __all__ = [
     "ADDRESS_POOLS",
     "BFD_PROFILES",
@@ -239,11 +233,6 @@ __all__ = [
     "InvalidError",
     "Keep",
     "KubeError",
-    "L2StatusContent",
-    "L2StatusLabels",
-    "L2StatusMeta",
-    "L2StatusObject",
-    "L2StatusWriter",
     "LabelledMeta",
     "ListOptions",
     "LoginError",
@@ -334,3 +323,7 @@ __all__ = [
     "version_of",
     "wait_for_lists",
 ]
+
+
+def __getattr__(name: str) -> object:
+    return find_old_name(__name__, name)

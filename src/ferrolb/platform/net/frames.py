@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from time import monotonic
 from typing import TYPE_CHECKING, Final, Protocol
 
+from ferrolb.model import with_old_methods
 from ferrolb.model.deadlines import earliest
 from ferrolb.platform.net.answering import STALL_S, Beat, answering_loop
 from ferrolb.platform.net.errors import InterfaceGoneError, PacketSocketError
@@ -117,6 +118,7 @@ class FrameHealth:
         return not self.sockets and not self.groups
 
 
+@with_old_methods
 class FrameDriver:
     """Opens a socket for each kind of frame and interface, answers, announces, joins groups.
 
@@ -204,9 +206,6 @@ class FrameDriver:
     def probe_unicast(self, ip: IPAddress, mac: MacAddress) -> None:
         """Probe one host for an address, with a frame that no switch answers in its place."""
         self._send(self._announcer.probes_unicast(ip, mac))
-
-    # their names in an earlier release
-    ask, search, challenge = probe_held, probe_unheld, probe_unicast
 
     def probe(self, ip: IPAddress) -> None:
         """Probe for a new address; answers go to the observer."""

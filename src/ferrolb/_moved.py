@@ -52,6 +52,7 @@ _MOVED: Final = {
     **_into("", "protocols", "bfd bgp gossip http2"),
     **_into("", "sandbox", "demo devserver envtest lab oci"),
     **_into("", "sandbox.devserver", "apimachinery store"),
+    **_renamed("cli", goflags="gocommand"),
     **_into("controller", "leader_election", "candidate fence leadership presence term"),
     **_renamed(
         "controller",
@@ -108,8 +109,10 @@ _MOVED: Final = {
         "platform.kube", l2_status="service_status", l2_status_objects="service_status_objects"
     ),
     "platform.kube.lease": "controller.leader_election.lease_store",
+    **_renamed("platform.kube.watch", whole="configuration"),
+    **_renamed("platform.net", keepalive="streams"),
     "platform.reconcile.leadership": "controller.leader_election.election",
-    **_renamed("platform.runtime", silence="unannounced"),
+    **_renamed("platform.runtime", readiness="endpoints", silence="unannounced"),
     **_renamed("platform.telemetry", crash_metrics="outage_metrics"),
     **_renamed("protocols.arp_ndp", inquiry="address_probe"),
     **_renamed("protocols.gossip", heralds="urgent_broadcasts", watch="failure_detector"),

@@ -129,6 +129,7 @@ from ferrolb.platform.kube.watch.cache import (
 )
 from ferrolb.platform.kube.watch.configuration import (
     ConfigurationCaches,
+    contents,
     is_selected_anew,
     is_spec_changed,
 )
@@ -143,7 +144,6 @@ from ferrolb.platform.kube.watch.queue import (
     RequeueAfter,
 )
 from ferrolb.platform.kube.watch.reflector import Reflector, ReflectorObserver, ReflectorOptions
-from ferrolb.platform.kube.watch.whole import contents
 from ferrolb.platform.kube.writers.configuration_state import (
     ConfigurationState,
     StateIdentity,

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import os
+import socket
 from typing import TYPE_CHECKING, Final, Protocol
 
 from typing_extensions import override
 
 from ferrolb.platform.net.address import socket_address
-from ferrolb.platform.net.keepalive import close_first_at_exit, keep_alive
 
 if TYPE_CHECKING:
-    import socket
     from collections.abc import Iterable
 
     from ferrolb.protocols.gossip import SocketAddress, StreamId, StreamRequest, StreamWrite
@@ -27,6 +27,17 @@ LINGER_S: Final = 10.0
 LINGERING_MAX: Final = 128
 """The most finished connections that wait for their peer to read. Beyond it the oldest is
 aborted, which bounds the memory that stalled readers hold."""
+IDLE_S: Final = 15
+"""Idle seconds before a TCP keepalive, which keeps firewalls from forgetting the connection.
+Exchanges with MetalLB's speakers end before the first."""
+
+PROBE_S: Final = 3
+PROBES: Final = 5
+"""After that many unanswered keepalives the connection fails, and is made again."""
+
+HIGH_DESCRIPTOR: Final = 768
+"""The least number for a duplicated descriptor: above those of the packet sockets, and below the
+smallest usual limit of 1,024."""
 
 
 class StreamInputs(Protocol):
@@ -220,3 +231,24 @@ class _Connection(asyncio.Protocol):
             os.close(self._duplicate)
         if self._transport is not None:
             self._streams.lost(self._stream, self._transport)
+
+
+def keep_alive(sock: socket.socket) -> None:
+    """Have the kernel send keepalives."""
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, IDLE_S)
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, PROBE_S)
+    sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPCNT, PROBES)
+
+
+def close_first_at_exit(sock: socket.socket) -> int | None:
+    """Return a second, high descriptor, to be closed with the socket; None if there is none.
+
+    Linux releases the files of a dead process from the highest descriptor down, and each packet
+    socket takes an RCU grace period. Measured behind four of them, the FIN left after 64 ms
+    instead of 2 ms. Child processes do not inherit the descriptor: they would hold the FIN back.
+    """
+    try:
+        return fcntl.fcntl(sock.fileno(), fcntl.F_DUPFD_CLOEXEC, HIGH_DESCRIPTOR)
+    except OSError:
+        return None

@@ -12,6 +12,7 @@ from ferrolb.platform.runtime.endpoints import (
     bind_socket,
     health_app,
     metrics_app,
+    require_definitions,
     serve_endpoints,
 )
 from ferrolb.platform.runtime.findings import Finding, report_lasting
@@ -22,7 +23,6 @@ from ferrolb.platform.runtime.object_events import ObjectEvents
 from ferrolb.platform.runtime.pages import Page, Pages
 from ferrolb.platform.runtime.pieces import in_pieces
 from ferrolb.platform.runtime.program import StartupError, run_program
-from ferrolb.platform.runtime.readiness import require_definitions
 from ferrolb.platform.runtime.signals import STOP_SIGNALS, on_stop_signal
 from ferrolb.platform.runtime.tls import (
     TlsOptions,

@@ -24,11 +24,12 @@ if TYPE_CHECKING:
 
     from prometheus_client import CollectorRegistry
 
-    from ferrolb.platform.kube import ApiClient
+    from ferrolb.platform.kube import ApiClient, Definitions
     from ferrolb.platform.runtime.metrics_server import MetricsTls
 
 _TAKEN: Final = (errno.EADDRINUSE, errno.EACCES)
 """The errors of `bind` that choosing another port would avoid."""
+_DEFINITIONS: Final = "definitions"
 
 
 class Health:
@@ -192,3 +193,20 @@ def _listen(host: str, port: int) -> socket.socket:
         )
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
     return socket.create_server((host, port), family=family, backlog=128)
+
+
+def require_definitions(definitions: Definitions, health: Health) -> None:
+    """Keep the program unready while a CRD that it needs has been missing since its start.
+
+    That stops a rolling update, which would replace the programs that still know the deleted
+    objects.
+    """
+
+    def update() -> None:
+        if definitions.is_any_awaited():
+            health.failing(_DEFINITIONS, "; ".join(definitions.lines()))
+        else:
+            health.recovered(_DEFINITIONS)
+
+    definitions.subscribe(update)
+    update()

@@ -12,8 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from ferrolb.platform.net.keepalive import HIGH_DESCRIPTOR
-from ferrolb.platform.net.streams import LINGERING_MAX, Streams
+from ferrolb.platform.net.streams import HIGH_DESCRIPTOR, LINGERING_MAX, Streams
 from ferrolb.protocols.gossip import SocketAddress, StreamId, StreamRequest, StreamWrite
 
 LOCAL = SocketAddress(ip_address("127.0.0.1"), 0)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.config import ConfigurationObjects, own_annotations
+from ferrolb.decisions.config import ConfigurationObjects, own_annotations, unreadable_object
 from ferrolb.platform.kube.decoding.objects import RawObject, decode_raw
 from ferrolb.platform.kube.resource import (
     ADDRESS_POOLS,
@@ -16,9 +16,9 @@ from ferrolb.platform.kube.resource import (
 from ferrolb.platform.kube.watch.cache import Cache
 from ferrolb.platform.kube.watch.definitions import Definitions, Keep, Need, Policy
 from ferrolb.platform.kube.watch.reflector import ReflectorOptions
-from ferrolb.platform.kube.watch.whole import contents
 
 if TYPE_CHECKING:
+    from ferrolb.model import Json
     from ferrolb.platform.kube.resource import Resource
     from ferrolb.platform.kube.watch.cache import Change
     from ferrolb.platform.kube.watch.following import Follower
@@ -100,3 +100,16 @@ def is_selected_anew(change: Change[RawObject]) -> bool:
 
 def _metadata(obj: RawObject | None) -> object:
     return obj and (dict(obj.metadata.labels or {}), own_annotations(obj.content))
+
+
+def contents(cache: Cache[RawObject]) -> list[Json]:
+    """Return a cache's objects as JSON; an undecodable one appears as an invalid object."""
+    unreadable = [unreadable_object(key.namespace, key.name) for key in cache.unreadable]
+    return [
+        *(
+            obj.content
+            for key, obj in zip(cache.keys(), cache.values(), strict=True)
+            if key not in cache.unreadable
+        ),
+        *unreadable,
+    ]

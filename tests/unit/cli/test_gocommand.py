@@ -1,6 +1,6 @@
 import pytest
 
-from ferrolb.cli.goflags import GoFlagError, normalise
+from ferrolb.cli.gocommand import GoFlagError, normalise
 
 FLAGS = ("port", "log-level", "webhook-http2")
 BOOLEANS = ("webhook-http2",)

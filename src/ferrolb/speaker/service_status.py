@@ -80,8 +80,8 @@ MAX_WRITES: Final = 16
 duplicates, or if something undoes the writes; that is tried again after `RETRY_S`."""
 
 RETRY_S: Final = 60.0
-"""Seconds until objects are tried again that cannot be made, or do not stay: the resource may be
-defined, or whatever undoes our writes be gone, by then."""
+"""Seconds until status objects are written again that could not be created, or did not last.
+By then their CRD may exist, or whatever undoes our writes may be gone."""
 
 
 class ServiceStatusReconciler:

@@ -182,7 +182,7 @@ def plan_shares(
     owner_uid: str,
     is_contested: bool = False,
 ) -> tuple[Action, ...]:
-    """As `plan`, for a Service with several parts; other nodes in `shares` are stood in for.
+    """Return the writes for a Service with several parts, also for nodes that are stood in for.
 
     An object of any further node is wrong only if it lists one of these addresses, or none.
     """

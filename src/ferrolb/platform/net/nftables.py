@@ -139,7 +139,7 @@ def duplicate() -> bytes:
 
 
 def tee(neighbour: bytes, interface: str) -> bytes:
-    """As `duplicate`, by the target TEE of iptables (`xt_tee_tginfo`)."""
+    """Send a copy to a neighbour, by the target TEE of iptables (`xt_tee_tginfo`)."""
     settings = struct.pack("16s16s8x", neighbour, interface.encode(errors="surrogateescape"))
     return _expression("target", attribute(1, "TEE"), attribute(2, 1), attribute(3, settings))
 

@@ -27,6 +27,7 @@ LINGER_S: Final = 10.0
 LINGERING_MAX: Final = 128
 """The most finished connections that wait for their peer to read. Beyond it the oldest is
 aborted, which bounds the memory that stalled readers hold."""
+
 IDLE_S: Final = 15
 """Idle seconds before a TCP keepalive, which keeps firewalls from forgetting the connection.
 Exchanges with MetalLB's speakers end before the first."""

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 
 _TAKEN: Final = (errno.EADDRINUSE, errno.EACCES)
 """The errors of `bind` that choosing another port would avoid."""
+
 _DEFINITIONS: Final = "definitions"
 
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     _User = tuple[IPAddress, ServiceKey, EventSubject]
 
 REPORT_S: Final = 1.0
-"""Between two updates of the events, while two cards share a subnet."""
+"""Seconds between two updates of the events, while two cards share a subnet."""
 
 MAX_REPORTED: Final = 16
 """Services that get the event for one pair of cards; the cause is the same for all."""

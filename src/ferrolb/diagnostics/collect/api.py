@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -17,7 +16,7 @@ from ferrolb.platform.kube import (
     LoginError,
     NotFoundError,
     UnauthorizedError,
-    decode_answer,
+    each_page,
     is_outage,
 )
 
@@ -29,19 +28,6 @@ if TYPE_CHECKING:
 
 _PAGE_SIZE: Final = 5000
 """Objects in one response: some megabytes, and few round trips."""
-
-
-class _PageMeta(msgspec.Struct):
-    following: str = msgspec.field(default="", name="continue")
-    version: str = msgspec.field(default="", name="resourceVersion")
-
-
-class _Page(msgspec.Struct):
-    items: list[msgspec.Raw] | None
-    metadata: _PageMeta = msgspec.field(default_factory=_PageMeta)
-
-
-_PAGE: Final = msgspec.json.Decoder(_Page)
 
 
 class ApiSource:
@@ -81,14 +67,9 @@ class ApiSource:
             label_selector=selector_of(query.labels),
             field_selector=selector_of(query.fields),
         )
-        items: list[msgspec.Raw] = []
-        while True:
-            body = await self.client.list_page(resource.path(query.namespace or None), options)
-            page = decode_answer(body, _PAGE.decode, what=f"the list of {resource.plural}")
-            items += page.items or ()
-            if not page.metadata.following:
-                return Listing(items, version=page.metadata.version)
-            options = replace(options, continue_from=page.metadata.following)
+        path, what = resource.path(query.namespace or None), f"the list of {resource.plural}"
+        pages = [page async for page in each_page(self.client, path, options, what=what)]
+        return Listing([item for items, _ in pages for item in items], version=pages[-1][1])
 
 
 def selector_of(wanted: Mapping[str, str]) -> str:

@@ -20,6 +20,7 @@ from ferrolb.platform.kube.api.client import (
     parse_object,
 )
 from ferrolb.platform.kube.api.connections import new_lane
+from ferrolb.platform.kube.api.paging import each_page
 from ferrolb.platform.kube.api.rights import Rights, refused_right
 from ferrolb.platform.kube.decoding.convert import allocated_from, condition_from, service_from
 from ferrolb.platform.kube.decoding.frr_node_state import FrrNodeStateObject, decode_frr_node_state
@@ -298,6 +299,7 @@ __all__ = [
     "decode_pod",
     "decode_raw",
     "decode_service",
+    "each_page",
     "each_pod",
     "endpoints_from",
     "find_owner",

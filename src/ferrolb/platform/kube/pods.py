@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-import msgspec
-
 from ferrolb.platform.kube.api.client import ListOptions, decode_answer
+from ferrolb.platform.kube.api.paging import each_page
 from ferrolb.platform.kube.decoding.service_status_objects import PodOwner
 from ferrolb.platform.kube.decoding.speaker_objects import PodObject, decode_pod
-from ferrolb.platform.kube.errors import BadAnswerError, NotFoundError
+from ferrolb.platform.kube.errors import NotFoundError
 from ferrolb.platform.kube.resource import PODS
 
 if TYPE_CHECKING:
@@ -20,22 +18,6 @@ if TYPE_CHECKING:
 
 _PAGE_SIZE: Final = 500
 """Pods in one page of a list: some MB of JSON."""
-
-_MAX_PAGES: Final = 100
-"""The most pages of Pods that are read, in case a server never ends the list. It is more than
-5,000 nodes need, the most that Kubernetes supports."""
-
-
-class _Meta(msgspec.Struct):
-    continue_from: str | None = msgspec.field(default=None, name="continue")
-
-
-class _PodList(msgspec.Struct):
-    metadata: _Meta = msgspec.field(default_factory=_Meta)
-    items: list[PodObject] | None = None
-
-
-_list_decoder: Final = msgspec.json.Decoder(_PodList)
 
 
 async def each_pod(
@@ -47,15 +29,10 @@ async def each_pod(
         ApiError: the API refused or could not be reached.
     """
     options = ListOptions(limit=page_size, label_selector=label_selector)
-    for _ in range(_MAX_PAGES):
-        answer = await client.list_page(PODS.path(namespace), options)
-        page = decode_answer(answer, _list_decoder.decode, what="the list of Pods")
-        for pod in page.items or ():
-            yield pod
-        if not page.metadata.continue_from:
-            return
-        options = replace(options, continue_from=page.metadata.continue_from)
-    raise BadAnswerError(f"the list of Pods has more than {_MAX_PAGES} pages")
+    what = "the list of Pods"
+    async for items, _ in each_page(client, PODS.path(namespace), options, what=what):
+        for item in items:
+            yield decode_answer(bytes(item), decode_pod, what=what)
 
 
 async def list_pods(

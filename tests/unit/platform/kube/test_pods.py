@@ -40,7 +40,7 @@ async def test_a_list_without_items_is_empty(api, client):
 
 
 async def test_a_list_that_never_ends_is_given_up(api, client):
-    api.answer_next("list", *[Answer(body=b'{"metadata":{"continue":"x"}}')] * 200)
+    api.answer_next("list", *[Answer(body=b'{"items":[],"metadata":{"continue":"x"}}')] * 200)
     with pytest.raises(BadAnswerError, match="more than 100 pages"):
         await list_pods(client, namespace="n", label_selector="")
 

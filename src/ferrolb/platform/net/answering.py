@@ -1,7 +1,8 @@
 """An event loop that answers questions while it waits for something to do.
 
 To go round once, an asyncio loop takes longer than an answer does. Here the selector, in which
-the loop spends its idle time, calls the responders, and waits on.
+the loop spends its idle time, calls the responders, and waits on. A busy loop also calls them
+between its callbacks.
 
 Other ways: uvloop is no faster than this, takes 2 MB more, and has a clock of milliseconds. A
 thread for answers would wait up to 5 ms for the interpreter's lock. A process for answers would go
@@ -16,15 +17,22 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from selectors import EVENT_READ, EVENT_WRITE, BaseSelector, SelectorKey
 from time import monotonic
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias, TypeVarTuple
 
 from typing_extensions import override
 
 if TYPE_CHECKING:
+    from contextvars import Context
+
     from _typeshed import FileDescriptorLike
 
 Answer: TypeAlias = Callable[[], bool]
 """Reads and answers. Says whether it has left something for the loop to do, as `call_soon` does."""
+
+_Ts = TypeVarTuple("_Ts")
+
+POLL_EVERY_S: Final = 0.001
+"""How often a busy loop looks for questions between callbacks; each look is one system call."""
 
 _MAX_EVENTS: Final = 64
 """Taken from the kernel at once; the others come at the next call."""
@@ -78,6 +86,17 @@ class AnsweringLoop(asyncio.SelectorEventLoop):
         beat.at = monotonic()
         self._answering.beat = beat
 
+    @override
+    def call_soon(
+        self, callback: Callable[[*_Ts], object], *args: *_Ts, context: Context | None = None
+    ) -> asyncio.Handle:
+        """Schedule a callback, such as a task's next step; questions are answered after it."""
+        return super().call_soon(self._call_then_answer, callback, args, context=context)
+
+    def _call_then_answer(self, callback: Callable[..., object], args: tuple[object, ...]) -> None:
+        callback(*args)
+        self._answering.answer_waiting()
+
     def _on_failure(self, error: Exception) -> None:
         self.call_exception_handler({"message": "no answer was given", "exception": error})
 
@@ -105,6 +124,7 @@ class _Selector(BaseSelector):
         self._keys: dict[int, SelectorKey] = {}
         self._answers: dict[int, Answer] = {}
         self.beat: Beat | None = None
+        self._polled_at = 0.0
 
     def answer(self, source: FileDescriptorLike, answer: Answer) -> None:
         descriptor = _descriptor(source)
@@ -158,19 +178,38 @@ class _Selector(BaseSelector):
             for descriptor, event in self._poll(wait_s):
                 answer = answers.get(descriptor)
                 if answer is not None:
-                    try:
-                        is_over |= answer()
-                    except Exception as error:  # noqa: BLE001 - as the loop treats any callback
-                        self._on_failure(error)
-                        is_over = True
+                    is_over |= self._call(answer)
                 elif (key := keys.get(descriptor)) is not None:
                     ready.append((key, _events(event) & key.events))
+            self._polled_at = monotonic()
             if ready or is_over:
                 return ready
             if wait_s >= 0:
-                wait_s = end - monotonic()
+                wait_s = end - self._polled_at
                 if wait_s <= 0:
                     return ready
+
+    def answer_waiting(self) -> None:
+        """Answer what has arrived, at most once in `POLL_EVERY_S`.
+
+        What arrived during a stall is left to `select`, which reports the stall first.
+        """
+        now, beat = monotonic(), self.beat
+        if now - self._polled_at < POLL_EVERY_S:
+            return
+        if beat is not None and (beat.is_stall or now - beat.at > STALL_S):
+            return
+        for descriptor, _ in self._epoll.poll(0, _MAX_EVENTS):
+            if (answer := self._answers.get(descriptor)) is not None:
+                self._call(answer)
+        self._polled_at = monotonic()
+
+    def _call(self, answer: Answer) -> bool:
+        try:
+            return answer()
+        except Exception as error:  # noqa: BLE001 - as the loop treats any callback
+            self._on_failure(error)
+            return True
 
     def _poll(self, wait_s: float) -> list[tuple[int, int]]:
         """Wait for that time, -1 is for ever, or until the next beat."""

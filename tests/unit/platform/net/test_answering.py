@@ -11,7 +11,7 @@ import pytest
 from typing_extensions import override
 
 from ferrolb.platform.net import AnsweringLoop
-from ferrolb.platform.net.answering import STALL_S, Beat, answering_loop
+from ferrolb.platform.net.answering import POLL_EVERY_S, STALL_S, Beat, answering_loop
 
 DEADLINE_S = 5.0
 
@@ -92,6 +92,25 @@ def test_questions_are_answered_without_a_round_of_the_loop(echo):
     with asyncio.Runner(loop_factory=Loop) as runner:
         runner.run(asyncio.wait_for(main(), DEADLINE_S))
     assert echo.answers == 100
+
+
+@pytest.mark.parametrize(("is_stalled", "expected"), [(False, [0, 1, 2]), (True, [0, 0, 0])])
+def test_questions_are_answered_between_the_tasks_of_one_turn(echo, is_stalled, expected):
+    beat = Beat()
+
+    async def work():
+        echo.client.send(b"who has")
+        time.sleep(2 * POLL_EVERY_S)  # noqa: ASYNC251 - it stands for computing
+        beat.at -= 2 * STALL_S
+        return echo.answers
+
+    async def main():
+        answering_loop().answer(echo.sock, echo)
+        if is_stalled:
+            answering_loop().keep(beat)
+        return await asyncio.gather(work(), work(), work())
+
+    assert run(main) == expected
 
 
 def test_timers_and_other_sockets_have_their_turn_while_questions_come_thick(echo):

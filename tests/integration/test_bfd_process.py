@@ -53,6 +53,37 @@ def test_sessions_that_share_a_port_recover_when_their_device_is_created_again()
         assert world.run(sys.executable, "-c", NEW_DEVICE) == "Up\n"
 
 
+DELAYED_READ = """
+import socket, sys, time
+from ferrolb.platform.net import BfdPath
+from ferrolb.platform.net.bfd.receiver import Receiver
+from ferrolb.platform.net.bfd.sockets import find_route
+
+address, port, wait_s, delay_s = sys.argv[1], int(sys.argv[2]), *map(float, sys.argv[3:])
+receiver, arrivals = Receiver(), []
+udp = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM)
+route = find_route(BfdPath(address=address))
+with receiver.listen(route, port, handler=lambda data, ttl, at: arrivals.append(at)):
+    for _ in range(3):  # the kernel begins to stamp a moment after it was asked to
+        udp.sendto(b"packet", (address, port))
+        due = time.monotonic() + min(wait_s, delay_s)
+        receiver.read(wait_s=wait_s, delay_s=delay_s)
+        print(time.monotonic() >= due, arrivals[-1] < due)
+"""
+
+
+@pytest.mark.parametrize("address", ["127.0.0.1", "::1"])
+@pytest.mark.parametrize(("port", "wait_s", "is_delayed"), [(3784, 0.2, True), (3785, 999, False)])
+def test_only_control_packets_are_read_late_and_count_from_their_arrival(
+    address, port, wait_s, is_delayed
+):
+    with new_world() as world:
+        lines = world.run(
+            sys.executable, "-c", DELAYED_READ, address, f"{port}", f"{wait_s}", "999"
+        )
+    assert f"{is_delayed} True" in lines
+
+
 RESTARTING_DAEMON = """
 import socket
 from ferrolb.platform.net import BfdPath

@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 SLOW_TX_US: Final = 1_000_000
 """The shortest interval of a session that is not up (section 6.8.3)."""
 
+MIN_SHORTENING: Final = 0.75
+"""The part of the interval that must pass between two periodic packets (section 6.8.7)."""
+
 MAX_ADMIN_DOWN_S: Final = 3.0
 """How long AdminDown is repeated at most; the next session with the peer waits for it."""
 
@@ -155,13 +158,13 @@ class Session:
         elif now >= self.echo.due_at and self.echo.has_lost(self.detect_mult):
             self._enter(State.DOWN, Diagnostic.ECHO_FUNCTION_FAILED, now=now)
 
-    def packets_to_send(self, *, now: float) -> list[ControlPacket]:
-        """Return the control packets that are due."""
+    def packets_to_send(self, *, now: float, early: bool = False) -> list[ControlPacket]:
+        """Return the control packets that are due; with `early`, also one that is allowed now."""
         packets = []
         if self._owes_final:
             self._owes_final = False
             packets.append(self._packet(is_final=True))
-        if now >= self._transmit_at():
+        if now >= self._transmit_at(MIN_SHORTENING if early else self._shortening):
             self._sent_at, self._shortening = now, self._jitter()
             packets.append(self._packet(is_final=False))
         return packets
@@ -177,9 +180,9 @@ class Session:
         """Return when there is something to judge or send; it may be past, or infinite."""
         if self._owes_final:
             return -inf
-        return min(self._transmit_at(), self._detect_at, self.echo.due_at)
+        return min(self._transmit_at(self._shortening), self._detect_at, self.echo.due_at)
 
-    def _transmit_at(self) -> float:
+    def _transmit_at(self, shortening: float) -> float:
         """Section 6.8.7. Computed anew, so that a shorter interval applies at once."""
         remote = self.remote
         if self.settings.is_passive and not remote.my_discriminator:
@@ -187,7 +190,7 @@ class Session:
         is_on_demand = remote.is_demand and self.state is remote.state is State.UP
         if not remote.required_min_rx_us or (is_on_demand and not self._is_polling):
             return -inf if self._sent_at == -inf else inf  # only changes of the state
-        return self._sent_at + self.tx_interval_us / 1e6 * self._shortening
+        return self._sent_at + self.tx_interval_us / 1e6 * shortening
 
     def _enter(self, state: State, diagnostic: Diagnostic, *, now: float) -> None:
         if state is State.UP:

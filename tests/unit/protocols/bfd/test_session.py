@@ -1,6 +1,7 @@
 """One session, judged by the packets that it sends. Sections are those of RFC 5880."""
 
 import random
+from itertools import pairwise
 from math import inf
 
 import pytest
@@ -268,3 +269,18 @@ def test_the_peers_lost_echo_is_remembered_when_the_session_is_up_again(diagnost
     hear(session, 0.1, state=DOWN, diagnostic=diagnostic)
     hear(session, 0.2, state=INIT)
     assert (session.state, session.peer_lost_echo_at) == (UP, lost_at)
+
+
+def test_sessions_that_send_early_come_to_one_beat_and_keep_their_intervals():
+    chance = random.Random(1)
+    sent: dict[Session, list[float]] = {}
+    for number in range(8):
+        session = Session(settings(), OURS, jitter=lambda: chance.uniform(0.85, 0.9))
+        at(session, number / 10)
+        sent[session] = [number / 10]
+    for _ in range(2000):
+        now = min(session.next_deadline() for session in sent)
+        for session, times in sent.items():
+            times.extend(now for _ in session.packets_to_send(now=now, early=True))
+    assert len({tuple(times[-100:]) for times in sent.values()}) == 1
+    assert all(0.75 <= b - a <= 0.9 for times in sent.values() for a, b in pairwise(times))

@@ -1,4 +1,8 @@
-"""The loop of the BFD process. It does without asyncio, which would double its CPU time."""
+"""The loop of the BFD process. It does without asyncio, which would double its CPU time.
+
+Waking up costs more than a packet does. So sessions send together, and read their peers' packets at
+the same wake-up. Detection times count from the kernel's time stamps, so that does not extend them.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +25,8 @@ if TYPE_CHECKING:
 
 _MAX_WAIT_S: Final = 60.0
 
-_MAX_PAUSE_S: Final = 0.01
-"""After each turn, so that the next one serves several packets: waking up costs more than they."""
+_MAX_READ_DELAY_S: Final = 0.05
+"""With several sessions, a peer's Down or Poll is noticed at most so much later."""
 
 
 class Daemon:
@@ -31,30 +35,32 @@ class Daemon:
     def __init__(self, channel: socket.socket) -> None:
         self._channel = channel
         self._receiver = Receiver()
-        self._receiver.watch(channel, self._read_order)
+        self._receiver.watch(channel, self._read_order, is_urgent=True)
         self._wanted: dict[BfdPath, BfdProfile] = {}
         self._drivers: dict[tuple[str, str], Driver] = {}  # by address and device
         self._has_news = False
         self._end_at = inf
-        self._pause_s = 0.0
+        self._read_delay_s = 0.0
 
     def run(self) -> None:
         """Work until the speaker has died or hangs; routers then detect a failure."""
         read_until = -inf
         while read_until < self._end_at:
-            deadline = min([self._end_at, *[one.deadline for one in self._drivers.values()]])
+            deadline = self._next_deadline()
             # taken before reading: after a stall, a timer must not overtake a queued packet
             read_until = time.monotonic()
-            self._receiver.read(wait_s=min(max(deadline - read_until, 0), _MAX_WAIT_S))
+            wait_s = min(max(deadline - read_until, 0), _MAX_WAIT_S)
+            self._receiver.read(wait_s=wait_s, delay_s=self._read_delay_s)
             now = time.monotonic()
-            for driver in self._drivers.values():
-                if driver.deadline <= now:
+            if self._next_deadline() <= now:
+                for driver in self._drivers.values():
                     driver.on_deadline(read_until=read_until, now=now)
             if self._has_news:
                 self._apply(now)
                 self._report()
-            elif len(self._drivers) > 1:
-                time.sleep(self._pause_s)
+
+    def _next_deadline(self) -> float:
+        return min([self._end_at, *[driver.deadline for driver in self._drivers.values()]])
 
     def _read_order(self) -> None:
         if data := self._channel.recv(MAX_MESSAGE_BYTES):
@@ -85,7 +91,8 @@ class Daemon:
                 driver = Driver(path, profile, receiver=self._receiver, changed=self._on_news)
                 driver.configure(profile, now=now)
                 self._drivers[key] = driver
-        self._pause_s = min([_MAX_PAUSE_S, *[one.slack_s for one in self._drivers.values()]])
+        delays_s = [driver.read_delay_s for driver in self._drivers.values()]
+        self._read_delay_s = min(_MAX_READ_DELAY_S, *delays_s) if len(delays_s) > 1 else 0.0
 
     def _report(self) -> None:
         self._has_news = False

@@ -6,7 +6,6 @@ import errno
 import random
 import secrets
 import threading
-import time
 from collections import Counter
 from contextlib import ExitStack, suppress
 from dataclasses import replace
@@ -48,11 +47,9 @@ if TYPE_CHECKING:
 REOPEN_S: Final = 1.5
 """A session that is not up checks so often whether its route has changed or its port is free."""
 
-_SLACK: Final = 0.15
-"""The part of an interval by which a packet may be sent later than planned."""
-
-_JITTER: Final = partial(random.uniform, 0.75, 1 - _SLACK)
-"""RFC 5880 section 6.8.7."""
+_JITTER: Final = partial(random.uniform, 0.85, 0.9)
+"""RFC 5880 section 6.8.7 allows 0.75 to 0.9 with any multiplier. The lower part of that range is
+left for sending together with another session."""
 
 
 class Driver:
@@ -89,11 +86,10 @@ class Driver:
         return self._session.is_finished
 
     @property
-    def slack_s(self) -> float:
-        """How late packets may be read, and `on_deadline` called."""
-        settings = self._session.settings
-        echo_us = settings.echo_interval_us
-        return _SLACK * min(settings.desired_min_tx_us, settings.required_min_rx_us, echo_us) / 1e6
+    def read_delay_s(self) -> float:
+        """How long the peer's control packets may stay unread: one interval, once it is up."""
+        interval_us = self._session.settings.required_min_rx_us
+        return interval_us / 1e6 if self._state is State.UP else 0.0
 
     def configure(self, profile: BfdProfile, *, now: float) -> None:
         """Use the profile's current values, and open the sockets that are missing."""
@@ -129,10 +125,10 @@ class Driver:
         self._route = self._sender = self._echo_sender = None
 
     def on_deadline(self, *, read_until: float, now: float) -> None:
-        """Judge the timers as of `read_until`, and send what is due."""
+        """Judge the timers as of `read_until`, and send what is due or nearly due."""
         session, route = self._session, self._route
         session.on_deadline(now=read_until)
-        for packet in session.packets_to_send(now=now):
+        for packet in session.packets_to_send(now=now, early=True):
             if route and self._sender:
                 port = control_port(is_multihop=self._is_multihop)
                 sent = self._send(self._sender, encode_control(packet), port)
@@ -202,13 +198,13 @@ class Driver:
             self._sockets.push(sockets.pop_all())
         self._echo_sender = sender
 
-    def _on_control(self, data: bytes, ttl: int, *, is_multihop: bool) -> None:
+    def _on_control(self, data: bytes, ttl: int, arrived_at: float, *, is_multihop: bool) -> None:
         if is_multihop != self._is_multihop:
             if not self._session.may_switch(to_multihop=is_multihop):
                 return
             self._apply_profile(is_multihop=is_multihop)
         try:
-            self._session.on_packet(decode_control(data), ttl=ttl, now=time.monotonic())
+            self._session.on_packet(decode_control(data), ttl=ttl, now=arrived_at)
         except BfdError as error:
             self._error = f"a packet of the router was discarded: {error}"
             self._apply_profile(is_multihop=self._is_multihop)
@@ -223,7 +219,7 @@ class Driver:
             self._packets["echo_packet_input"] += 1
             self._session.echo.on_returned()
 
-    def _reflect(self, reflector: socket.socket, data: bytes, ttl: int) -> None:
+    def _reflect(self, reflector: socket.socket, data: bytes, ttl: int, _at: float) -> None:
         """Return an echo packet that is addressed to this node, as FRR's are with IPv6."""
         if ttl == TTL:
             self._send(reflector, data, ECHO_PORT)

@@ -4,20 +4,23 @@ from __future__ import annotations
 
 import select
 import socket
+import struct
 import sys
+import time
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ferrolb.platform.net.bfd.ports import Port, Ports
+from ferrolb.protocols.bfd import ECHO_PORT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from ferrolb.platform.net.bfd.sockets import Route
 
-Handler: TypeAlias = "Callable[[bytes, int], None]"
-"""Takes a UDP payload and its TTL."""
+Handler: TypeAlias = "Callable[[bytes, int, float], None]"
+"""Takes a UDP payload, its TTL, and when it arrived."""
 
 MAX_ROUNDS: Final = 512
 """Packets read from a socket in one turn: more than its buffer holds, yet a flood cannot keep the
@@ -26,7 +29,8 @@ process from sending."""
 MAX_PACKET_BYTES: Final = 256
 """The length field has one byte."""
 
-_TTL_BYTES: Final = socket.CMSG_SPACE(4)
+_TIMESPEC: Final = struct.Struct("ll")
+_ANCILLARY_BYTES: Final = socket.CMSG_SPACE(_TIMESPEC.size) + socket.CMSG_SPACE(4)
 
 
 class Receiver:
@@ -37,12 +41,18 @@ class Receiver:
         self._poll = select.epoll()
         self._readers: dict[int, Callable[[], None]] = {}
         # the handlers are by the sender's address
+        self._urgent = select.epoll()
+        self._max_age_s = 0.0
         self._listeners: dict[Port, tuple[socket.socket, dict[str, Handler]]] = {}
 
-    def watch(self, sock: socket.socket, read: Callable[[], None]) -> None:
-        """Call `read` for each packet, until the socket is closed."""
+    def watch(
+        self, sock: socket.socket, read: Callable[[], None], *, is_urgent: bool = False
+    ) -> None:
+        """Call `read` for each packet, until the socket is closed. An urgent one ends a delay."""
         self._readers[sock.fileno()] = read
         self._poll.register(sock, select.EPOLLIN)
+        if is_urgent:
+            self._urgent.register(sock, select.EPOLLIN)
 
     @contextmanager
     def listen(self, route: Route, port: int, *, handler: Handler) -> Iterator[None]:
@@ -54,7 +64,8 @@ class Receiver:
         key = Port(route.local, route.device_index, port)
         if key not in self._listeners:
             self._listeners[key] = udp, _ = self.ports.open(route, port), {}
-            self.watch(udp, partial(_dispatch, *self._listeners[key]))
+            dispatch = partial(self._dispatch, *self._listeners[key])
+            self.watch(udp, dispatch, is_urgent=port == ECHO_PORT)  # the peer waits for its echo
         udp, handlers = self._listeners[key]
         handlers[str(route.peer)] = handler
         try:
@@ -65,8 +76,16 @@ class Receiver:
                 del self._listeners[key]
                 udp.close()
 
-    def read(self, *, wait_s: float) -> None:
-        """Wait for a packet, then read all that are queued."""
+    def read(self, *, wait_s: float, delay_s: float = 0.0) -> None:
+        """Wait for a packet, then read all that are queued.
+
+        During the first `delay_s` of the wait, only an urgent packet ends it.
+        """
+        self._max_age_s = delay_s
+        if delay_s and wait_s:
+            end = time.monotonic() + wait_s
+            self._urgent.poll(min(delay_s, wait_s), 1)
+            wait_s = max(end - time.monotonic(), 0)
         for _ in range(MAX_ROUNDS):
             if not (ready := self._poll.poll(wait_s, len(self._readers))):
                 return
@@ -74,11 +93,14 @@ class Receiver:
                 self._readers[descriptor]()
             wait_s = 0
 
-
-def _dispatch(udp: socket.socket, handlers: dict[str, Handler]) -> None:
-    try:
-        data, ancillary, _, sender = udp.recvmsg(MAX_PACKET_BYTES, _TTL_BYTES)
-    except OSError:  # such as a wrong checksum
-        return
-    if ancillary and (handler := handlers.get(sender[0])) is not None:
-        handler(data, int.from_bytes(ancillary[0][2], sys.byteorder))
+    def _dispatch(self, udp: socket.socket, handlers: dict[str, Handler]) -> None:
+        try:
+            data, ancillary, _, sender = udp.recvmsg(MAX_PACKET_BYTES, _ANCILLARY_BYTES)
+        except OSError:  # such as a wrong checksum
+            return
+        if len(ancillary) == 2 and (handler := handlers.get(sender[0])) is not None:
+            (_, _, stamp), (_, _, ttl) = ancillary
+            seconds, ns = _TIMESPEC.unpack(stamp)
+            # the kernel stamps by the wall clock, which can be set
+            age_s = min(max((time.time_ns() - ns) / 1e9 - seconds, 0), self._max_age_s)
+            handler(data, int.from_bytes(ttl, sys.byteorder), time.monotonic() - age_s)

@@ -26,6 +26,7 @@ _SOURCE_PORTS: Final = range(49152, 65536)
 
 _CS6: Final = 0xC0
 _IP_RECVTTL: Final = 12
+_SO_TIMESTAMPNS: Final = 35
 _ETH_P_IP: Final = 0x0800
 
 
@@ -82,6 +83,7 @@ def open_listener(route: Route, port: int) -> socket.socket:
             udp.setsockopt(socket.IPPROTO_IP, _IP_RECVTTL, 1)
         else:
             udp.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_RECVHOPLIMIT, 1)
+        udp.setsockopt(socket.SOL_SOCKET, _SO_TIMESTAMPNS, 1)
         if not _bind(udp, route.local, port):
             text = (
                 f"UDP port {port} is in use, probably by FRR's bfdd of the host, MetalLB or frr-k8s"

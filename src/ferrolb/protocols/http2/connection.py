@@ -146,6 +146,11 @@ class ClientConnection:
             and body_bytes <= min(self._body_bytes, self._bodies_bytes)
         )
 
+    @property
+    def has_bytes_to_send(self) -> bool:
+        """Whether `bytes_to_send` would return anything."""
+        return bool(self._outgoing)
+
     def bytes_to_send(self) -> bytes:
         """Return what has to be sent, once."""
         data = b"".join(self._outgoing)

@@ -127,6 +127,21 @@ async def test_all_requests_share_one_connection(api, front, new_client):
     assert {request.kind for request in api.requests} == {"watch", "list", "write"}
 
 
+async def test_a_watch_event_starts_no_task(api, new_client):
+    started = []
+
+    def start(loop, coroutine, **options):
+        started.append(coroutine.__qualname__)
+        return asyncio.Task(coroutine, loop=loop, **options)
+
+    async with new_client(ping_s=999) as client, watching(client, 1) as (watch,):
+        asyncio.get_running_loop().set_task_factory(start)
+        api.send(b'{"a": 1}\n')
+        await until(lambda: watch.lines)
+        asyncio.get_running_loop().set_task_factory(None)
+    assert started == []
+
+
 async def test_what_is_too_long_for_the_shared_connection_takes_another(api, front, new_client):
     async with new_client() as client:
         for size in (100_000, 10):

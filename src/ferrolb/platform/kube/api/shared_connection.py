@@ -202,7 +202,7 @@ class SharedConnection:
 
     def _send(self) -> None:
         """Have sent what there is: by a task of its own, for half a TLS record would end it all."""
-        if self._writing is None and self.is_open:
+        if self._writing is None and self.is_open and self._machine.has_bytes_to_send:
             self._writing = asyncio.create_task(self._write(), name="connection: write")
 
     async def _write(self) -> None:

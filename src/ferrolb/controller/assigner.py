@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.controller.checks import Checks
@@ -21,6 +22,7 @@ from ferrolb.controller.rule_reports import RuleReports
 from ferrolb.controller.services import ServiceReconciler
 from ferrolb.controller.signals import Signals
 from ferrolb.controller.speakers import Speakers
+from ferrolb.controller.standby_adoption import StandbyAdoption
 from ferrolb.controller.state import PoolReport
 from ferrolb.controller.watches import Watches
 from ferrolb.decisions.announce import View
@@ -98,6 +100,7 @@ class Assigner:
             namespace=options.namespace,
             takeaway_delay_s=TAKEAWAY_DELAY_S,
         )
+        self._adoption = StandbyAdoption(self.watches.services, self._engine)
         self._decision_logger = DecisionLogger(decisions, self._engine, self.watches.services)
         writer = self._writer = StatusWriter(client, metrics=self._metrics)
         self._counters = PoolStatusReconciler(
@@ -168,7 +171,7 @@ class Assigner:
                 self._rules,
             ),
             metrics=metrics,
-            signals=signals,
+            signals=replace(signals, wake=self._on_pools_changed),
             in_force=self._on_pools,
         )
         self._pool_queue = QueueDriver[str]("pools", self._reconcile_pools, observer=observer)
@@ -180,12 +183,19 @@ class Assigner:
         if self._term is not None:
             self._decision_logger.on_pools(pools)
 
+    def _on_pools_changed(self, concerned: Iterable[ServiceKey]) -> None:
+        keys = list(concerned)
+        self._adoption.invalidate(keys)
+        if self._term is not None:  # a standby's queue would keep deleted Services for ever
+            self._wake(keys)
+
     def stand_by(self, group: asyncio.TaskGroup) -> None:
-        """Follow the configuration, to know the last valid form of each pool at a takeover."""
+        """Follow the assignments, and the last valid form of each pool, until a takeover."""
         self._subscribe_to_configuration()
         self._rules.stand_by()
-        self.reload()
+        self._pools.load()
         group.create_task(self._pool_queue.run())
+        group.create_task(self._adoption.run(), name="adoption")
 
     async def lead(self, group: asyncio.TaskGroup, term: Term) -> None:
         """Start in order: fence, configuration, adoption, and only then the passes."""
@@ -198,7 +208,7 @@ class Assigner:
         self._node_addresses.load()
         self._pools.load()
         self._rules.lead()
-        self._engine.adopt(service_from(obj) for obj in services.values())
+        adopted = self._adoption.finish()
         self._subscribe_as_leader()
         self._enqueue_all()
         group.create_task(self._recorder.run(), name="events")
@@ -206,7 +216,11 @@ class Assigner:
         group.create_task(self._pool_status.run())
         self._start_reports(group)
         get_logger().info(
-            "started", services=len(services), pools=len(self.watches.pools), fenced=fenced
+            "started",
+            services=len(services),
+            pools=len(self.watches.pools),
+            fenced=fenced,
+            adopted=adopted,
         )
 
     def _adopt_again(self) -> None:

@@ -141,9 +141,9 @@ class Engine:
         by_key = {service.key: service for service in services}
         gone = (self._allocator.allocations.keys() | self._allocator.leavers()) - by_key.keys()
         woken = [self.forget(key) for key in gone]
-        return self._adopt_some(by_key.values()).union(*woken)
+        return self.adopt_some(by_key.values()).union(*woken)
 
-    def _adopt_some(self, services: Iterable[Service]) -> frozenset[ServiceKey]:
+    def adopt_some(self, services: Iterable[Service]) -> frozenset[ServiceKey]:
         """Adopt what these Services show, and leave all others as they are."""
         if self._pools is None:
             return frozenset()
@@ -164,6 +164,27 @@ class Engine:
             self._written.forget_versions(service.key)
         self._is_adopted = True
         return self._woken().union(woken, (service.key for service in unsettled))
+
+    def adopt_if_legal(self, service: Service) -> bool:
+        """Adopt one Service ahead of `adopt_some`; False if that has to decide about it."""
+        if self._pools is None:
+            return False
+        self.set_uses(service)
+        if not self._is_handled(service):
+            return True
+        if self._takeaway_delay_s:
+            self._keep_wanted_pool(service)
+        has_addresses = bool(service.addresses_in_status)
+        return not has_addresses or Pass(service, self._allocator, self._pools).adopt()
+
+    def undo_adoption(self, key: ServiceKey) -> None:
+        """Undo `adopt_if_legal`. Unlike `forget`, it does not count the addresses as freed."""
+        self._allocator.unassign(key)
+        self.forget(key)
+
+    def holders_of_status(self, service: Service) -> set[ServiceKey]:
+        """Return the Services that hold an address which this one's status shows."""
+        return {key for ip in addresses_in(service.addresses_in_status) for key in self.holders(ip)}
 
     def _keep_wanted_pool(self, service: Service) -> None:
         if (wanted := address_request_of(service).pool) is not None:

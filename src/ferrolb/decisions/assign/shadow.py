@@ -36,7 +36,7 @@ class Shadow(Engine):
         self._unconfirmed.drop(service.key)
         self._allocator.unassign(service.key)
         self._allocator.set_leaving(service.key, ())
-        self._adopt_some([service])
+        self.adopt_some([service])
 
     def trial(self, service: Service, *, without: Iterable[IPAddress] = ()) -> Verdict:
         """Return what a pass would leave in the status if the addresses `without` were taken."""

@@ -1,0 +1,76 @@
+"""Adopts assignments while the controller is a standby, so that a takeover has few left to adopt.
+
+The result is that of adopting the final list at once. A standby adopts only legal assignments, and
+drops each again when its Service or its pool changes. Which of two Services keeps an address that
+both show is decided at the takeover.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from ferrolb.model import ServiceKey
+from ferrolb.platform.kube import service_from
+from ferrolb.platform.runtime import in_pieces
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ferrolb.decisions.assign import Engine
+    from ferrolb.model import Service
+    from ferrolb.platform.kube import Cache, ServiceObject
+
+
+class StandbyAdoption:
+    """Keeps the engine's assignments equal to the cached statuses, until `finish`."""
+
+    def __init__(self, services: Cache[ServiceObject], engine: Engine) -> None:
+        """The cache must still be empty."""
+        self._services = services
+        self._engine = engine
+        # each Service is in one of these, or is adopted as the cache has it
+        self._changed: set[ServiceKey] = set()
+        self._illegal: set[ServiceKey] = set()
+        self._has_changes = asyncio.Event()
+        self._is_finished = False
+        services.subscribe(lambda change: self.invalidate([change.key]))
+
+    def invalidate(self, keys: Iterable[tuple[str, str]]) -> None:
+        """Have these Services adopted again, because they or their pools have changed."""
+        if not self._is_finished:
+            self._changed.update(ServiceKey(*key) for key in keys)
+            self._has_changes.set()
+
+    async def run(self) -> None:
+        """Follow the changes until cancelled."""
+        while await self._has_changes.wait():
+            await self.adopt_changed()
+
+    async def adopt_changed(self) -> None:
+        """Adopt the Services that have changed; other tasks run in between."""
+        self._has_changes.clear()
+        async for key in in_pieces(sorted(self._changed)):
+            if self._is_finished:
+                return
+            self._changed.remove(key)
+            self._illegal.discard(key)
+            service = self._drop(key)
+            if service is not None and not self._engine.adopt_if_legal(service):
+                self._illegal.add(key)
+
+    def finish(self) -> int:
+        """Adopt all that is left, after the list and the fence; return how many Services."""
+        left, self._changed, self._illegal = self._changed | self._illegal, set(), set()
+        self._is_finished = True
+        services = [*filter(None, map(self._drop, sorted(left)))]
+        rivals = {key for service in services for key in self._engine.holders_of_status(service)}
+        services += filter(None, map(self._drop, sorted(rivals)))
+        self._engine.adopt_some(services)
+        return len(services)
+
+    def _drop(self, key: ServiceKey) -> Service | None:
+        """Undo the adoption of a Service; return it as it is now, None if it is deleted."""
+        self._engine.undo_adoption(key)
+        obj = self._services.get(key)
+        return None if obj is None else service_from(obj)

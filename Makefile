@@ -14,6 +14,7 @@ ARCH ?=
 PYTHON ?= python3
 OLDEST := 1.34.3
 SITE_VENV := build/site-venv
+BENCH_VENV := build/bench-venv
 PYTHONS ?= 3.11 3.15
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
 IN_VENV = PATH="$(CURDIR)/$(BIN):$$PATH"
@@ -160,8 +161,13 @@ build/mutmut/.set-up: requirements/mutate.txt | $(STAMP)
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
 	@touch $@
 
-bench: $(STAMP) ## measure for about two hours, and write docs/benchmarks.md; resumes if restarted
-	@$(IN_VENV) $(BIN)/python -m bench $(ARGS)
+bench: $(BENCH_VENV)/.set-up ## measure beside MetalLB, and write docs/benchmarks.md; resumes if restarted
+	@PATH="$(CURDIR)/$(BENCH_VENV)/bin:$$PATH" python -m bench $(ARGS)
+
+# With Debian's Python, which the image ships: other builds can be much slower.
+$(BENCH_VENV)/.set-up: pyproject.toml requirements/dev.txt scripts/setup.sh
+	PYTHON=/usr/bin/python3 scripts/setup.sh $(BENCH_VENV)
+	@touch $@
 
 bench-failover: $(STAMP) ## measure failovers for three hours, into docs/long-runs.md; resumes if restarted
 	@$(IN_VENV) $(BIN)/python -m bench.failover $(ARGS)

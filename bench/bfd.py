@@ -1,4 +1,4 @@
-"""BFD, measured in labs. Commands print JSON lines, which `page` puts into the manual."""
+"""Counts BFD flaps in long runs. `steady` prints JSON lines, which `page` puts into the manual."""
 
 import json
 import os
@@ -6,25 +6,19 @@ import re
 import subprocess
 import sys
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from datetime import UTC, datetime
-from itertools import islice
 from pathlib import Path
 from typing import Final, TextIO
 
 import click
 
 from bench.bfd_lab import bfd_lab, cpu_limit
-from bench.figures import percentile
-from bench.objects import address_text
 from bench.programs import ROOT
-from ferrolb.sandbox.demo.routers import HOST
-from ferrolb.sandbox.lab import Lab
 
 _PAGE: Final = ROOT / "docs" / "long-runs.md"
 _TABLE: Final = re.compile(r"^\| BFD \| goal .*(\n\|.*)+", re.MULTILINE)
-_WATCH: Final = Path(__file__).with_name("bfd_watch.py")
 
 _STRAINS: Final = {
     "busy": ("all cores busy", 50, 2000, 60),
@@ -33,87 +27,11 @@ _STRAINS: Final = {
 }
 """Title, interval in milliseconds, Services, minutes."""
 _TURN_S: Final = 30
-_WARM_UP: Final = 20
-"""Deaths that do not count: the lab's start delays packets, which raises the multiplier."""
 
 
 @click.group(help=__doc__)
 def main() -> None:
     pass
-
-
-@main.command()
-@click.option("--samples", type=click.IntRange(min=1), default=100, show_default=True)
-def speed(samples: int) -> None:
-    """Measure the CPU time of 8 sessions, and failover with FRR and BIRD."""
-    _measure_cpu()
-    for router in ("FRR", "BIRD"):
-        _measure_deaths(router, samples)
-
-
-def _measure_cpu(seconds: float = 20) -> None:
-    with bfd_lab() as bfd:
-        speaker = bfd.pid_of("speaker")
-        time.sleep(3)
-        [without] = _percent_of_core([speaker], seconds / 2)
-        bfd.configure(interval_ms=50, sessions=8)
-        child = bfd.pid_of("ferrolb.platform.net.bfd")
-        time.sleep(3)
-        ticks = _ticks()
-        of_speaker, of_child = _percent_of_core([speaker, child], seconds)
-        status = Path(f"/proc/{child}/status").read_text()
-        private_mb = int(status.partition("RssAnon:")[2].split()[0]) * 1024 / 1e6
-    result = f"{of_child + max(of_speaker - without, 0):.1f} % of a core, {private_mb:.0f} MB"
-    _row("8 sessions at 50 ms", "at most 3 %", result, ticks)
-
-
-def _percent_of_core(pids: list[int], seconds: float) -> list[float]:
-    def used_ns() -> list[int]:
-        return [int(Path(f"/proc/{pid}/schedstat").read_text().split()[0]) for pid in pids]
-
-    before = used_ns()
-    time.sleep(seconds)
-    return [(end - start) / 1e7 / seconds for start, end in zip(before, used_ns(), strict=True)]
-
-
-def _measure_deaths(router: str, samples: int) -> None:
-    with bfd_lab(router, nodes=5) as bfd:
-        names = {node.ipv4: node.name for node in bfd.lab.status().nodes}
-        argv = bfd.lab.enter_argv(HOST, [sys.executable, str(_WATCH), address_text(0), *names])
-        pipe = subprocess.PIPE
-        with subprocess.Popen(argv, stdin=pipe, stdout=pipe, text=True) as watch:
-            watch.stdout.readline()
-            bfd.configure(interval_ms=50)
-            bfd.add_services(1)
-            ticks, deaths = _ticks(), _deaths(bfd.lab, names, watch.stdout)
-            detected, times = zip(*islice(deaths, _WARM_UP, _WARM_UP + samples), strict=True)
-    result = (
-        f"p50 {percentile(times, 0.5):.0f}, p99 {percentile(times, 0.99):.0f}, "
-        f"max {max(times):.0f} ms, {samples} times; "
-        f"detected: p99 {percentile(detected, 0.99):.0f} ms"
-    )
-    _row(f"node dies → {router} uses the others, 50 ms x 3", "p99 at most 200 ms", result, ticks)
-
-
-def _deaths(lab: Lab, names: dict[str, str], lines: Iterable[str]) -> Iterator[list[float]]:
-    """Cut off one steady node at a time; yield the times that `bfd_watch` reports."""
-    ready: list[str] = []
-    victim = ""
-    for line in lines:
-        event, address, *took_ms = line.split()
-        node = names[address]
-        if event == "ready":
-            ready.append(node)
-        elif node == victim:
-            lab.heal("black-hole", victim)
-            victim = ""
-            yield [float(one) for one in took_ms]
-        else:
-            _print(flap=node)
-            ready = [one for one in ready if one != node]
-        if not victim and len(ready) > 1:
-            victim = ready.pop(0)
-            lab.fault("black-hole", victim)
 
 
 @main.command()

@@ -1,4 +1,4 @@
-"""BGP, measured in labs with FRR as the router: many routes at once, one Service, a start."""
+"""The case `bgp`: the route of one more Service, and a speaker's start, with FRR as router."""
 
 import asyncio
 import json
@@ -6,18 +6,16 @@ import sys
 import time
 from collections.abc import Iterable
 from contextlib import closing
-from dataclasses import dataclass
-from datetime import UTC, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from bench.cluster import at_once
-from bench.counts import Requests
-from bench.figures import Case, Measurement, percentile
+from bench.counts import count_writes
+from bench.figures import percentile
 from bench.frr import Frr, moment
-from bench.labs import lab_of, running_lab
+from bench.labs import lab_of
 from bench.objects import POOL_NAME, address_text, pool_object, service_name
-from bench.routes import RUNS, measure_routes
+from bench.trial import Trial
 from ferrolb.model import JsonObject
 from ferrolb.platform.kube import (
     BGP_ADVERTISEMENTS,
@@ -26,15 +24,11 @@ from ferrolb.platform.kube import (
     IP_ADDRESS_POOLS,
     SERVICES,
     ApiClient,
-    ApiPath,
     connect,
 )
 from ferrolb.platform.runtime import DEFAULT_NAMESPACE
 from ferrolb.sandbox.demo.routers import ADDRESS, ASN, HOST, NODES_ASN, run
 from ferrolb.sandbox.lab import Lab, LabOptions, ProxyKind
-
-if TYPE_CHECKING:
-    from bench.progress import Progress
 
 _NAMESPACE: Final = "default"
 _N1: Final = "10.99.0.11"
@@ -42,106 +36,65 @@ _UPDATES: Final = Path(__file__).with_name("updates.py")
 _UPDATES_S: Final = 600.0
 _SETTLED_S: Final = 2.0
 """For the router's kernel to have what FRR has."""
-_QUIET_S: Final = 0.3
+_QUIET_S: Final = 3.0
+_PAUSE_S: Final = 0.1
+"""After each new object, so that the next meets idle programs."""
 _POLL_S: Final = 0.002
 """FRR's answers cost CPU time that the programs need."""
-_SLOW_POLL_S: Final = 0.1
+_SLOW_POLL_S: Final = 1.0
 
 _PEER: Final[JsonObject] = {"myASN": NODES_ASN, "peerASN": ASN, "peerAddress": ADDRESS}
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class BgpStep:
-    """All cases of BGP that are asked for."""
-
-    cases: frozenset[Case]
-    samples: int = 50
-    services: int = 1_000
-    is_metallb: bool = False
-
-    @property
-    def title(self) -> str:
-        """What is measured."""
-        return ", ".join(sorted(self.cases))
-
-    async def measure(self, folder: Path, progress: "Progress") -> list[Measurement]:
-        """Measure routes in a lab without our programs, and the rest in one with three speakers."""
-        return await asyncio.to_thread(self._measure, folder, progress)
-
-    def _measure(self, folder: Path, progress: "Progress") -> list[Measurement]:
-        found = []
-        if Case.BGP_ROUTES in self.cases:
-            options = LabOptions(
-                name="routes", root=folder, nodes=1, has_controller=False, has_speakers=False
-            )
-            with running_lab(options) as lab, closing(Frr(lab)) as frr:
-                for count, runs in RUNS.items():
-                    for _ in range(runs):
-                        progress.step(f"BGP: {count:,} routes")
-                        found.append(measure_routes(lab, frr, count))
-        if self.cases - {Case.BGP_ROUTES}:
-            # in a cluster the proxies have the CPUs of their own nodes
-            options = LabOptions(name="bgp", root=folder, kube_proxy=ProxyKind.NONE)
-            with lab_of(options, is_metallb=self.is_metallb) as lab, closing(Frr(lab)) as frr:
-                found += asyncio.run(_Services(lab, frr, progress).measure(self))
-        return found
+async def measure(trial: Trial) -> None:
+    # in a cluster the proxies have the CPUs of their own nodes
+    options = LabOptions(
+        name="bgp", root=trial.folder, api=trial.sizes.server.kind, kube_proxy=ProxyKind.NONE
+    )
+    with lab_of(options, is_metallb=trial.is_metallb) as lab, closing(Frr(lab)) as frr:
+        services = _Services(lab, frr)
+        async with connect(lab.kubeconfig) as client:
+            await _configure(client)
+            await services.create(client, trial.sizes.routes)
+            times_ms = await services.time_routes(client, trial.sizes.samples)
+        trial.record(
+            p50_ms=percentile(times_ms, 0.5),
+            p99_ms=percentile(times_ms, 0.99),
+            start_s=services.time_start(),
+        )
 
 
 class _Services:
     """Three speakers that announce Services to the router."""
 
-    def __init__(self, lab: Lab, frr: Frr, progress: "Progress") -> None:
+    def __init__(self, lab: Lab, frr: Frr) -> None:
         self._lab = lab
         self._frr = frr
-        self._progress = progress
         self._made = 0
 
-    async def measure(self, step: BgpStep) -> list[Measurement]:
-        """Measure with one Service, then with many, then the start of a speaker."""
-        found = []
-        async with connect(self._lab.kubeconfig) as client:
-            await _configure(client)
-            for services in (1, step.services):
-                self._progress.step(f"BGP: {services:,} Services")
-                await at_once(
-                    range(self._made, services), lambda number: create_service(client, number)
-                )
-                self._made = services
-                await asyncio.to_thread(self._await_routes)
-                if Case.BGP_CREATE in step.cases:
-                    found.append(await self._latency(client, step.samples))
-            if Case.BGP_START in step.cases:
-                await _quiet(client)
-                found.append(await asyncio.to_thread(self._start, step))
-        return found
+    async def create(self, client: ApiClient, count: int) -> None:
+        """Create the first Services, and wait until all is written."""
+        await at_once(range(count), lambda number: create_service(client, number))
+        self._made = count
+        await asyncio.to_thread(self._await_routes)
+        await _quiet(client)
 
-    async def _latency(self, client: ApiClient, samples: int) -> Measurement:
-        """Create Services one by one, and delete them all."""
-        services = self._made
-        self._progress.step(f"BGP: one more than {services:,} Services")
-        numbers = range(services, services + samples)
-        listening = self._lab.folder / f"listening-{services}"
+    async def time_routes(self, client: ApiClient, samples: int) -> list[float]:
+        """Create Services one by one; return the milliseconds until the route of each."""
+        numbers = range(self._made, self._made + samples)
+        listening = self._lab.folder / "listening"
         told = asyncio.create_task(asyncio.to_thread(self._note_updates, listening, numbers))
         await asyncio.to_thread(moment, "the router listens", listening.exists)
         sent = {}
         for number in numbers:
             await client.create(ENDPOINT_SLICES.path(_NAMESPACE), _slice(number))
-            await _quiet(client)
+            await asyncio.sleep(_PAUSE_S)
             sent[_route(number)] = time.monotonic()
             await client.create(SERVICES.path(_NAMESPACE), _service(number))
+            await asyncio.sleep(_PAUSE_S)
         self._made += samples
         came = await told
-        await asyncio.to_thread(self._await_routes)
-        times_ms = [(came[route] - at) * 1000 for route, at in sent.items()]
-        await at_once(range(services, self._made), lambda number: _delete(client, number))
-        self._made = services
-        figures = {
-            "p50_ms": percentile(times_ms, 0.5),
-            "p99_ms": percentile(times_ms, 0.99),
-            "max_ms": max(times_ms),
-            "samples": len(times_ms),
-        }
-        return Measurement(case=Case.BGP_CREATE, services=services, figures=figures)
+        return [(came[route] - at) * 1000 for route, at in sent.items()]
 
     def _note_updates(self, listening: Path, numbers: Iterable[int]) -> dict[str, float]:
         """Return when the router received each of these Services, which are still to come."""
@@ -157,23 +110,14 @@ class _Services:
             poll_s=_POLL_S,
         )
 
-    def _start(self, step: BgpStep) -> Measurement:
-        self._progress.step(f"BGP: start with {self._made:,} Services")
+    def time_start(self) -> float:
+        """Restart a speaker; return the seconds until the router has all its routes."""
         self._lab.fault("stop", "n1")
         moment("the speaker's session has ended", lambda: self._frr.routes_of(_N1) is None)
         time.sleep(_SETTLED_S)
         since = time.monotonic()
         self._lab.heal("stop", "n1")
-        told, told_at = self._await_routes(), datetime.now(UTC)
-        figures = {"routes_s": told - since}
-        if not step.is_metallb:
-            (*_, started) = (
-                json.loads(line)["ts"]
-                for line in self._lab.log("speaker-n1").splitlines()
-                if '"msg": "started"' in line
-            )
-            figures["listed_s"] = (told_at - datetime.fromisoformat(started)).total_seconds()
-        return Measurement(case=Case.BGP_START, services=self._made, figures=figures)
+        return self._await_routes() - since
 
 
 async def _configure(client: ApiClient) -> None:
@@ -198,8 +142,7 @@ async def _quiet(client: ApiClient) -> None:
     """Wait until nobody has written for a moment: events and statuses come after the routes."""
     seen, since = -1, time.monotonic()
     while time.monotonic() < since + _QUIET_S:
-        text = await client.get(ApiPath("/metrics"))
-        if (writes := Requests.from_metrics(text.decode()).writes_to()) != seen:
+        if (writes := await count_writes(client)) != seen:
             seen, since = writes, time.monotonic()
         await asyncio.sleep(_SLOW_POLL_S)
 
@@ -207,11 +150,6 @@ async def _quiet(client: ApiClient) -> None:
 async def create_service(client: ApiClient, number: int) -> None:
     await client.create(ENDPOINT_SLICES.path(_NAMESPACE), _slice(number))
     await client.create(SERVICES.path(_NAMESPACE), _service(number))
-
-
-async def _delete(client: ApiClient, number: int) -> None:
-    await client.delete(SERVICES.path(_NAMESPACE, service_name(number)))
-    await client.delete(ENDPOINT_SLICES.path(_NAMESPACE, service_name(number)))
 
 
 def _route(number: int) -> str:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Final, TypeVar
 
 from bench.answers import ServiceList, decode_list
-from bench.counts import Requests
+from bench.counts import count_writes
 from bench.objects import (
     NAMESPACE,
     POD_NAME,
@@ -23,11 +23,11 @@ from bench.objects import (
     pool_object,
     service_name,
     service_object,
-    status_patch,
 )
 from bench.programs import BenchError, Program, metallb_program
 from bench.progress import Progress
 from bench.servers import Server
+from bench.trial import Trial
 from ferrolb.platform.kube import (
     IP_ADDRESS_POOLS,
     L2_ADVERTISEMENTS,
@@ -36,7 +36,6 @@ from ferrolb.platform.kube import (
     PODS,
     SERVICES,
     ApiClient,
-    ApiPath,
     ListOptions,
     connect,
 )
@@ -58,23 +57,16 @@ class Cluster:
     """A running API server with a pool, and the Services created on it so far."""
 
     folder: Path
-    kind: Server
     kubeconfig: Path
-    server: Program
-    ready_s: float
-    """How long it took to answer."""
     client: ApiClient
     progress: Progress
     alive: deque[int] = field(default_factory=deque)
     """Numbers of the Services that exist, the oldest first."""
     made: int = 0
     """Numbers below this have been used."""
+    created_version: str = ""
+    """The resourceVersion after `create_services`."""
     programs: list[Program] = field(default_factory=list)
-
-    @property
-    def services(self) -> int:
-        """How many Services exist."""
-        return len(self.alive)
 
     def next_name(self) -> str:
         """Return the name of the Service that is created next."""
@@ -82,10 +74,9 @@ class Cluster:
 
     async def create_service(self) -> None:
         """Create one more Service, pending."""
-        name = self.next_name()
         self.alive.append(self.made)
         self.made += 1
-        await self.client.create(SERVICES.path(NAMESPACE), service_object(name))
+        await self.client.create(SERVICES.path(NAMESPACE), service_object(self.alive[-1]))
 
     async def create_services(self, count: int) -> None:
         """Create so many Services, pending."""
@@ -95,21 +86,7 @@ class Cluster:
             await self.create_service()
 
         await at_once(range(count), create)
-
-    def created_by_load(self, count: int) -> None:
-        """Take note of Services that `bench.load` has created, from the first one on."""
-        self.alive.extend(range(count))
-        self.made = count
-
-    async def clear_statuses(self) -> None:
-        """Make all Services pending again."""
-
-        async def clear(number: int) -> None:
-            self.progress.detail(f"{number:,} cleared")
-            path = SERVICES.path(NAMESPACE, service_name(number), "status")
-            await self.client.patch(path, status_patch(None))
-
-        await at_once(tuple(self.alive), clear)
+        self.created_version = await self.resource_version()
 
     async def delete_oldest(self) -> None:
         """Delete the oldest Service."""
@@ -122,14 +99,9 @@ class Cluster:
     async def _delete(self, number: int) -> None:
         await self.client.delete(SERVICES.path(NAMESPACE, service_name(number)))
 
-    async def requests(self) -> Requests:
-        """Return what has been answered so far."""
-        text = await self.client.get(ApiPath("/metrics"))
-        return Requests.from_metrics(text.decode())
-
-    async def assigned(self) -> int:
-        """Return how many Services have an address."""
-        return sum(bool(one.ingress) for one in (await self._list()).items)
+    async def writes(self) -> int:
+        """Return how many writes the server has received."""
+        return await count_writes(self.client)
 
     async def resource_version(self) -> str:
         """Return where a watch that starts now has to start."""
@@ -161,30 +133,22 @@ class Cluster:
         )
         return self._running("metallb", str(metallb_program("controller")), *options, *own)
 
-    @contextmanager
-    def bare_client(self) -> Iterator[Program]:
-        """Run the bare client over all Services."""
-        words = ("bench.bare", str(self.kubeconfig), NAMESPACE, str(self.services))
-        with self.running("bare-client", *words) as program:
-            yield program
-
     async def _list(self, options: ListOptions | None = None) -> ServiceList:
         return decode_list(await self.client.list_page(SERVICES.path(NAMESPACE), options))
 
 
 @asynccontextmanager
-async def running_cluster(
-    folder: Path, progress: Progress, kind: Server = Server.DEV
-) -> AsyncIterator[Cluster]:
-    """Start an API server with all that the cases need in a new `folder`; end it behind the block.
+async def running_cluster(trial: Trial) -> AsyncIterator[Cluster]:
+    """Start an API server with all that the cases need; end it behind the block.
 
     Raises:
         BenchError: it does not answer.
     """
+    folder = trial.folder / "cluster"
     kubeconfig = folder / "kubeconfig"
-    server = _start_server(folder, kubeconfig, kind)
+    server = _start_server(folder, kubeconfig, trial.sizes.server)
     try:
-        ready_s = await wait_for("the API server", server, kubeconfig.exists)
+        await wait_for("the API server", server, kubeconfig.exists)
         async with connect(kubeconfig) as client:
             await client.create(NAMESPACES.path(), namespace_object())
             await client.create(IP_ADDRESS_POOLS.path(POOL_NAMESPACE), pool_object())
@@ -192,13 +156,7 @@ async def running_cluster(
             await client.create(NODES.path(), node_object())
             await client.create(PODS.path(POOL_NAMESPACE), pod_object())
             yield Cluster(
-                folder=folder,
-                kind=kind,
-                ready_s=ready_s,
-                kubeconfig=kubeconfig,
-                server=server,
-                client=client,
-                progress=progress,
+                folder=folder, kubeconfig=kubeconfig, client=client, progress=trial.progress
             )
     finally:
         server.stop()

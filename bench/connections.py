@@ -1,4 +1,4 @@
-"""What becomes of open connections: the same events in a lab for each kind of speaker."""
+"""The case `connections`: what restarts, crashes and moves do to connections in use."""
 
 import asyncio
 import json
@@ -7,15 +7,12 @@ import sys
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
-from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from enum import StrEnum, auto
+from typing import Final
 
 from bench import passing
-from bench.connection_figures import Event, Speakers, for_goals
-from bench.figures import Case, Measurement
-from bench.labs import running_lab
-from bench.programs import BenchError, metallb_speaker
+from bench.labs import lab_of
+from bench.trial import Trial
 from ferrolb.model import EXCLUDE_LABEL, MAINTENANCE_ANNOTATION, Json, JsonObject
 from ferrolb.platform.kube import (
     BGP_ADVERTISEMENTS,
@@ -31,10 +28,8 @@ from ferrolb.platform.kube import (
 from ferrolb.platform.runtime import DEFAULT_NAMESPACE
 from ferrolb.sandbox.demo import DemoError
 from ferrolb.sandbox.demo.routers import ADDRESS, ASN, HOST, NODES_ASN, await_true, find_router, run
-from ferrolb.sandbox.lab import Lab, LabError, LabOptions, holding
-
-if TYPE_CHECKING:
-    from bench.progress import Progress
+from ferrolb.sandbox.lab import Lab, LabError, LabOptions
+from ferrolb.sandbox.lab.measuring.holding import Held, holding
 
 _ON_LINK: Final = "192.168.100.1"
 _ROUTED: Final = "198.51.100.1"
@@ -52,53 +47,50 @@ _SETTLE_S: Final = 3.0
 """For ready speakers to know each other."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class ConnectionsStep:
-    """The case `connections`."""
-
-    count: int
-
-    title = str(Case.CONNECTIONS)
-
-    async def measure(self, folder: Path, progress: "Progress") -> list[Measurement]:
-        """Measure FerroLB without and with the flag, and MetalLB if its speaker is there."""
-        return [await asyncio.to_thread(self._measure, folder, progress)]
-
-    def _measure(self, folder: Path, progress: "Progress") -> Measurement:
-        theirs, figures = metallb_speaker(), {}
-        for speakers in Speakers:
-            if speakers is Speakers.METALLB and theirs is None:
-                continue
-            options = LabOptions(
-                name=f"connections-{speakers.name.lower()}",
-                root=folder,
-                speaker_command=(str(theirs),) if speakers is Speakers.METALLB else (),
-                keeps_connections=speakers is Speakers.KEEPING,
-            )
-            try:
-                with running_lab(options) as lab:
-                    found = _Trial(lab, speakers, self.count, progress).measure()
-            except (DemoError, LabError) as error:
-                raise BenchError(f"connections, {speakers.value}: {error}") from error
-            figures |= {speakers.figure(name): value for name, value in found.items()}
-        return Measurement(
-            case=Case.CONNECTIONS, services=self.count, figures=figures | for_goals(figures)
-        )
+_COUNT: Final = 50
+"""The lab's client uses each of so many ten times a second. An idle one can outlast any move."""
 
 
-class _Trial:
+class Event(StrEnum):
+    """What happens while connections are open."""
+
+    NOTHING = auto()
+    ROLLOUT = auto()
+    CRASH = auto()
+    LONG_CRASH = auto()
+    MAINTENANCE = auto()
+    RETURN = auto()
+    LEAVE = auto()
+    JOIN = auto()
+
+
+def measure(trial: Trial) -> None:
+    """Measure with the defaults, and FerroLB also with `--keep-connections`."""
+    for keeps in (False,) if trial.is_metallb else (False, True):
+        name = "kept" if keeps else "connections"
+        options = LabOptions(name=name, root=trial.folder, keeps_connections=keeps)
+        with lab_of(options, is_metallb=trial.is_metallb) as lab:
+            held = _Events(lab, trial).run(keeps=keeps)
+        control_ms = 1000 * held.pop(Event.NOTHING).longest_pause_s
+        pause_ms = 1000 * max(outcome.longest_pause_s for outcome in held.values())
+        broken = {f"{event}_broken": outcome.broken for event, outcome in held.items()}
+        if keeps:
+            trial.record(kept_broken=sum(broken.values()), kept_pause_ms=pause_ms)
+        else:
+            trial.record(**broken, pause_ms=pause_ms, control_ms=control_ms)
+
+
+class _Events:
     """One lab: a Pod on each node, a Service on layer 2, and later one behind the router."""
 
-    def __init__(self, lab: Lab, speakers: Speakers, count: int, progress: "Progress") -> None:
+    def __init__(self, lab: Lab, trial: Trial) -> None:
         self._lab = lab
-        self._speakers = speakers
-        self._count = count
-        self._progress = progress
+        self._trial = trial
         self._nodes = {one.mac: one.name for one in lab.status().nodes}
-        self._figures: dict[str, float] = {}
+        self._held: dict[Event, Held] = {}
 
-    def measure(self) -> dict[str, float]:
-        """Go through all events, and return the figures."""
+    def run(self, *, keeps: bool) -> dict[Event, Held]:
+        """Go through all events, and return what each did."""
         pods = {}
         for node in self._nodes.values():
             pods[node] = self._lab.add_pod(f"web-{node}", node, labels={"app": "web"}).ips[0]
@@ -112,9 +104,10 @@ class _Trial:
         self._use_ports(32_768, 60_999)
         owner = self._owner()
         self._on_layer2(owner)
-        self._pass_on(owner, [f"{node}={ip}" for node, ip in pods.items()])
+        if keeps:
+            self._pass_on(owner, [f"{node}={ip}" for node, ip in pods.items()])
         self._with_bgp(owner)
-        return self._figures
+        return self._held
 
     def _on_layer2(self, owner: str) -> None:
         with self._holding(Event.NOTHING):
@@ -140,7 +133,6 @@ class _Trial:
             self._await_owner(owner)
 
     def _pass_on(self, owner: str, pods: list[str]) -> None:
-        self._progress.step(f"connections, {self._speakers.value}: throughput")
         argv = self._lab.enter_argv(
             "client", [sys.executable, "-P", passing.__file__, _ON_LINK, *pods]
         )
@@ -151,7 +143,11 @@ class _Trial:
             printed, error = client.communicate()
         if client.returncode:
             raise LabError(f"throughput: {error.strip()}")
-        self._figures |= json.loads(printed)
+        figures = json.loads(printed)
+        share = min(figures["passed_upload_share"], figures["passed_download_share"])
+        self._trial.record(
+            kept_loss_share=max(100 - share, 0), kept_connect_ratio=figures["connect_ratio"]
+        )
         self._mark(owner, is_out=False)
 
     def _with_bgp(self, node: str) -> None:
@@ -176,22 +172,19 @@ class _Trial:
 
     @contextmanager
     def _holding(self, event: Event, ip: str = _ON_LINK) -> Iterator[None]:
-        self._progress.step(f"connections, {self._speakers.value}: {event.value}")
         try:
-            with holding(self._lab, ip, self._count) as held:
+            with holding(self._lab, ip, _COUNT) as held:
                 yield
                 time.sleep(_AFTER_S)
         except (DemoError, LabError) as error:
             raise LabError(f"{event.value}: {error}") from error
-        self._figures[event.broken] = held.broken
-        if held.broken < held.count:
-            self._figures[event.pause] = round(1000 * held.longest_pause_s)
+        self._held[event] = held
 
     def _mark(self, node: str, *, is_out: bool) -> None:
         """Take a node out of service, or back; MetalLB has only Kubernetes' label for that."""
         value = "true" if is_out else None
         mark: JsonObject = {"annotations": {MAINTENANCE_ANNOTATION: value}}
-        if self._speakers is Speakers.METALLB:
+        if self._trial.is_metallb:
             mark = {"labels": {EXCLUDE_LABEL: value}}
         self._ask(lambda api: api.patch(NODES.path(None, node), {"metadata": mark}))
 

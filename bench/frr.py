@@ -1,7 +1,6 @@
 """FRR as the router of a lab, asked so often that its own command line would be too slow."""
 
 import json
-import shutil
 import socket
 import time
 from collections.abc import Callable
@@ -13,16 +12,8 @@ from ferrolb.sandbox.demo.routers import await_true, find_router
 from ferrolb.sandbox.lab import Lab
 
 _ANSWER_S: Final = 300.0
-"""For anything to happen; GoBGP takes long for many routes."""
+"""For anything to happen."""
 _POLL_S: Final = 0.001
-
-
-def missing() -> str:
-    """Say what the machine lacks for measuring BGP; empty: nothing."""
-    programs = {"zebra": "frr", "bgpd": "frr", "gobgpd": "gobgpd"}
-    where = "/usr/lib/frr:/usr/sbin:/usr/bin"
-    lacking = {package for name, package in programs.items() if not shutil.which(name, path=where)}
-    return f"apt-get install {' '.join(sorted(lacking))}" if lacking else ""
 
 
 class Frr:
@@ -34,7 +25,7 @@ class Frr:
         Raises:
             DemoError: it does not start.
         """
-        find_router().start(lab)  # FRR, as `missing` has looked for it
+        find_router("FRR").start(lab)
         self._control = socket.socket(socket.AF_UNIX)
         self._control.settimeout(_ANSWER_S)
         view = Path("/proc", str(lab.supervisor_pid), "root")  # the files that the lab sees

@@ -9,8 +9,12 @@ from dataclasses import replace
 from typing import Final
 
 from bench.programs import BenchError, metallb_program
-from ferrolb.sandbox.lab import Lab, LabOptions
+from bench.trial import Trial
+from ferrolb.sandbox.lab import Lab, LabOptions, Stage
 from ferrolb.sandbox.lab.network.topology import INTERFACE, SEGMENT
+
+NO_GRACE: Final = "--restart-grace=0"
+"""Lets the addresses of a killed speaker move."""
 
 _ADD_PROBER: Final = f"ip neighbour add {SEGMENT[1][250]} lladdr 02:fe:00:00:00:fa dev {INTERFACE}"
 """MetalLB answers NDP through the kernel, which cannot resolve the lab's probing address."""
@@ -59,3 +63,12 @@ def lab_of(options: LabOptions, *, is_metallb: bool) -> Iterator[Lab]:
             if lab.exec(node.name, _AWAIT_READY.split(), timeout_s=2 * _START_S).returncode:
                 raise BenchError(f"the speaker of {node.name} is not ready after {_START_S} s")
         yield lab
+
+
+def record_breaches(trial: Trial, stage: Stage) -> None:
+    """Judge all that happened in the lab by the invariants, which only FerroLB promises."""
+    if not trial.is_metallb:
+        breaches = stage.verdict()["violations"]
+        for breach in breaches:
+            trial.progress.tell(f"breach of an invariant: {breach['text']}")
+        trial.record(breaches=len(breaches))

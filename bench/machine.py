@@ -3,11 +3,14 @@
 import os
 import platform
 import resource
+import subprocess
+import sys
 import time
 from dataclasses import dataclass
-from importlib.metadata import version
 from pathlib import Path
 from typing import Self
+
+from bench.programs import ROOT
 
 _TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 
@@ -23,10 +26,23 @@ def machine() -> dict[str, str | int | float]:
     }
 
 
-def versions() -> dict[str, str]:
-    """Return the versions of what took part."""
-    packages = ("ferrolb", "lightkube", "httpx2", "msgspec", "uvicorn", "starlette")
-    return {"python": platform.python_version(), **{name: version(name) for name in packages}}
+def python() -> str:
+    """Return the interpreter's version and origin: builds differ much in speed."""
+    origin = "the system's" if sys.base_prefix == "/usr" else "a separately installed"
+    return f"{origin} Python {platform.python_version()}"
+
+
+def commit() -> str:
+    """Return the commit that is measured, and whether the product's code differs from it."""
+
+    def git(*words: str) -> str:
+        done = subprocess.run(
+            ["git", *words], cwd=ROOT, capture_output=True, text=True, check=False
+        )
+        return done.stdout.strip()
+
+    name = git("rev-parse", "--short", "HEAD") or "unknown"
+    return f"{name} with changes" if git("status", "--porcelain", "src") else name
 
 
 def _cpu_model() -> str:

@@ -1,9 +1,9 @@
-"""The objects that are measured with: Services, their pool, and the status that each gets."""
+"""The objects that are measured with: Services and their pool."""
 
 from ipaddress import IPv4Address, IPv4Network
 from typing import Final
 
-from ferrolb.model import ADDRESS_ASSIGNED, Annotation, JsonObject
+from ferrolb.model import JsonObject
 
 NAMESPACE: Final = "bench"
 POOL_NAMESPACE: Final = "metallb-system"
@@ -21,6 +21,11 @@ def service_name(number: int) -> str:
 def address_text(number: int) -> str:
     """Return an address for the Service of this number."""
     return str(IPv4Address(int(POOL_RANGE.network_address) + number))
+
+
+def cluster_ip(number: int) -> str:
+    """Return a Service's cluster IP. A real server gets slow at choosing among thousands."""
+    return str(IPv4Address("10.96.1.0") + number)
 
 
 def namespace_object() -> JsonObject:
@@ -62,8 +67,9 @@ def pod_object() -> JsonObject:
     }
 
 
-def service_object(name: str) -> JsonObject:
+def service_object(number: int) -> JsonObject:
     """Return a pending Service; without node ports, which would run out."""
+    name = service_name(number)
     return {
         "apiVersion": "v1",
         "kind": "Service",
@@ -71,24 +77,8 @@ def service_object(name: str) -> JsonObject:
         "spec": {
             "type": "LoadBalancer",
             "allocateLoadBalancerNodePorts": False,
+            "clusterIP": cluster_ip(number),
             "selector": {"app": name},
             "ports": [{"port": 80, "targetPort": 8080}],
         },
-    }
-
-
-def status_patch(address: str | None) -> JsonObject:
-    """Return the merge patch that gives an address, or with None takes it away."""
-    pool = None if address is None else POOL_NAME
-    ingress: JsonObject = {"ingress": None if address is None else [{"ip": address}]}
-    condition: JsonObject = {
-        "type": ADDRESS_ASSIGNED,
-        "status": "True",
-        "reason": "assigned",
-        "message": "the Service has its address",
-        "lastTransitionTime": "2026-01-01T00:00:00Z",
-    }
-    return {
-        "metadata": {"annotations": {Annotation.IP_ALLOCATED_FROM_POOL.stable: pool}},
-        "status": {"loadBalancer": ingress, "conditions": None if address is None else [condition]},
     }

@@ -2,7 +2,7 @@
 
 It runs on a lab's client, and has the Pods' ends of the connections too. It opens one connection,
 prints its node, and waits for the end of its input; meanwhile the address moves. Then it prints
-the figures of `connection_figures.TRAFFIC` as JSON. What is compared is measured by turns, so that
+the figures as JSON. What is compared is measured by turns, so that
 a busy machine slows both alike.
 """
 

@@ -1,20 +1,16 @@
-"""FerroLB as Pods on real nodes, installed as its users install it."""
+"""The case `pods`: speakers at rest on real nodes, installed as users install them."""
 
 import os
 import subprocess
 import sys
 import time
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-import click
-
-from bench.figures import Case, Measurement
 from bench.labs import running_lab
-from bench.programs import ROOT, BenchError
-from bench.servers import Server
-from bench.usage import Usage, container_usage, usage_of
+from bench.programs import ROOT, BenchError, has_metallb
+from bench.trial import Product, Trial
+from bench.usage import container_usage
 from ferrolb.cli.lab_options import find_kube_proxy, find_node_programs
 from ferrolb.sandbox.lab import (
     ApiKind,
@@ -22,23 +18,8 @@ from ferrolb.sandbox.lab import (
     Lab,
     LabOptions,
     ProxyKind,
-    Stage,
-    failover,
-    steadiness,
 )
 
-if TYPE_CHECKING:
-    from bench.progress import Progress
-
-LIMIT: Final = "100m"
-"""Of CPU, for the controller's start: a tenth of a core, as small clusters give their add-ons."""
-
-MEMORY_LIMIT: Final = "100Mi"
-
-_FAILOVERS: Final = 10
-_CRASHES: Final = 2
-"""After each, a kubelet waits longer until it starts the speaker again."""
-_LOSS_S: Final = 60
 _SYSTEM: Final = "--namespace=metallb-system"
 _PROGRAMS: Final = ("deployment/controller", "daemonset/speaker")
 _EXAMPLE: Final = "scripts/cluster/web.yaml"
@@ -47,81 +28,25 @@ _SETTLE_S: Final = 6
 _TOP_S: Final = 20
 """Two periods of the liveness probe."""
 _WAIT_S: Final = 120
-_CROWD: Final = 10
-_STEP: Final = 4
-"""Beyond the first crowd, so many speakers start at a time: fifty at once overload two cores."""
-_LATER: Final = "example.org/later:NoSchedule"
 _CTR: Final = ("ctr", "--namespace=k8s.io")
 
 
-def missing_nodes() -> str:
-    """Return why real nodes cannot be measured here, empty if they can."""
-    try:
-        find_node_programs()
-    except click.ClickException as error:
-        return error.message
-    return ""
-
-
-def measure_pods(folder: Path, rest_s: float, progress: "Progress") -> Measurement:
-    """Build the image, start three nodes, install FerroLB, and see what that takes.
-
-    Raises:
-        BenchError: something did not come up.
-    """
-    image = _build_image(folder, progress)
-    progress.step("pods: three nodes")
-    with running_lab(_options(folder, 3, image)) as lab:
-        pods = _Pods(lab)
-        progress.step("pods: installing")
-        figures = {"image_mb": image.stat().st_size / 1e6, **pods.install(folder / "ferrolb.yaml")}
-        progress.step("pods: at rest")
-        figures |= pods.rest(rest_s)
-        progress.step("pods: starting with little CPU")
-        figures |= pods.start_limited()
-        stage = Stage.of(lab)
-        progress.step("pods: failovers")
-        figures |= _failovers(stage, "failover")
-        crashes = failover(stage, "crash", _CRASHES)
-        figures["crash_max_ms"] = float(str(crashes["max"]))
-        progress.step("pods: failovers with little CPU")
-        pods.limit_speakers()
-        figures |= _failovers(stage, "limited_failover")
-        troubled = steadiness(stage, "loss", _LOSS_S)
-        figures["limited_moves"] = float(str(troubled["moves"]))
-    return Measurement(case=Case.PODS, services=0, figures=figures, server=Server.REAL)
-
-
-def measure_pods_at_rest(folder: Path, nodes: int, progress: "Progress") -> Measurement:
-    """Measure what `kubectl top` shows for our speakers, then for MetalLB's on the same nodes.
-
-    Raises:
-        BenchError: something did not come up.
-    """
-    images, manifests = [_build_image(folder, progress)], {"speaker": folder / "ferrolb.yaml"}
-    if os.environ.get("FERROLB_METALLB_DIR"):
-        archive, manifests["metallb"] = _pack_metallb(folder)
+def measure(trial: Trial) -> None:
+    """Measure what `kubectl top` shows for our speakers, then for MetalLB's on the same nodes."""
+    image = trial.folder / "image.tar"
+    _run([sys.executable, "scripts/image.py", f"--out={image}"])
+    trial.record(image_mb=image.stat().st_size / 1e6)
+    images, manifests = [image], {Product.FERROLB: trial.folder / "ferrolb.yaml"}
+    if has_metallb():
+        archive, manifests[Product.METALLB] = _pack_metallb(trial.folder)
         images.append(archive)
-    progress.step(f"pods: {nodes} nodes")
-    figures: dict[str, float] = {}
-    with running_lab(_options(folder, nodes, *images)) as lab:
+    with running_lab(_options(trial.folder, *images)) as lab:
         pods, installed = _Pods(lab), None
-        for name, manifest in manifests.items():
-            progress.step(f"pods: {manifest.name} at rest on {nodes} nodes")
+        for product, manifest in manifests.items():
             if installed is not None:
                 pods.uninstall(installed)
-            pods.install_gradually(installed := manifest)
-            figures |= {f"{name}_{figure}": value for figure, value in pods.top().items()}
-    return Measurement(case=Case.PODS_REST, services=nodes, figures=figures, server=Server.REAL)
-
-
-def _build_image(folder: Path, progress: "Progress") -> Path:
-    """Return the image, which is built once in a run; its manifest is beside it."""
-    image = folder / "image.tar"
-    if not image.exists():
-        progress.step("pods: the image")
-        _run([sys.executable, "scripts/image.py", f"--out={image}"])
-    return image
+            pods.install(installed := manifest)
+            trial.record(product, **pods.top())
 
 
 def _pack_metallb(folder: Path) -> tuple[Path, Path]:
@@ -137,11 +62,10 @@ def _pack_metallb(folder: Path) -> tuple[Path, Path]:
         raise BenchError(f"FERROLB_METALLB_DIR: {error.filename} is missing") from error
 
 
-def _options(folder: Path, nodes: int, *images: Path) -> LabOptions:
+def _options(folder: Path, *images: Path) -> LabOptions:
     kubelet, backend = find_node_programs()
     return LabOptions(
-        name=f"bench-pods-{nodes}",
-        nodes=nodes,
+        name="bench-pods",
         root=folder,
         api=ApiKind.REAL,
         kube_proxy=ProxyKind.REAL,
@@ -159,7 +83,7 @@ class _Pods:
     def __init__(self, lab: Lab) -> None:
         self._lab = lab
 
-    def install(self, manifest: Path) -> dict[str, float]:
+    def install(self, manifest: Path) -> None:
         """Install it, then a Service with Pods, as `make cluster` does."""
         since = time.monotonic()
         self._kubectl("apply", "-f", str(manifest))
@@ -174,19 +98,6 @@ class _Pods:
         while self._lab.exec("client", [*ask, f"http://{address}"]).returncode:
             if time.monotonic() - since > _WAIT_S:
                 raise BenchError(f"{address} is not reached")
-        return {"pods_ready_s": ready_s, "reachable_s": time.monotonic() - since}
-
-    def install_gradually(self, manifest: Path) -> None:
-        """Install it on the first nodes, then admit the others step by step."""
-        later = [node.name for node in self._lab.status().nodes[_CROWD:]]
-        if later:
-            self._kubectl("taint", "nodes", *later, _LATER)
-        self.install(manifest)
-        for first in range(0, len(later), _STEP):
-            names = later[first : first + _STEP]
-            self._kubectl("taint", "nodes", *names, f"{_LATER}-")
-            ready = f"--for=jsonpath={{.status.numberReady}}={_CROWD + first + len(names)}"
-            self._kubectl("wait", _PROGRAMS[1], _SYSTEM, ready, f"--timeout={_WAIT_S}s")
 
     def uninstall(self, manifest: Path) -> None:
         """Undo `install`."""
@@ -207,40 +118,6 @@ class _Pods:
             "uncached_mib": max(one.uncached_mib for one in after),
         }
 
-    def rest(self, rest_s: float) -> dict[str, float]:
-        """Let both programs do nothing; of the speakers the one that used the most counts."""
-        before, since = self._usages(), time.monotonic()
-        time.sleep(rest_s)
-        after, took_s = self._usages(), time.monotonic() - since
-        figures = {}
-        for program, usages in after.items():
-            used = [one.cpu_s - before[program][node].cpu_s for node, one in usages.items()]
-            figures[f"{program}_rss_mb"] = max(one.rss_mb for one in usages.values())
-            figures[f"{program}_cpu_share"] = 100 * max(used) / took_s
-        return figures
-
-    def start_limited(self) -> dict[str, float]:
-        """Start another controller that may use little CPU."""
-        controller = _PROGRAMS[0]
-        self._kubectl("set", "resources", controller, _SYSTEM, f"--limits=cpu={LIMIT}")
-        self._await_rollout(controller)
-        ready = datetime.now(UTC)
-        # the one before may be ending still
-        started = max(self._started(node, pid) for node, pid in self._processes("controller"))
-        log = self._kubectl("logs", _SYSTEM, controller, "--timestamps")
-        first = datetime.fromisoformat(log.split(maxsplit=1)[0])
-        return {
-            "limited_line_s": (first - started).total_seconds(),
-            "limited_ready_s": (ready - started).total_seconds(),
-        }
-
-    def limit_speakers(self) -> None:
-        """Let speakers have no more than many clusters give them."""
-        speaker = _PROGRAMS[1]
-        limits = f"--limits=cpu={LIMIT},memory={MEMORY_LIMIT}"
-        self._kubectl("set", "resources", speaker, _SYSTEM, limits)
-        self._await_rollout(speaker)
-
     def _apply_example(self, *, until: float) -> None:
         """Wait for the webhooks: MetalLB's are reachable only some time after its Pod is ready."""
         while True:
@@ -252,14 +129,6 @@ class _Pods:
                 time.sleep(1)
             else:
                 return
-
-    def _usages(self) -> dict[str, dict[str, Usage]]:
-        return {
-            program: {
-                node: usage_of(self._lab, node, pid) for node, pid in self._processes(program)
-            }
-            for program in ("controller", "speaker")
-        }
 
     def _processes(self, program: str) -> list[tuple[str, int]]:
         """Return the node, and the process there, of each running container of a program."""
@@ -274,24 +143,12 @@ class _Pods:
                     found.append((node.name, int(pid)))
         return found
 
-    def _started(self, node: str, pid: int) -> datetime:
-        """Return when a process started, by the clock that log lines have."""
-        stat = self._lab.exec(node, ["cat", f"/proc/{pid}/stat"]).stdout
-        ticks = int(stat.rpartition(")")[2].split()[19])
-        age_s = time.clock_gettime(time.CLOCK_BOOTTIME) - ticks / os.sysconf("SC_CLK_TCK")
-        return datetime.now(UTC) - timedelta(seconds=age_s)
-
     def _await_rollout(self, *programs: str) -> None:
         for program in programs:
             self._kubectl("rollout", "status", program, _SYSTEM, f"--timeout={_WAIT_S}s")
 
     def _kubectl(self, *words: str) -> str:
         return _run(["kubectl", *words], KUBECONFIG=str(self._lab.kubeconfig))
-
-
-def _failovers(stage: Stage, name: str) -> dict[str, float]:
-    report = failover(stage, "port-down", _FAILOVERS)
-    return {f"{name}_{one}_ms": float(str(report[one])) for one in ("p50", "max")}
 
 
 def _run(argv: list[str], **environment: str) -> str:

@@ -1,11 +1,11 @@
 """Programs as processes: start them, see what they cost, end exactly those."""
 
+import asyncio
 import os
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Self
@@ -15,6 +15,11 @@ ROOT: Final = Path(__file__).parent.parent
 
 STOP_DEADLINE_S: Final = 5.0
 """For a program to end after SIGTERM before it is killed; each promises two seconds."""
+
+_QUIET_S: Final = 1.5
+_IDLE_CPU_S: Final = 0.05
+"""More CPU time than this within `_QUIET_S` is work."""
+_BUSY_S: Final = 600.0
 
 _TICKS_PER_S: Final = os.sysconf("SC_CLK_TCK")
 
@@ -30,15 +35,6 @@ class Cost:
     cpu_s: float
     peak_rss_mb: float
     """Highest resident memory so far, in units of 1,000,000 bytes."""
-    rss_mb: float = 0.0
-    """Resident memory now."""
-
-    def __add__(self, other: "Cost") -> "Cost":
-        return Cost(
-            cpu_s=self.cpu_s + other.cpu_s,
-            peak_rss_mb=self.peak_rss_mb + other.peak_rss_mb,
-            rss_mb=self.rss_mb + other.rss_mb,
-        )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -93,17 +89,18 @@ class Program:
         except OSError as error:
             raise BenchError(f"{self.name}: no figures: {error}") from error
 
-    def whole_cost(self) -> Cost:
-        """Read what the process and all that it started have used so far, and still run.
+    async def until_idle(self) -> None:
+        """Return once the program has used hardly any CPU time for a while.
 
         Raises:
-            BenchError: it has ended.
+            BenchError: it ended, or stays busy.
         """
-        cost = self.cost()
-        for pid in _descendants(self.popen.pid):
-            with suppress(OSError):
-                cost += _cost_of(pid)
-        return cost
+        for _ in range(int(_BUSY_S / _QUIET_S)):
+            before = self.cost().cpu_s
+            await asyncio.sleep(_QUIET_S)
+            if self.cost().cpu_s - before <= _IDLE_CPU_S:
+                return
+        raise BenchError(f"{self.name} is still busy after {_BUSY_S:.0f} s")
 
     def stop(self) -> None:
         """End it: SIGTERM, then SIGKILL."""
@@ -128,30 +125,8 @@ def _cost_of(pid: int) -> Cost:
     # the command's name, in parentheses, may hold blanks
     fields = (folder / "stat").read_text().rpartition(")")[2].split()
     user, system = int(fields[11]), int(fields[12])
-    kib = dict.fromkeys(("VmHWM", "VmRSS"), 0)
-    for line in (folder / "status").read_text().splitlines():
-        name, _, value = line.partition(":")
-        if name in kib:
-            kib[name] = int(value.split()[0])
-    return Cost(
-        cpu_s=(user + system) / _TICKS_PER_S,
-        peak_rss_mb=kib["VmHWM"] * 1024 / 1e6,
-        rss_mb=kib["VmRSS"] * 1024 / 1e6,
-    )
-
-
-def _descendants(pid: int) -> Iterator[int]:
-    for child in _children(pid):
-        yield child
-        yield from _descendants(child)
-
-
-def _children(pid: int) -> list[int]:
-    found = []
-    for folder in Path("/proc", str(pid), "task").iterdir():
-        with suppress(OSError):
-            found += [int(text) for text in (folder / "children").read_text().split()]
-    return found
+    peak_kib = int((folder / "status").read_text().partition("VmHWM:")[2].split()[0])
+    return Cost(cpu_s=(user + system) / _TICKS_PER_S, peak_rss_mb=peak_kib * 1024 / 1e6)
 
 
 def has_metallb() -> bool:

@@ -1,90 +1,49 @@
-"""Goes through the steps of a plan; one that fails does not end the run."""
+"""Measures steps and saves each; one that fails does not end the run."""
 
+import asyncio
+import compileall
 import tempfile
+import traceback
 from collections.abc import Sequence
-from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
-from bench.cases import AnyStep
-from bench.machine import BusyTime
-from bench.programs import BenchError
+import ferrolb
+from bench.cases import CASES, Step
+from bench.machine import BusyTime, commit
 from bench.progress import Progress
 from bench.saved import Done, Saved
-from ferrolb.platform.kube import ApiError
-from ferrolb.sandbox.demo import DemoError
-from ferrolb.sandbox.lab import LabError
+from bench.trial import Sizes, Trial
 
 
-@dataclass(kw_only=True)
-class Run:
-    """What has been measured so far."""
-
-    saved: Saved | None
-    """Where new results are kept."""
-    uses_saved: bool
-    measures: bool = True
-    done: list[Done] = field(default_factory=list)
-    left_out: list[str] = field(default_factory=list)
-    has_failed: bool = False
-
-    async def through(self, steps: Sequence[AnyStep]) -> None:
-        """Take the kept result of each step, or measure it."""
-        progress = Progress()
+def run(steps: Sequence[Step], sizes: Sizes, saved: Saved) -> None:
+    """Measure the steps in order. One that fails has no saved result afterwards."""
+    compileall.compile_dir(Path(ferrolb.__file__).parent, quiet=2)  # or each start would compile
+    progress = Progress()
+    for number, step in enumerate(steps, start=1):
+        title = f"{number} of {len(steps)}, {step}"
+        progress.step(title)
+        saved.drop(step)
         try:
-            for number, step in enumerate(steps, start=1):
-                if self.saved and self.uses_saved and (done := self.saved.get(step)):
-                    self.done.append(done)
-                elif self.measures:
-                    progress.step(f"{number} of {len(steps)}: {_title(step)}")
-                    await self._try(step, progress)
-                else:
-                    self.left_out.append(f"{_title(step)}: not measured")
-        finally:
-            progress.end()
-
-    async def _try(self, step: AnyStep, progress: Progress) -> None:
-        try:
-            done = await _measure(step, progress)
-        except* (ApiError, BenchError, DemoError, LabError) as failures:
-            progress.tell(f"{_title(step)} failed: {_first(failures)}")
-            self.left_out.append(f"{_title(step)}: failed")
-            self.has_failed = True
+            done = _measure(step, sizes, progress)
+        except Exception:  # noqa: BLE001 - the other cases are worth their time
+            progress.tell(f"{title} failed:\n{traceback.format_exc()}")
         else:
-            self.done.append(done)
-            if self.saved:
-                self.saved.put(step, done)
+            saved.put(step, done)
+            progress.tell(f"{title}: {done.took_s:.0f} s")
 
 
-def now_text() -> str:
-    """Return the time as the report shows it."""
-    return f"{datetime.now(UTC):%Y-%m-%d %H:%M} UTC"
-
-
-async def _measure(step: AnyStep, progress: Progress) -> Done:
-    date, before = now_text(), BusyTime.now()
+def _measure(step: Step, sizes: Sizes, progress: Progress) -> Done:
+    date, before = f"{datetime.now(UTC):%Y-%m-%d}", BusyTime.now()
     with tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as folder:
-        found = await step.measure(Path(folder), progress)
+        trial = Trial(product=step.product, sizes=sizes, folder=Path(folder), progress=progress)
+        if (coroutine := CASES[step.case].measure(trial)) is not None:
+            asyncio.run(coroutine)
     after = BusyTime.now()
     return Done(
         date=date,
+        commit=commit(),
         took_s=after.at - before.at,
         others_cores=after.others_share(before),
-        measurements=[replace(one, is_metallb=_is_metallb(step)) for one in found],
+        samples=trial.samples,
     )
-
-
-def _is_metallb(step: AnyStep) -> bool:
-    """Steps that measure both products at once have no such field."""
-    return getattr(step, "is_metallb", False)
-
-
-def _title(step: AnyStep) -> str:
-    return f"{step.title}, MetalLB" if _is_metallb(step) else step.title
-
-
-def _first(failures: BaseExceptionGroup[BaseException]) -> BaseException:
-    leaf: BaseException = failures
-    while isinstance(leaf, BaseExceptionGroup):
-        leaf = leaf.exceptions[0]
-    return leaf

@@ -4,16 +4,13 @@ import hashlib
 import json
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import msgspec
 
 import ferrolb
-from bench.figures import Measurement
-from bench.machine import machine, versions
-
-if TYPE_CHECKING:
-    from bench.cases import AnyStep
+from bench.cases import Step
+from bench.machine import machine, python
+from bench.trial import Sample, Sizes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,34 +19,38 @@ class Done:
 
     date: str
     """Of its start, UTC."""
+    commit: str
     took_s: float
     others_cores: float
     """How many cores other programs kept busy meanwhile, on average."""
-    measurements: list[Measurement]
+    samples: list[Sample]
 
 
 class Saved:
-    """The steps that were measured with this source code, these libraries and this machine."""
+    """The steps measured with this source code, these sizes, this Python and this machine."""
 
-    def __init__(self, root: Path, *, has_metallb: bool) -> None:
-        circumstances = json.dumps([machine(), versions(), has_metallb]).encode()
+    def __init__(self, root: Path, sizes: Sizes, *, has_metallb: bool) -> None:
+        circumstances = json.dumps([machine(), python(), asdict(sizes), has_metallb]).encode()
         self._folder = root / _digest(circumstances + _source(Path(ferrolb.__file__).parent))
 
-    def get(self, step: "AnyStep") -> Done | None:
+    def get(self, step: Step) -> Done | None:
         """Return what the step has measured; None if it has no readable file."""
         try:
             return msgspec.json.decode(self._path(step).read_bytes(), type=Done)
         except (FileNotFoundError, msgspec.DecodeError):
             return None
 
-    def put(self, step: "AnyStep", done: Done) -> None:
+    def put(self, step: Step, done: Done) -> None:
         """Keep the results, in place of earlier ones."""
         self._folder.mkdir(parents=True, exist_ok=True)
         self._path(step).write_bytes(msgspec.json.format(msgspec.json.encode(done)))
 
-    def _path(self, step: "AnyStep") -> Path:
-        settings = json.dumps(asdict(step), default=sorted).encode()
-        return self._folder / f"{type(step).__name__}-{_digest(settings)}.json"
+    def drop(self, step: Step) -> None:
+        """Delete the step's results, if there are any."""
+        self._path(step).unlink(missing_ok=True)
+
+    def _path(self, step: Step) -> Path:
+        return self._folder / f"{step}.json"
 
 
 def _source(package: Path) -> bytes:

@@ -1,21 +1,25 @@
-"""The API servers that are measured: ours, and a real one where its binaries are."""
+"""The API servers on which the programs are measured."""
 
-import os
 from enum import StrEnum
 
-from ferrolb.sandbox.envtest import EnvtestError, find_binaries
+from ferrolb.sandbox.lab import ApiKind
 
 
 class Server(StrEnum):
-    """An API server; the order is the one in which they are shown."""
+    """An API server."""
 
     DEV = "dev"
     REAL = "real"
 
     @property
     def label(self) -> str:
-        """What it is called in tables."""
-        return "dev API server" if self is Server.DEV else "kube-apiserver"
+        """What it is called on the page."""
+        return "the dev API server" if self is Server.DEV else "kube-apiserver"
+
+    @property
+    def kind(self) -> ApiKind:
+        """What a lab calls it."""
+        return ApiKind.DEV if self is Server.DEV else ApiKind.REAL
 
     @property
     def words(self) -> tuple[str, ...]:
@@ -29,14 +33,3 @@ class Server(StrEnum):
             if self is Server.DEV
             else ("ferrolb", "envtest", "--controllers=")
         )
-
-
-def missing(server: Server) -> str:
-    """Return why a server cannot be started here, empty if it can."""
-    if server is Server.DEV:
-        return ""
-    try:
-        find_binaries(os.environ)
-    except EnvtestError as error:
-        return str(error)
-    return ""

@@ -1,49 +1,38 @@
-"""The case `controller-takeover`: from the leader's SIGTERM to its successor's first assignment."""
+"""The case `takeover`: from the leader's SIGTERM to its successor's first assignment."""
 
 import asyncio
 import time
-from contextlib import ExitStack
-from statistics import median
+from contextlib import AsyncExitStack
 from typing import Final
 
-from bench.cluster import Cluster
-from bench.figures import Case, Measurement
+from bench.cluster import Cluster, running_cluster
+from bench.controller import until_assigned
 from bench.objects import NAMESPACE
 from bench.programs import BenchError, Program
-from bench.watching import until_idle
+from bench.trial import Trial
 from ferrolb.platform.kube import SERVICES
 
 _DEADLINE_S: Final = 120.0
 _POLL_S: Final = 0.01
 
 
-async def measure_takeover(cluster: Cluster, samples: int) -> Measurement:
-    """Let one standby after the other take over; as many Services exist afterwards as before.
-
-    Raises:
-        BenchError: a controller ended, or assigned nothing in time.
-    """
-    times_s, cpu_s = [], []
-    with ExitStack() as programs:
+async def measure(trial: Trial) -> None:
+    """Let one standby after the other take over."""
+    async with running_cluster(trial) as cluster, AsyncExitStack() as programs:
+        await cluster.create_services(trial.sizes.standby_services)
         leader = programs.enter_context(cluster.controller())
-        await until_idle(leader)
-        for _ in range(samples):
+        await until_assigned(cluster, leader)
+        for _ in range(trial.sizes.repeats):
+            await leader.until_idle()
             standby = programs.enter_context(cluster.controller())
-            await until_idle(standby)
+            await standby.until_idle()
             began, before = time.monotonic(), standby.cost()
             leader.popen.terminate()
             await _assign_one(cluster, standby)
-            times_s.append(time.monotonic() - began)
-            cpu_s.append(standby.cost().cpu_s - before.cpu_s)
-            await cluster.delete_newest(1)
+            trial.record(
+                takeover_s=time.monotonic() - began, cpu_s=standby.cost().cpu_s - before.cpu_s
+            )
             leader = standby
-            await until_idle(leader)
-    return Measurement(
-        case=Case.CONTROLLER_TAKEOVER,
-        services=cluster.services,
-        server=cluster.kind,
-        figures={"takeover_s": median(times_s), "cpu_s": median(cpu_s)},
-    )
 
 
 async def _assign_one(cluster: Cluster, standby: Program) -> None:

@@ -16,7 +16,6 @@ class Usage:
 
     cpu_s: float
     rss_mb: float
-    pss_mb: float
 
 
 def usage_of(lab: Lab, host: str, pid: int) -> Usage:
@@ -34,7 +33,6 @@ def usage_of(lab: Lab, host: str, pid: int) -> Usage:
     return Usage(
         cpu_s=(int(user) + int(system)) / _TICKS_PER_S,
         rss_mb=int(sizes["Rss"]) * 1024 / 1e6,
-        pss_mb=int(sizes["Pss"]) * 1024 / 1e6,
     )
 
 

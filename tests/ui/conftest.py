@@ -1,11 +1,11 @@
 """A browser, and a lab with something of everything. `make test-ui` runs this folder."""
 
 import pytest
-from bench.browser import chromium
 from playwright.sync_api import expect
 from tests.support.cluster import DEADLINE_S, advertisement, pool, service
 from tests.support.lab_cluster import LabCluster, lab_options
 from tests.support.serving import running_ui
+from tests.ui.browser import chromium
 
 from ferrolb.sandbox.lab import Lab
 

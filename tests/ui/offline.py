@@ -4,7 +4,7 @@ import re
 import subprocess
 import sys
 
-from bench.browser import chromium
+from tests.ui.browser import chromium
 
 import ferrolb
 

@@ -1,4 +1,4 @@
-"""The machine's own Chromium, for the benchmark and the tests of `ferrolb ui`."""
+"""The machine's own Chromium, for the tests of `ferrolb ui`."""
 
 import shutil
 from collections.abc import Iterator

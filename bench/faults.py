@@ -1,0 +1,25 @@
+"""The case `failover`: the owner of an address stops, is killed, or dies with its node."""
+
+from bench.labs import NO_GRACE, lab_of, record_breaches
+from bench.programs import BenchError
+from bench.trial import Trial
+from ferrolb.sandbox.lab import LabOptions, Stage, failover
+from ferrolb.sandbox.lab.measuring.draining import drain
+
+
+def measure(trial: Trial) -> None:
+    options = LabOptions(name="faults", root=trial.folder, speaker_arguments=(NO_GRACE,))
+    with lab_of(options, is_metallb=trial.is_metallb) as lab:
+        stage = Stage.of(lab)
+        for fault, strike, series in (
+            ("stop", drain, {"stop_ms": "no answer", "overlap_ms": "two answer"}),
+            ("kill", failover, {"kill_ms": "frame, IPv4"}),
+            ("crash", failover, {"crash_ms": "frame, IPv4"}),
+        ):
+            report = strike(stage, fault, trial.sizes.faults)
+            if report["lost"]:
+                raise BenchError(f"{fault}: no node took the address, {report['lost']} times")
+            for figure, name in series.items():
+                for time_ms in report["series"][name]:
+                    trial.record(**{figure: time_ms})
+        record_breaches(trial, stage)

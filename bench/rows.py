@@ -1,0 +1,213 @@
+"""The rows of the page's table, by case, with their goals."""
+
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+
+@dataclass(frozen=True, slots=True)
+class Row:
+    """One figure that a case records; less is better."""
+
+    figure: str
+    label: str
+    unit: str = ""
+    max_ratio: float | None = None
+    """The goal, as a multiple of MetalLB's value."""
+    max_value: float | None = None
+    """The goal, where MetalLB has no value."""
+    reason: str = ""
+    """Where the cost lies, according to a profile. It is shown if the goal is missed."""
+    is_control: bool = False
+    """It describes the machine, so it has no ratio."""
+
+
+class Section(NamedTuple):
+    """The rows of one case; the title may name fields of `Sizes`."""
+
+    title: str
+    rows: list[Row]
+
+
+_BREACHES: Final = Row("breaches", "breaches of [the invariants](lab.md#measuring)")
+
+SECTIONS: Final = {
+    "failover": Section(
+        "[Failover](#failover)",
+        [
+            Row("kill_ms", "the speaker is killed", "ms"),
+            Row("crash_ms", "the node dies", "ms"),
+            Row("stop_ms", "SIGTERM: no answer for", "ms"),
+            Row("overlap_ms", "SIGTERM: two answers for", "ms"),
+            _BREACHES,
+        ],
+    ),
+    "connections": Section(
+        "[Connections in use](#open-connections): broken, of 50",
+        [
+            Row("rollout_broken", "the speakers restart in turn"),
+            Row("crash_broken", "the speaker crashes, and starts at once"),
+            Row("long_crash_broken", "it crashes, and starts after 10 s"),
+            Row("maintenance_broken", "the node goes into maintenance"),
+            Row("return_broken", "it returns"),
+            Row("leave_broken", "BGP: one of three nodes leaves"),
+            Row("join_broken", "BGP: it joins"),
+            Row("pause_ms", "longest pause of an unbroken one", "ms"),
+            Row("control_ms", "control: the same while nothing happens", "ms", is_control=True),
+            Row("kept_broken", "`--keep-connections`: broken in all seven events"),
+            Row("kept_pause_ms", "`--keep-connections`: longest pause", "ms"),
+            Row("kept_loss_share", "`--keep-connections`: throughput lost after a move", "%"),
+            Row("kept_connect_ratio", "`--keep-connections`: a handshake, times a plain host's"),
+        ],
+    ),
+    "controller": Section(
+        "[Controller](#controller), {services:,} Services",
+        [
+            Row("all_s", "all get their addresses", "s"),
+            Row("all_cpu_s", "CPU for that", "s"),
+            Row("all_writes", "writes for that"),
+            Row("peak_rss_mb", "peak memory", "MB"),
+            Row("restart_cpu_s", "CPU for a restart", "s"),
+            Row("restart_writes", "writes for a restart"),
+            Row("address_p50_ms", "a new Service until its address, p50", "ms"),
+            Row("address_p99_ms", "the same, p99", "ms"),
+            Row("after_delete_ms", "the same after a deletion, p50", "ms"),
+        ],
+    ),
+    "takeover": Section(
+        "[Standby](#a-standby-takes-over), {standby_services:,} Services",
+        [
+            Row(
+                "takeover_s",
+                "a standby's takeover",
+                "s",
+                max_value=1,
+                reason="The successor must list all Services again, because its watch may be "
+                "behind the last leader's writes. In a profile with 4,000 Services that "
+                "took over half of its CPU time, and queueing their passes a tenth.",
+            ),
+            Row("cpu_s", "CPU for that", "s"),
+        ],
+    ),
+    "speakers": Section(
+        "[Speakers](#speakers-with-many-services), {services:,} Services",
+        [
+            Row(
+                "arp_ms",
+                "longest wait for ARP while Services arrive",
+                "ms",
+                max_ratio=0.8,
+                reason="Questions are answered between any two steps of the speaker's tasks. "
+                "In a profile with 600 Services, five steps took over 3 ms of CPU time; "
+                "the longest took 14 ms, with a garbage collection. The rest is waiting "
+                "for a core.",
+            ),
+            Row("control_ms", "control: longest delay of an idle process", "ms", is_control=True),
+            Row("rss_mb", "memory", "MB"),
+            Row("move_s", "half of the addresses move", "s"),
+            Row(
+                "move_cpu_s",
+                "CPU for moving them",
+                "s",
+                max_ratio=0.8,
+                reason="The cost is spread. In a profile with 600 Services, 29 % went into "
+                "passes: each Service is decided again when the members or its owner's "
+                "record change. Four writes for each address, with their watch events, "
+                "took a third, and frames an eighth.",
+            ),
+            Row(
+                "start_s",
+                "all speakers start, until the last address",
+                "s",
+                max_ratio=0.8,
+                reason="In a profile with 600 Services, loading Python code took 35 % of the "
+                "CPU time until the last frame, and passes 37 %; writes came later. A "
+                "speaker decides each Service about four times: before it may take "
+                "addresses, after that, and as other speakers report.",
+            ),
+            Row("start_cpu_s", "CPU for that", "s"),
+            Row("start_writes", "writes for that"),
+            _BREACHES,
+        ],
+    ),
+    "bgp": Section(
+        "[BGP](#bgp), {routes:,} Services",
+        [
+            Row("p50_ms", "a new Service until its route, p50", "ms"),
+            Row(
+                "p99_ms",
+                "a new Service until its route, p99",
+                "ms",
+                max_ratio=1,
+                reason="In a profile with 300 Services, no step of speaker or controller took "
+                "over 3 ms. A Service costs each of them 6 ms of CPU time, mostly for "
+                "API requests and watch events; the slowest samples also wait for the "
+                "API server or a core.",
+            ),
+            Row("start_s", "a speaker starts, until the last route", "s"),
+        ],
+    ),
+    "bfd": Section(
+        "[BFD](#bfd), 50 ms x 3",
+        [
+            Row(
+                "cpu_share",
+                "CPU for 8 sessions",
+                "%",
+                max_value=1.5,
+                reason="The sessions share their wake-ups. What remains is encoding, decoding "
+                "and a system call for each of about 360 packets a second.",
+            ),
+            Row("private_mb", "private memory of the BFD process", "MB"),
+            Row("frr_ms", "a node dies, until FRR uses the others", "ms"),
+            Row("bird_ms", "the same with BIRD", "ms"),
+        ],
+    ),
+    "large": Section(
+        "[A speaker among {large_nodes:,} Nodes](#a-large-cluster)",
+        [
+            Row("start_cpu_s", "start: CPU", "s"),
+            Row("start_api_kb", "start: API traffic", "kB"),
+            Row("slices_cpu_s", "other Services' endpoints change: CPU", "s"),
+            Row("slices_api_kb", "the same: API traffic", "kB"),
+            Row("heartbeats_cpu_s", "Nodes send heartbeats: CPU", "s"),
+            Row("heartbeats_api_kb", "the same: API traffic", "kB"),
+            Row("labels_cpu_s", "unused labels change: CPU", "s"),
+            Row("labels_api_kb", "the same: API traffic", "kB"),
+            Row("rss_mb", "memory", "MB"),
+        ],
+    ),
+    "outage": Section(
+        "[A speaker among {outage_nodes:,} Nodes](#a-large-cluster)",
+        [
+            Row("rest_api_kb", "API traffic at rest", "kB"),
+            Row(
+                "outage_api_kb",
+                "API traffic after an outage",
+                "kB",
+                max_ratio=2,
+                reason="The speaker [lists everything again](api-client.md#when-the-api-is- "
+                "away). No response tells whether the server was restored from a "
+                "backup, and after a restore a resumed watch can miss changes for good.",
+            ),
+            Row("outage_cpu_s", "CPU for that", "s"),
+        ],
+    ),
+    "rest": Section(
+        "[Speakers at rest](#speakers-at-rest), {rest_nodes} nodes",
+        [
+            Row("median_cpu_share", "CPU of the median speaker", "%"),
+            Row("max_cpu_share", "CPU of the busiest", "%"),
+            Row("packets_per_s", "packets a second of the busiest node"),
+            Row("rss_mb", "memory", "MB"),
+        ],
+    ),
+    "pods": Section(
+        "[Speaker Pods](#as-pods), 3 nodes",
+        [
+            Row("cpu_share", "CPU at rest", "%"),
+            Row("working_set_mib", "working set", "MiB"),
+            Row("uncached_mib", "the same without cached files", "MiB"),
+            Row("image_mb", "image, compressed", "MB"),
+        ],
+    ),
+}

@@ -202,7 +202,6 @@ def replace_sockets(monkeypatch):
         "members.membership.Membership": Membership,
         "members.membership.GossipDriver": Gossip,
         "members.failover.random": SimpleNamespace(SystemRandom=lambda: Random(HOST.get()[1])),
-        "members.node_checks.Echoes": Echoes,
         "members.node_checks.is_listening": is_closed,
         "layer2.fitness.is_listening": is_closed,
         "layer2.pod_network.without_own_route": lambda _: set(),
@@ -216,3 +215,5 @@ def replace_sockets(monkeypatch):
         "program.freeze_loaded_objects": lambda: None,
     }.items():
         monkeypatch.setattr(f"ferrolb.speaker.{name}", fake)
+    monkeypatch.setattr("ferrolb.platform.net.echo_driver.Echoes", Echoes)
+    monkeypatch.setattr("ferrolb.platform.net.echo_driver.is_listening", is_closed)

@@ -105,6 +105,7 @@ class Ownership:
         *,
         failover_s: float,
         grace_s: float,
+        shortens_hangs: bool = True,
         budget: ArpBudget,
         chance: Callable[[], float],
         node_at: Callable[[MacAddress], NodeName | None],
@@ -116,6 +117,7 @@ class Ownership:
             node: this node.
             failover_s: how long a node may be silent before its addresses move.
             grace_s: how long a node keeps its addresses while its speaker is absent.
+            shortens_hangs: whether a speaker that hangs gets less than that.
             budget: shared with the announcer.
             chance: returns a number from 0 to below 1.
             node_at: returns the node with a MAC address that no speaker has published, if known.
@@ -132,7 +134,7 @@ class Ownership:
             chance=chance,
             relays_to=lambda name: name != node and self._cluster.watches(name),
         )
-        self._speakers = Speakers(node, grace_s=grace_s)
+        self._speakers = Speakers(node, grace_s=grace_s, shortens_hangs=shortens_hangs)
         self._cluster: Cluster = Cluster(node, self._speakers, self._replica.facts, node_at=node_at)
         self._links = Links()
         self._watch = Watch(failover_s=failover_s)

@@ -51,9 +51,10 @@ class _Absence:
 class Speakers:
     """The members, and the absences of all others that matter. `now` is monotonic seconds."""
 
-    def __init__(self, node: NodeName, *, grace_s: float) -> None:
+    def __init__(self, node: NodeName, *, grace_s: float, shortens_hangs: bool = True) -> None:
         self._node = node
         self._grace_s = grace_s
+        self._hang_s = HANG_S if shortens_hangs else inf
         self.members: Mapping[NodeName, Speaker] = {}
         self.present: frozenset[NodeName] = frozenset()
         """The members that are not suspected."""
@@ -141,7 +142,7 @@ class Speakers:
         if absence.ended_at is not None:
             return absence.since + self._grace_s
         until = absence.since + max(self._grace_s, PAUSE_S)
-        return inf if name in self._doubted else min(until, absence.heard_at + HANG_S)
+        return inf if name in self._doubted else min(until, absence.heard_at + self._hang_s)
 
     def absent_since(self, name: NodeName) -> float:
         """Return since when a speaker is absent; infinity if it runs."""

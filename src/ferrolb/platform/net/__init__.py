@@ -16,12 +16,18 @@ from ferrolb.platform.net.bgp_socket import BgpEndpoint, BgpSocketError
 from ferrolb.platform.net.cipher import aes_gcm
 from ferrolb.platform.net.conntrack import count_connections
 from ferrolb.platform.net.echo import Echoes
+from ferrolb.platform.net.echo_driver import EchoDriver
 from ferrolb.platform.net.errors import (
     InterfaceGoneError,
     MissingCapabilityError,
     NetError,
     NetlinkError,
     PacketSocketError,
+)
+from ferrolb.platform.net.expiring_addresses import (
+    add_address,
+    may_change_addresses,
+    remove_address,
 )
 from ferrolb.platform.net.frames import FrameDriver, FrameHealth, FrameObserver, SocketFailure
 from ferrolb.platform.net.gossip import GossipBindError, GossipDriver
@@ -75,6 +81,7 @@ __all__ = [
     "BgpSocketError",
     "ConnectFailed",
     "DiscoverySocket",
+    "EchoDriver",
     "Echoes",
     "ForeignSocket",
     "FrameDriver",
@@ -99,6 +106,7 @@ __all__ = [
     "Rejoin",
     "SendResult",
     "SocketFailure",
+    "add_address",
     "addresses_of",
     "aes_gcm",
     "answered_by_kernel",
@@ -115,10 +123,12 @@ __all__ = [
     "is_listening",
     "is_proxy_healthy",
     "is_wireless",
+    "may_change_addresses",
     "node_macs",
     "read_arp_ignore",
     "read_rp_filter",
     "read_status",
+    "remove_address",
     "require_packet_sockets",
     "serve_status",
     "source_address",

@@ -76,6 +76,7 @@ class Survey:
             objects=dict(self._objects),
             unread=dict(self._unread),
             undefined=frozenset(self._undefined),
+            api_server=self.client.server if self.client else "",
             now=self.client.server_time if self.client else self._gathered,
         )
 

@@ -74,6 +74,8 @@ class Snapshot:
     """By kind, why it could not be read: `you may not list nodes`."""
     undefined: frozenset[str] = frozenset()
     """Kinds that the API server does not have."""
+    api_server: str = ""
+    """The URL that was asked; empty for saved files."""
     now: datetime | None = None
     """The API server's time; None for saved files other than an archive of `gather`."""
 

@@ -1,6 +1,7 @@
 """`status` and `preflight` on saved clusters."""
 
 import json
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
@@ -9,6 +10,7 @@ from tests.support.cluster import advertisement, node, pool, service
 from tests.support.routing import bgp_ad, peer_object
 from tests.support.saved import ask_saved
 
+from ferrolb.diagnostics.collect import reading
 from ferrolb.diagnostics.explain.checks.moves import recent_moves
 from ferrolb.diagnostics.snapshot import Decisions, Snapshot
 from ferrolb.model import EXCLUDE_LABEL, Service, ServiceKey
@@ -222,6 +224,29 @@ def test_preflight_names_each_problem_with_a_remedy(run, code, status, objects):
     assert text.status == 1
     assert cause["do"][0] in text.text
     assert run(objects, "preflight", "--fail-on=warning", f"--ignore={code}").status == 0
+
+
+@pytest.mark.parametrize(
+    ("server", "excluded", "is_found"),
+    [
+        ("10.0.0.17:6443", "10.0.0.16", True),
+        ("[fd00::1]", "10.0.0.16", True),
+        ("10.0.0.17:6443", "10.0.0.17", False),
+        ("10.0.0.18:6443", "10.0.0.16", False),
+        ("api.example", "10.0.0.16", False),
+    ],
+)
+def test_preflight_warns_of_the_api_servers_address_in_a_pool(
+    run, monkeypatch, server, excluded, is_found
+):
+    read = reading.Survey.snapshot
+    monkeypatch.setattr(
+        reading.Survey, "snapshot", lambda self: replace(read(self), api_server=f"https://{server}")
+    )
+    wide = pool("wide", "10.0.0.16/31", "fd00::/126")
+    wide["metadata"]["annotations"] = {"ferrolb.io/exclude": excluded}
+    text = run([*OURS, wide], "preflight").text
+    assert ("the API server's address" in text) == ("ferrolb.io/exclude" in text) == is_found
 
 
 @pytest.mark.parametrize(("objects", "version"), [(OURS, "1.0"), (METALLB, "MetalLB v0.15.3")])

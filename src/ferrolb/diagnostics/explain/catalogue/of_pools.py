@@ -207,6 +207,16 @@ NODE_IN_POOL = Entry(
     remedy="Take it out of the pool, or list it in `ferrolb.io/exclude`.",
 )
 
+API_SERVER_IN_POOL = Entry(
+    "apiServerInPool",
+    Severity.WARNING,
+    (Kind.POOL,),
+    "pool {pool:q} contains the API server's address {ip}",
+    (ByHand("take it out of the pool, or list it in ferrolb.io/exclude"),),
+    meaning="A Service could get the API server's IP address, as your kubeconfig has it.",
+    remedy="Take it out of the pool, or list it in `ferrolb.io/exclude`.",
+)
+
 INVALID = Entry(
     "invalidConfiguration",
     Severity.ERROR,

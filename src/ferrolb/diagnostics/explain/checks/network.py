@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from ipaddress import IPv4Address, ip_network
 from typing import TYPE_CHECKING, Final
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPNetwork, NodeName
 
 _RULES: Final = (POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND, "Node")
+_HOST: Final = re.compile(r"://(\[[^]]+]|[^:/]+)")
 
 
 class _Node:
@@ -223,6 +225,19 @@ def _node_addresses(decisions: Decisions) -> Iterator[Finding]:
         yield of_pools.NODE_IN_POOL(
             pool=name, addresses=nodes, ref=kubectl.own_ref(snapshot, POOL_KIND, name)
         )
+    yield from _api_address(decisions)
+
+
+def _api_address(decisions: Decisions) -> Iterator[Finding]:
+    """Names are not resolved, and a node's own address has its own finding."""
+    snapshot, view = decisions.snapshot, decisions.view
+    for host in _HOST.findall(snapshot.api_server):
+        ip = parse_address(host.strip("[]"))
+        if isinstance(ip, BadAddress) or any(ip in own for own in snapshot.node_addresses.values()):
+            continue
+        if (name := view.index.pool_of((ip,))) and not view.pools.pools[name].rules.excludes(ip):
+            ref = kubectl.own_ref(snapshot, POOL_KIND, name)
+            yield of_pools.API_SERVER_IN_POOL(pool=name, ip=str(ip), ref=ref)
 
 
 def _advertisements(decisions: Decisions) -> Iterator[Finding]:

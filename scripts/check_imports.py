@@ -27,6 +27,7 @@ _OTHER_PACKAGES: Final = (
     "sandbox.devserver.apimachinery",
     "sandbox.devserver.store",
     "speaker",
+    "vip",
 )
 
 

@@ -135,9 +135,8 @@ def _commands_of(parent: click.Context) -> Iterator[str]:
     for name in parent.command.list_commands(parent):
         command = parent.command.get_command(parent, name)
         context = click.Context(command, parent=parent, info_name=name)
-        if isinstance(command, click.Group):
-            yield from _commands_of(context)
-        elif not command.hidden:
+        is_group = isinstance(command, click.Group)
+        if not command.hidden and (not is_group or command.invoke_without_command):
             usage = " ".join([context.command_path, *command.collect_usage_pieces(context)])
             yield f"## {context.command_path}\n"
             yield f"`{usage}`\n"
@@ -147,6 +146,8 @@ def _commands_of(parent: click.Context) -> Iterator[str]:
             if rows := [(f"`{flag}`", _prose(text)) for flag, text in records]:
                 yield _table(("flag", "meaning"), rows)
             yield from _paragraphs(command.epilog or "")
+        if is_group:
+            yield from _commands_of(context)
 
 
 def _paragraphs(text: str) -> Iterator[str]:

@@ -15,6 +15,7 @@ _STARTED: Final = (
     "ferrolb.cli.controller",
     "ferrolb.cli.gather",
     "ferrolb.cli.speaker",
+    "ferrolb.cli.vip",
     "ferrolb.platform.net.bfd.__main__",
     "ferrolb.platform.pki",
 )

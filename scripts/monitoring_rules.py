@@ -144,6 +144,17 @@ ALERTS: Final = (
         "Allow the gossip's port between all nodes, TCP and UDP.",
     ),
     Alert(
+        "FerroLBVipDegraded",
+        "warning",
+        "5m",
+        "max by (namespace, ip) (ferrolb_vip_held) == 0"
+        " or min by (namespace, ip) (ferrolb_vip_ready) == 0"
+        " or max by (namespace, ip) (ferrolb_vip_absent_peers) > 0",
+        "A control-plane node cannot serve the API server's address.",
+        "{{ $labels.ip }} has no node, or fewer to move to. "
+        "Run `ferrolb vip status` on the control-plane nodes.",
+    ),
+    Alert(
         "FerroLBWritesFail",
         "warning",
         "10m",

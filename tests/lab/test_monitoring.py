@@ -161,7 +161,8 @@ def lose_speakers(cluster: LabCluster, server: Prometheus) -> None:
 
 def test_every_alert_has_fired(prometheus):
     fired = {one["alertname"] for one in prometheus.history("last_over_time(ALERTS[1m])")}
-    assert fired == {rule["alert"] for rule in RULES}.difference(() if HAS_ROUTER else OF_SESSIONS)
+    alerts = {rule["alert"] for rule in RULES if "ferrolb_vip_" not in rule["expr"]}  # no vip runs
+    assert fired == alerts.difference(() if HAS_ROUTER else OF_SESSIONS)
 
 
 @pytest.mark.parametrize("condition", METALLB_RULES)

@@ -52,7 +52,7 @@ def commands(group):
         command = group.get_command(context, name)
         if isinstance(command, click.Group):
             yield from (f"{name} {inner}" for inner in commands(command))
-        elif not command.hidden:
+        if not command.hidden and getattr(command, "invoke_without_command", True):
             yield name
 
 

@@ -120,6 +120,14 @@ spec:
       annotations:
         summary: Speakers do not reach each other.
         description: A speaker knows only {{ $value }} of the speakers, itself included. Allow the gossip's port between all nodes, TCP and UDP.
+    - alert: FerroLBVipDegraded
+      expr: max by (namespace, ip) (ferrolb_vip_held) == 0 or min by (namespace, ip) (ferrolb_vip_ready) == 0 or max by (namespace, ip) (ferrolb_vip_absent_peers) > 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: A control-plane node cannot serve the API server's address.
+        description: '{{ $labels.ip }} has no node, or fewer to move to. Run `ferrolb vip status` on the control-plane nodes.'
     - alert: FerroLBWritesFail
       expr: sum by (namespace, resource) (rate(ferrolb_api_writes_total{outcome="error"}[5m])) > 0
       for: 10m

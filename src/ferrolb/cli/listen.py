@@ -16,6 +16,10 @@ class ListenAddress:
     host: str
     port: int
 
+    @override
+    def __str__(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
 
 class _Listen(click.ParamType[ListenAddress]):
     name = "host:port"

@@ -16,6 +16,7 @@ from ferrolb.cli.output import OUTPUT, print_object
 _PROGRAMS: Final[dict[str, tuple[str, str]]] = {
     "controller": ("ferrolb.cli.controller", "Give LoadBalancer Services their addresses."),
     "speaker": ("ferrolb.cli.speaker", "Announce the addresses from a node."),
+    "vip": ("ferrolb.cli.vip", "Keep an address for the API server on a healthy node."),
     "devserver": (
         "ferrolb.cli.devserver",
         "Run a Kubernetes API server for development and tests.",
@@ -42,7 +43,7 @@ _COMMANDS: Final = _QUESTIONS | _PROGRAMS
 
 
 def _is_installed(program: str) -> bool:
-    """Return whether a program is there: the container image has controller and speaker alone."""
+    """Return whether a program is there: the container image lacks the sandbox."""
     return importlib.util.find_spec(_COMMANDS[program][0]) is not None
 
 

@@ -48,6 +48,7 @@ _KUBELET: Final = {
     "failCgroupV1": False,
     "failSwapOn": False,
     "containerRuntimeEndpoint": "unix:///run/containerd/containerd.sock",
+    "staticPodPath": "/var/lib/kubelet/manifests",
     "volumePluginDir": "/var/lib/kubelet/volume-plugins",
     # the address that clusters usually give it; without one each Pod gets a warning
     "clusterDNS": ["10.96.0.10"],
@@ -87,6 +88,7 @@ def write_settings(node: NodeHost, disk: Path) -> None:
         "etc/resolv.conf": "",
         "etc/containerd/config.toml": _CONTAINERD,
         "etc/cni/net.d/10-pods.conflist": json.dumps(network),
+        "kubelet/manifests/.keep": "",
         "kubelet/config.yaml": yaml.safe_dump(_KUBELET),
     }.items():
         path = disk / name

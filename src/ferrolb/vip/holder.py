@@ -1,0 +1,258 @@
+"""Decides whether this node has the address. Pure: the program and the simulation both run it.
+
+`Ownership` sees a Service that never fails back, and nodes that are in maintenance unless their API
+server is ready. So the address leaves a server only for a better one. The kernel keeps the address
+without this program, which makes three differences from a speaker:
+
+- The owner removes the address as soon as it has a successor, so before it consents.
+- An absent owner keeps the address until its lifetime is over, whatever is known of its server.
+  That is the machine's rule for a speaker without the API.
+- Nobody stands in: the machine hears no client's request.
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from ipaddress import ip_network
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.announce import Announce, View
+from ferrolb.decisions.failover import (
+    AnnounceAgain,
+    Decide,
+    Mute,
+    Ownership,
+    Probe,
+    ReadMarks,
+    Send,
+)
+from ferrolb.model import (
+    AddressEntry,
+    Endpoints,
+    Ingress,
+    InterfaceRule,
+    L2Advertisement,
+    Namespace,
+    Node,
+    Pool,
+    PoolName,
+    PoolSet,
+    Service,
+    ServiceKey,
+)
+from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from ferrolb.decisions.announce import Occupied
+    from ferrolb.decisions.failover import Speaker
+    from ferrolb.model import IPAddress, MacAddress, NodeName
+
+STEADY_S: Final = 1.0
+"""How long a check's new result must last. It is longer than the pause between two checks, so the
+address stays when etcd fails for all servers at once."""
+
+EXPIRY_S: Final = 2.0
+"""The kernel removes an address up to this long after the end of its lifetime."""
+
+HANDOVER_S: Final = 1.0
+"""An owner that may have consented, or has stood still for the lifetime, waits this long for a
+newer record before it adds the address again."""
+
+REFRESH_S: Final = 60.0
+"""Between two announcements at rest, for a router that has missed the first ones."""
+
+_KEY: Final = ServiceKey(Namespace("default"), "kubernetes")
+_POOL: Final = PoolName("vip")
+_HOLDS: Final = b"holds"
+
+
+class Server(StrEnum):
+    """The state of a node's API server."""
+
+    READY = "ready"
+    CHANGING = "changing"
+    """Good enough to keep the address, but not to take it from another node."""
+    UNREADY = "unready"
+
+
+class Holder:
+    """One node's machine. Give events to it or to `machine`; `take_actions` follows each."""
+
+    def __init__(  # noqa: PLR0913 - settings and sources, all by name
+        self,
+        node: NodeName,
+        addresses: tuple[IPAddress, ...],
+        *,
+        inherited: tuple[IPAddress, ...],
+        is_routed: bool,
+        failover_s: float,
+        lifetime_s: float,
+        chance: Callable[[], float],
+        node_at: Callable[[MacAddress], NodeName | None],
+        now: float,
+    ) -> None:
+        """The kernel has the `inherited` addresses already. `is_routed` selects BGP."""
+        self.node: Final = node
+        self._addresses = addresses
+        self._is_routed = is_routed
+        self._lifetime_s, self._acted_at = lifetime_s, now
+        self.held = inherited
+        """The addresses that the kernel should have. Leave it alone until `has_started`."""
+        self.has_started = False
+        self.occupied: tuple[Occupied, ...] = ()
+        self.members: Mapping[NodeName, Speaker] = {}
+        budget = ArpBudget()
+        self.announcer: Final = Announcer(refresh_s=REFRESH_S, budget=budget)
+        """It announces a move, and its answer to a probe is the owner's veto."""
+        self.machine: Final = Ownership(
+            node,
+            failover_s=failover_s,
+            grace_s=lifetime_s + EXPIRY_S,
+            shortens_hangs=False,
+            budget=budget,
+            chance=chance,
+            # a node outside the gossip is a rival for a held address, and otherwise a foreign host
+            node_at=lambda mac: node_at(mac) if self.held else None,
+            now=now,
+        )
+        self.machine.set_api(is_reachable=False)
+        self._service = Service(key=_KEY, ingress=tuple(Ingress(ip=ip) for ip in addresses))
+        entries = tuple(AddressEntry(text=str(ip), prefixes=(ip_network(ip),)) for ip in addresses)
+        self._pools = PoolSet(pools={_POOL: Pool(name=_POOL, entries=entries)})
+        self._server, self._mark = Server.CHANGING, b""
+        self._is_ready: bool | None = None
+        self._is_muted = False
+        self._steady_at = self._decide_at = inf
+        self._yields_until = -inf
+
+    def server_of(self, node: NodeName) -> Server:
+        """Return what a node has last said about its API server."""
+        words = self._words(node)
+        return next((state for state in Server if state.encode() in words), Server.CHANGING)
+
+    def holds(self, node: NodeName) -> bool:
+        """Return whether a node has last said that it has the address."""
+        return _HOLDS in self._words(node)
+
+    @property
+    def owner(self) -> NodeName | None:
+        """The node in the record; None with BGP."""
+        record = self.machine.records.get(self._addresses[0])
+        return None if record is None else record.node
+
+    def is_present(self, node: NodeName) -> bool:
+        """Return whether a node's program is a member, and not suspected."""
+        return node in self.members and not self.members[node].is_suspected
+
+    def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
+        """Take the members of the gossip, this one included."""
+        self.members = members
+        self.machine.on_members(members, now=now)
+
+    def on_check(self, *, is_ready: bool, now: float) -> None:
+        """Take the result of a check of the local API server."""
+        if is_ready != self._is_ready:
+            self._is_ready, self._steady_at = is_ready, now + STEADY_S
+            self._server = Server.CHANGING
+
+    def next_deadline(self) -> float:
+        """Return when `take_actions` has to be called at the latest."""
+        return min(self.machine.next_deadline(), self._steady_at, self._decide_at)
+
+    def take_actions(self, *, now: float) -> list[Send | Probe]:
+        """Do what is due, and return what to send once the kernel agrees with `held`."""
+        if now > self._acted_at + self._lifetime_s:
+            self._yields_until, self._decide_at = now + HANDOVER_S, now
+        self._acted_at = now
+        if now >= self._steady_at:
+            self._server, self._steady_at = Server.READY if self._is_ready else Server.UNREADY, inf
+        to_send = self._run_machine(now)
+        if self.machine.has_records and not self.has_started:
+            self.has_started = True
+            self.machine.on_decided()
+            if self.held and not self._is_routed:
+                self.machine.on_reported(self._addresses[0], self.node, now=now)
+        while self.has_started and now >= self._decide_at:
+            self._decide_at = inf
+            self.held = self._route() if self._is_routed else self._elect(now)
+            to_send += self._run_machine(now)
+        if not self.has_started:
+            self._decide_at = inf
+        return to_send
+
+    def _run_machine(self, now: float) -> list[Send | Probe]:
+        mark = b" ".join((self._server.encode(), _HOLDS if self.held else b""))
+        if mark != self._mark:
+            self._mark, self._decide_at = mark, now
+            self.machine.set_mark(mark)
+        to_send: list[Send | Probe] = []
+        for action in self.machine.take_actions(now=now):
+            match action:
+                case Send() | Probe():
+                    to_send.append(action)
+                case AnnounceAgain(addresses):
+                    for ip in addresses:
+                        self.announcer.insist(ip, now=now)
+                case Mute(interfaces):
+                    self._is_muted, self._decide_at = bool(interfaces), now
+                case Decide() | ReadMarks():
+                    self._decide_at = now
+                case _:
+                    pass  # a `Withdraw` comes with its `Decide`, and there is no API to check
+        return to_send
+
+    def _elect(self, now: float) -> tuple[IPAddress, ...]:
+        if self.owner is None:
+            for node in filter(self.holds, sorted(self.machine.facts)):
+                self.machine.on_reported(self._addresses[0], node, now=now)
+        endpoints = Endpoints(has_usable=True)
+        decision = self.machine.decide(_KEY, self._service, endpoints, self._view(), now=now)
+        self.occupied, self._decide_at = decision.occupied, decision.recheck_at or inf
+        held: tuple[IPAddress, ...] = ()
+        if not isinstance(decision, Announce):
+            self._yields_until = -inf
+        elif decision.successor:
+            self._yields_until = now + HANDOVER_S
+        elif now < self._yields_until:
+            self._decide_at = min(self._decide_at, self._yields_until)
+        elif not self._is_muted:
+            held = decision.addresses
+        self.announcer.announce(_KEY, dict.fromkeys(held, InterfaceRule()), now=now)
+        return held
+
+    def _view(self) -> View:
+        facts, owner = self.machine.facts, self.owner
+        nodes = {
+            name: Node(
+                name=name,
+                is_network_unavailable=name in facts and not facts[name].ports,
+                is_in_maintenance=not self._is_fit(name, has_address=name == owner),
+            )
+            for name in (*self.members, *facts, owner or self.node)
+        }
+        everywhere = L2Advertisement(name=_POOL, nodes=frozenset(nodes), failback_s=inf)
+        return View(
+            pools=self._pools,
+            advertisements={_POOL: (everywhere,)},
+            nodes=nodes,
+            members=frozenset(self.members),
+        )
+
+    def _route(self) -> tuple[IPAddress, ...]:
+        """Each fit node has the address. Without a ready one it stays, or the first takes it."""
+        present = sorted(filter(self.is_present, self.members))
+        keepers = [*filter(self.holds, present)] or present[:1]
+        is_needed = self.node in keepers and Server.READY not in map(self.server_of, present)
+        is_fit = self._is_fit(self.node, has_address=bool(self.held))
+        return self._addresses if is_fit or is_needed else ()
+
+    def _is_fit(self, node: NodeName, *, has_address: bool) -> bool:
+        server = self.server_of(node)
+        return server is Server.READY or (has_address and server is Server.CHANGING)
+
+    def _words(self, node: NodeName) -> list[bytes]:
+        facts = self.machine.facts.get(node)
+        return [] if facts is None else facts.mark.split()

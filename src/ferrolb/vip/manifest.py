@@ -1,0 +1,61 @@
+"""The static Pod that runs `ferrolb vip`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ferrolb.model import JsonObject
+    from ferrolb.vip.options import VipOptions
+
+
+def static_pod(options: VipOptions, flags: Sequence[str], *, image: str) -> JsonObject:
+    """Return the Pod. It mounts single files, because the authority's key lies beside them."""
+    tls = (options.ca_file, options.client_cert, options.client_key)
+    paths = dict.fromkeys(filter(None, (options.key_file, *tls, options.bgp_password_file)))
+    files = {f"file-{number}": str(path) for number, path in enumerate(paths)}
+    host, port = options.listen
+    host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(host, host)  # noqa: S104 - it binds nothing
+    container: JsonObject = {
+        "name": "vip",
+        "image": image,
+        "args": ["vip", *flags],
+        "resources": {"requests": {"cpu": "25m", "memory": "64Mi"}},
+        "livenessProbe": {
+            "httpGet": {"host": host, "port": port, "path": "/healthz"},
+            "timeoutSeconds": 5,
+            "failureThreshold": 6,
+        },
+        "readinessProbe": {"httpGet": {"host": host, "port": port, "path": "/readyz"}},
+        "securityContext": {
+            "runAsUser": 0,
+            "allowPrivilegeEscalation": False,
+            "readOnlyRootFilesystem": True,
+            "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN", "NET_RAW"]},
+            "seccompProfile": {"type": "RuntimeDefault"},
+        },
+        "volumeMounts": [
+            {"name": name, "mountPath": path, "readOnly": True} for name, path in files.items()
+        ],
+    }
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {
+            "name": "ferrolb-vip",
+            "namespace": "kube-system",
+            "labels": {"app.kubernetes.io/name": "ferrolb-vip"},
+        },
+        "spec": {
+            "hostNetwork": True,
+            "priorityClassName": "system-node-critical",
+            "terminationGracePeriodSeconds": 2,
+            "containers": [container],
+            "volumes": [
+                {"name": name, "hostPath": {"path": path, "type": "File"}}
+                for name, path in files.items()
+            ],
+        },
+    }

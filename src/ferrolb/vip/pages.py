@@ -1,0 +1,69 @@
+"""What `ferrolb vip` shows by HTTP: probes, metrics, and the data of `ferrolb vip status`."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+from prometheus_client import Gauge
+
+from ferrolb.platform.runtime import Page, Pages
+from ferrolb.platform.telemetry import new_registry, render
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Sequence
+
+    from ferrolb.model import IPAddress, NodeName
+    from ferrolb.vip.holder import Holder
+
+
+def pages(
+    holder: Holder,
+    addresses: Sequence[IPAddress],
+    *,
+    nodes: Collection[NodeName],
+    problems: Callable[[], list[str]],
+) -> Pages:
+    """Return the application. `nodes` is a live view."""
+    registry = new_registry()
+
+    def gauge(name: str, text: str, value: Callable[[], float]) -> None:
+        Gauge(name, text, ["ip"], registry=registry).labels(addresses[0]).set_function(value)
+
+    gauge("ferrolb_vip_held", "1 if this node has the address.", lambda: bool(holder.held))
+    gauge("ferrolb_vip_ready", "1 if this node can serve the address.", lambda: not problems())
+    gauge(
+        "ferrolb_vip_absent_peers",
+        "Nodes whose program this one does not reach.",
+        lambda: sum(not holder.is_present(node) for node in nodes),
+    )
+
+    def metrics() -> Page:
+        body, content_type = render(registry)
+        return Page(body=body, content_type=content_type)
+
+    def ready() -> Page:
+        found = problems()
+        return Page(body="\n".join(found or ["ok"]).encode(), status=503 if found else 200)
+
+    def row(node: NodeName) -> dict[str, object]:
+        is_present = holder.is_present(node)
+        return {
+            "node": node,
+            "running": is_present,
+            "apiServer": holder.server_of(node) if is_present else "unknown",
+            "hasAddress": holder.holds(node) if is_present else node == holder.owner,
+        }
+
+    def status() -> Page:
+        shown = {
+            "addresses": [*map(str, addresses)],
+            "nodes": [*map(row, sorted({*nodes, *holder.members}))],
+            "problems": problems(),
+        }
+        return Page(body=json.dumps(shown).encode(), content_type="application/json")
+
+    live = Page(body=b"ok")
+    return Pages(
+        {"/healthz": lambda: live, "/readyz": ready, "/metrics": metrics, "/status": status}
+    )

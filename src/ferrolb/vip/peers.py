@@ -1,0 +1,144 @@
+"""The gossip among the control-plane nodes. A member's name is its address."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import random
+import re
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.election import PROTOCOL
+from ferrolb.decisions.failover import Speaker
+from ferrolb.model import NodeName
+from ferrolb.platform.clock import now
+from ferrolb.platform.net import GossipBindError, GossipDriver, Rejoin, aes_gcm
+from ferrolb.platform.runtime import StartupError
+from ferrolb.protocols.gossip import (
+    LAN,
+    Keyring,
+    MemberCrashed,
+    MemberHeard,
+    Membership,
+    MemberState,
+    SocketAddress,
+    UserMessage,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from ferrolb.model import IPAddress
+    from ferrolb.protocols.gossip import Event
+    from ferrolb.vip.holder import Holder
+    from ferrolb.vip.options import VipOptions
+
+JOIN_S: Final = 2.0
+"""Between two attempts to join absent nodes, and how long a starting program waits for them."""
+
+_STARTING: Final = b"starting"
+
+
+def new_key() -> str:
+    """Return the content of a key file."""
+    return os.urandom(32).hex()
+
+
+def read_key(path: Path) -> Keyring:
+    """Return the key in a file, or raise `StartupError`."""
+    remedy = "write the output of `ferrolb vip key` to it, the same on every node"
+    try:
+        text = path.read_bytes().strip()
+    except OSError as error:
+        raise StartupError(f"cannot read --key-file {path} ({error.strerror}): {remedy}") from error
+    if not re.fullmatch(rb"[0-9a-fA-F]{64}", text):
+        raise StartupError(f"--key-file {path} holds no key: {remedy}")
+    return Keyring([bytes.fromhex(text.decode())], aead=aes_gcm, nonce=lambda: os.urandom(12))
+
+
+class Peers:
+    """Gives the gossip's events to the holder, and calls `act` after each."""
+
+    def __init__(
+        self,
+        options: VipOptions,
+        holder: Holder,
+        *,
+        own: IPAddress,
+        key: Keyring,
+        act: Callable[[], None],
+    ) -> None:
+        self._holder, self._act = holder, act
+        self.port = options.gossip_port
+        self.addresses: Final = {NodeName(str(ip)): ip for ip in (own, *options.peers)}
+        """Of the configured nodes, and of all that have joined since."""
+        self._membership = Membership(
+            LAN,
+            name=holder.node,
+            address=SocketAddress(own, self.port),
+            keyring=key,
+            random=random.SystemRandom(),
+            meta=_STARTING,
+        )
+        self._membership.keep_lifelines(lambda _: True)
+        self._driver = GossipDriver(self._membership, on_event=self._on_event)
+        self._configured = [SocketAddress(ip, self.port) for ip in options.peers]
+
+    async def listen(self) -> None:
+        """Gossip until cancelled. It needs no goodbye: the lifelines tell of its end."""
+        try:
+            await self._driver.run()
+        except GossipBindError as error:
+            raise StartupError(f"{error}; stop its other user, or set --gossip-port") from error
+
+    async def join(self) -> None:
+        """Join the absent nodes again and again, until cancelled."""
+        await self._driver.listening.wait()
+        self._follow_members()
+        asyncio.get_running_loop().call_later(JOIN_S, self._stop_waiting)
+        await Rejoin(self._driver, peers=lambda: self._configured, interval_s=JOIN_S).run()
+
+    def report_start(self) -> None:
+        """Tell the others that this node can take the address."""
+        self._membership.describe(b"", now=now(), is_urgent=True)
+        self._driver.wake()
+        self._follow_members()
+
+    def is_present(self, name: NodeName) -> bool:
+        """Return whether a node's program is a member, and not suspected."""
+        return self._holder.is_present(name)
+
+    def ping(self, name: NodeName) -> None:
+        """Ping a member once."""
+        self._membership.ping(name, now=now())
+        self._driver.wake()
+
+    def send(self, name: NodeName, data: bytes) -> None:
+        """Send a datagram; to an unknown node it is lost."""
+        if name in self.addresses:
+            self._membership.send_user(SocketAddress(self.addresses[name], self.port), data)
+            self._driver.wake()
+
+    def _stop_waiting(self) -> None:
+        self._holder.machine.on_joined(now=now())
+        self._act()
+
+    def _on_event(self, event: Event) -> None:
+        machine = self._holder.machine
+        if isinstance(event, UserMessage):
+            machine.on_datagram(event.data, now=now())
+        elif isinstance(event, MemberHeard):
+            machine.on_echo_reply(event.member.name, None, by_kernel=False, now=now())
+        elif isinstance(event, MemberCrashed):
+            machine.on_ended(event.member.name, now=now())
+        self._follow_members()
+
+    def _follow_members(self) -> None:
+        speakers = {}
+        for member in self._membership.members:
+            self.addresses[member.name] = member.address.ip
+            is_suspected = member.state is MemberState.SUSPECT
+            speakers[member.name] = Speaker(PROTOCOL, is_suspected, member.meta == _STARTING)
+        self._holder.on_members(speakers, now=now())
+        self._act()

@@ -1,0 +1,92 @@
+"""Announces the held addresses to a BGP router."""
+
+from __future__ import annotations
+
+import random
+from ipaddress import ip_network
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.platform.net import BgpEndpoint, BgpSession, ConnectFailed
+from ferrolb.platform.runtime import StartupError
+from ferrolb.protocols.bgp import (
+    AddressFamily,
+    NextHopsChanged,
+    PathAttributes,
+    Peer,
+    PeerSettings,
+    SessionEnded,
+    SessionUp,
+    node_identifier,
+    rank_addresses,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from ferrolb.model import IPAddress, NodeName
+    from ferrolb.platform.net import BgpNews, LinkMonitor
+    from ferrolb.vip.options import VipOptions
+
+HOLD_TIME_S: Final = 3
+"""The least that BGP allows: nothing else tells the router of a node's death."""
+
+
+class Router:
+    """One session. With graceful restart, the routes last as long as the address in the kernel."""
+
+    def __init__(
+        self, options: VipOptions, address: IPAddress, *, node: NodeName, monitor: LinkMonitor
+    ) -> None:
+        self._addresses, self._monitor = options.addresses, monitor
+        self.failure = "no answer"
+        """Why the session carries no route; empty if it does."""
+        versions = {ip.version for ip in options.addresses}
+        settings = PeerSettings(
+            asn=options.bgp_asn,
+            peer_asn=options.bgp_peer_asn,
+            node_id=node_identifier(node, ()),
+            families=frozenset(family for family in AddressFamily if family.version in versions),
+            hold_time_s=HOLD_TIME_S,
+            is_graceful_restart=True,
+            restart_time_s=options.lifetime_s,
+            is_over_ipv6=address.version == 6,
+        )
+        self.session: Final = BgpSession(
+            Peer(settings, jitter=lambda: random.SystemRandom().uniform(0.75, 1.0)),
+            BgpEndpoint(address=address, password=_password(options)),
+            on_news=self._on_news,
+            addresses_beside=self._next_hops,
+        )
+
+    def announce(self, held: Collection[IPAddress]) -> None:
+        """Announce exactly these addresses."""
+        for ip in self._addresses:
+            if ip in held:
+                self.session.peer.routes.announce(ip_network(ip), PathAttributes())
+            else:
+                self.session.peer.routes.withdraw(ip_network(ip))
+        self.session.wake()
+
+    def _next_hops(self, local: IPAddress) -> list[IPAddress]:
+        links = (link for link in self._monitor.links.values() if local in link.addresses)
+        return [ip for link in links for ip in rank_addresses(local, link.preferred(), of_node=())]
+
+    def _on_news(self, news: BgpNews) -> None:
+        match news:
+            case SessionUp(session) | NextHopsChanged(session):
+                self.failure = "" if session.next_hops else "no common address family"
+            case ConnectFailed(reason):
+                self.failure = reason
+            case SessionEnded():
+                self.failure = str(news.received or news.sent or "connection closed")
+            case _:
+                self.failure = "no answer"
+
+
+def _password(options: VipOptions) -> str:
+    path = options.bgp_password_file
+    try:
+        return "" if path is None else path.read_text(encoding="utf-8").strip()
+    except (OSError, UnicodeError) as error:
+        text = f"cannot read --bgp-password-file {path}: write the password to it, as text"
+        raise StartupError(text) from error

@@ -1,0 +1,137 @@
+"""`ferrolb vip` before three real API servers. Only the long profile judges durations."""
+
+import signal
+import sys
+import time
+from contextlib import contextmanager
+from itertools import permutations
+
+import pytest
+from tests.support import vip_client
+from tests.support.repetitions import IS_LONG
+from tests.support.vip_lab import FERROLB, NODES, VIP, VIP6, vip_lab
+
+PATIENT = ("--api-timeout=30s", "--restart-grace=600")
+"""With these, no delay of a busy machine is a reason to move."""
+
+
+@pytest.fixture
+def lab(tmp_path):
+    with vip_lab(tmp_path) as up:
+        yield up
+
+
+def assert_served(lab):
+    for ip in (VIP, VIP6):
+        assert "default" in lab.world.run(*lab.kubectl(ip), "get", "namespaces", at="client")
+
+
+def wait_successor(lab, *former):
+    (node,) = lab.wait("another node has it", lambda: {*lab.holders(VIP6)}.difference(former))
+    return node
+
+
+@pytest.mark.alone  # three API servers start, and each gives up if that takes too long
+def test_kubectl_reaches_the_address_from_the_first_node_to_the_last(lab):
+    lab.start_vip("n1", *PATIENT)
+    assert wait_successor(lab) == "n1"
+    lab.start_etcd()
+    for node in NODES:
+        lab.start_server(node)
+        if node != "n1":
+            lab.start_vip(node, *PATIENT)
+        lab.wait_ready("n1", node)
+    lab.wait_ready(*NODES)
+    assert_served(lab)
+
+    (first,) = lab.holders()
+    path = "/api/v1/namespaces/default/configmaps?watch=1"
+    watch = lab.world.start(*lab.kubectl(), "get", "--raw", path, at="client")
+    for name, number in {"open": None, "ended": signal.SIGTERM, "killed": signal.SIGKILL}.items():
+        if number:
+            lab.kill("vip", first, number)
+            lab.start_vip(first, *PATIENT)
+            lab.wait_ready(*NODES)
+        assert lab.holders() == [first]
+        lab.world.run(*lab.kubectl(), "create", "configmap", name, at="client")
+        assert f'"name":"{name}"' in watch.stdout.readline()
+
+    lab.kill("server", first)
+    second = wait_successor(lab, first)
+    assert lab.holders() == [second]
+    assert_served(lab)
+    assert "no API server answers" in lab.world.run(*FERROLB, "vip", "status", at=first)
+
+    lab.plug(second, is_in=False)
+    third = wait_successor(lab, first, second)
+    assert_served(lab)
+    lab.plug(second, is_in=True)
+    lab.wait("the former owner lets go", lambda: lab.holders() == [third])
+
+
+@contextmanager
+def longest_gap(lab, gaps):
+    argv = (sys.executable, "-P", vip_client.__file__, VIP, f"{lab.folder}/ca.crt")
+    lab.wait_ready(*NODES)
+    time.sleep(3)
+    client = lab.world.start(*argv, at="client")
+    assert client.stdout.readline() == "connected\n"
+    (owner,) = lab.holders()
+    yield owner
+    time.sleep(4)
+    gaps.append(round(float(client.communicate()[0]), 3))
+
+
+def start_all(lab):
+    lab.start_etcd()
+    for node in NODES:
+        lab.start_server(node)
+        lab.start_vip(node)
+        lab.wait_ready(node)
+
+
+if IS_LONG:
+
+    @pytest.mark.alone
+    def test_what_each_fault_costs_with_the_default_settings(lab):
+        start_all(lab)
+        limits = {"death": 0.6, "killed": 3.0, "hung": 3.0, "shutdown": 0.1, "restart": 0.1}
+        gaps = {name: [] for name in limits}
+        for _ in range(3):
+            with longest_gap(lab, gaps["death"]) as owner:
+                lab.plug(owner, is_in=False)
+            lab.plug(owner, is_in=True)
+            with longest_gap(lab, gaps["hung"]) as owner:
+                lab.kill("server", owner, signal.SIGSTOP)
+            lab.kill("server", owner, signal.SIGCONT)
+            for name, number in {"killed": signal.SIGKILL, "shutdown": signal.SIGTERM}.items():
+                with longest_gap(lab, gaps[name]) as owner:
+                    lab.kill("server", owner, number)
+                lab.start_server(owner)
+            with longest_gap(lab, gaps["restart"]) as owner:
+                lab.kill("vip", owner)
+                lab.start_vip(owner)
+        sys.stdout.write(f"longest gaps in seconds: {gaps}\n")
+        assert {name: some for name, some in gaps.items() if max(some) > limits[name]} == {}
+
+    @pytest.mark.alone
+    def test_the_address_stays_while_etcd_is_stopped_for_a_minute(lab):
+        start_all(lab)
+        lab.wait_ready(*NODES)
+        (owner,) = lab.holders()
+        lab.kill("etcd", "client", signal.SIGSTOP)
+        until = time.monotonic() + 60
+        while time.monotonic() < until:
+            assert lab.holders() == [owner]
+            time.sleep(0.2)
+        lab.kill("etcd", "client", signal.SIGCONT)
+        lab.wait_ready(*NODES)
+        assert_served(lab)
+
+    @pytest.mark.parametrize(("number", "order"), [*enumerate(permutations(NODES))])
+    def test_one_node_has_the_address_after_a_cold_start(lab, number, order):
+        for node in order:
+            lab.start_vip(node)
+            time.sleep(number / 2)
+        lab.wait("all have met", lambda: lab.page("n1", "/status").count('"unready"') == 3)
+        assert len(lab.wait("a node has it", lab.holders)) == 1

@@ -1,0 +1,106 @@
+"""`ferrolb vip` on a virtual clock: every pair of events, cold starts, and the promised times."""
+
+from itertools import permutations, product
+
+import pytest
+from tests.support.ownership_pairs import ROLES, Case, case_of
+from tests.support.ownership_world import GATEWAY_MAC, Network, Setup, time_to_move
+from tests.support.repetitions import variants
+from tests.support.vip_world import LIFETIME_S, VIP, VIP_EVENTS, VipWorld, faults_of
+
+
+def started(*, is_routed=False, **setup):
+    world = VipWorld(Setup(**setup), is_routed=is_routed).start()
+    world.run(1.0 + world.random.random())
+    world.moves.clear()
+    return world, world.holders[0]
+
+
+@pytest.mark.parametrize(("first", "second"), [*product(VIP_EVENTS, VIP_EVENTS)])
+def test_a_pair_of_events(first, second):
+    """The roles take turns; the long profile tries all."""
+    turn = sum(map([*VIP_EVENTS].index, (first, second)))
+    for seed in variants(0, long=range(1, 12)):
+        case = case_of(first, second, ROLES[(turn + seed) % 3], seed=seed)
+        assert faults_of(case) == [], case
+
+
+def test_the_owner_announces_again_when_a_restarted_node_lets_go():
+    events = ((0.0, "long silence", 0), (0.36, "crash", 1))
+    assert faults_of(case_of("long silence", "crash", (0, 1), seed=1)) == []
+    assert faults_of(Case(Setup(nodes=2, network=Network.ISOLATED), events)) == []
+
+
+@pytest.mark.parametrize("nodes", [2, 3])
+@pytest.mark.parametrize(
+    ("effect", "least_s", "most_s"),
+    [
+        ("down", 0.3, 0.5),
+        ("no_endpoint", 1.0, 1.6),
+        ("stopped", LIFETIME_S, LIFETIME_S + 2.5),
+        ("paused", LIFETIME_S, LIFETIME_S + 5.0),
+    ],
+)
+def test_the_address_moves_in_time_and_does_not_return(nodes, effect, least_s, most_s):
+    world, owner = started(nodes=nodes)
+    world.strike(owner, effect, 25.0)
+    assert least_s <= time_to_move(world, VIP, within_s=40.0) <= most_s
+    assert (len(world.moves), len(world.holders), world.doubles) == (1, 1, [])
+
+
+@pytest.mark.parametrize(("effect", "seconds"), [("no_api", 60.0), ("stopped", 5.0)])
+@pytest.mark.parametrize("seed", range(4))
+def test_it_stays_when_etcd_stops_or_all_programs_restart(effect, seconds, seed):
+    world, first = started(seed=seed)
+    world.strike(first, "no_endpoint", 3.0)
+    world.run(6.0)
+    (owner,) = world.holders
+    for node in world.nodes.values():
+        is_late = effect == "stopped" and node is owner
+        world.strike(node, effect, seconds + seed * is_late)
+    for _ in range(int(seconds + 20) * 10):
+        world.run(0.1)
+        assert world.holders == [owner]
+
+
+@pytest.mark.parametrize("apart_s", [0.0, 0.05, 1.0, 2.05, 5.0])
+@pytest.mark.parametrize("order", [*permutations(("n1", "n2", "n3"))])
+def test_one_node_takes_it_after_a_cold_start_without_any_server(order, apart_s):
+    world = VipWorld(Setup())
+    world.nodes = {name: world.nodes[name] for name in order}
+    for node in world.nodes.values():
+        world.strike(node, "no_api")
+    world.start(apart_s=apart_s).run(3.0)
+    assert (len(world.holders), world.doubles) == (1, [])
+
+
+def test_it_stays_while_only_the_gossip_fails():
+    world, owner = started()
+    world.strike(owner, "no_gossip")
+    world.run(60.0)
+    assert (world.holders, world.moves) == ([owner], [])
+
+
+def test_it_leaves_a_card_without_carrier_while_the_gossip_uses_another():
+    world, owner = started(has_second_card=True)
+    world.strike(owner, "no_carrier")
+    assert time_to_move(world, VIP, within_s=1.0) < 0.1
+
+
+def test_it_is_withheld_until_a_foreign_host_has_gone():
+    world = VipWorld(Setup())
+    world.hosts[VIP] = GATEWAY_MAC
+    assert not world.start().holders
+    del world.hosts[VIP]
+    world.run(30.0)
+    assert len(world.holders) == 1
+
+
+def test_with_bgp_each_ready_node_has_it_and_the_last_one_keeps_it():
+    world, _ = started(is_routed=True)
+    nodes = [*world.nodes.values()]
+    for number, node in enumerate(nodes):
+        assert {*world.holders} == {*nodes[number:]}
+        world.strike(node, "no_endpoint")
+        world.run(2.0)
+    assert world.holders == nodes[-1:]

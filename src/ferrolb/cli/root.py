@@ -37,7 +37,7 @@ _QUESTIONS: Final[dict[str, tuple[str, str]]] = {
     "gather": ("ferrolb.cli.gather", "Save objects and logs for a bug report, without secrets."),
     "migrate": ("ferrolb.cli.migrate", "Prepare the switch from MetalLB, and the way back."),
 }
-"""The same for the commands that answer questions about a cluster."""
+"""Diagnostic commands: the module that holds each click command, and its line in the help."""
 
 _COMMANDS: Final = _QUESTIONS | _PROGRAMS
 
@@ -150,7 +150,7 @@ def crds(output: str, names: tuple[str, ...]) -> None:
         return
     by_name = dict(zip(crd_names(), load_crds(), strict=True))
     print_object(
-        {"apiVersion": "v1", "kind": "List", "items": [by_name[n] for n in chosen]}, "json"
+        {"apiVersion": "v1", "kind": "List", "items": [by_name[name] for name in chosen]}, "json"
     )
 
 

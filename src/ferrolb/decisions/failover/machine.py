@@ -97,7 +97,7 @@ RECORDS_S: Final = 10.0
 
 
 class Ownership:
-    """The machine of one speaker. Events come in with the time; `take_actions` follows each."""
+    """Decides which addresses this node answers for. Call `take_actions` after each event."""
 
     def __init__(  # noqa: PLR0913 - settings and sources, all by name
         self,
@@ -162,7 +162,7 @@ class Ownership:
         self.has_records = False
         """Whether it has the other speakers' records, or has waited long enough for them."""
         self.foreign_hosts: Final[dict[ServiceKey, Mapping[IPAddress, ForeignHost]]] = {}
-        """The hosts for whose sake this node withholds addresses."""
+        """By Service, the foreign hosts that have addresses which this node therefore withholds."""
         self.has_excess_facts = False
         """Whether this node's interfaces and mark are too many bytes to be published."""
         self._mark = b""
@@ -178,12 +178,12 @@ class Ownership:
 
     @property
     def is_plain(self) -> bool:
-        """Whether the plain rule is in force."""
+        """Whether the election alone decides, as in MetalLB, because a member keeps no records."""
         return self._rules.is_plain
 
     @property
     def records(self) -> Mapping[IPAddress, Record]:
-        """This speaker's copy, by the first address of each election."""
+        """This speaker's copy of the ownership records, by the first address of each election."""
         return self._replica.records
 
     @property
@@ -202,7 +202,7 @@ class Ownership:
         return bool(self._agenda or self._prober.changed or self._watch.has_news)
 
     def absent_owners(self) -> dict[NodeName, bool]:
-        """Return the nodes to check, each with whether its speaker is known to have ended.
+        """Return the owners whose speaker is absent, each with whether its process has ended.
 
         If it is, look for a reason to call `on_going_down`; otherwise for one to call `on_ended`.
         """
@@ -318,7 +318,7 @@ class Ownership:
         self._macs, self._agenda.must_review = macs, True
 
     def set_mark(self, mark: bytes) -> None:
-        """Take this speaker's whole mark, to publish it with its facts."""
+        """Set this speaker's mark (metadata for the election), to publish it with its facts."""
         self._mark, self._agenda.must_review = mark, True
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
@@ -371,7 +371,7 @@ class Ownership:
         return self._watch.next_deadline()
 
     def take_echoes(self, *, now: float) -> list[Echo]:
-        """Return the echoes that are due. At rest, that is all: see `has_news`."""
+        """Return the echoes that are due. `take_actions` need follow only if `has_news`."""
         return self._watch.echoes_to_send(now=now)
 
     def next_deadline(self) -> float:
@@ -462,7 +462,7 @@ class Ownership:
             self._inbox.on_cluster_changed()
 
     def _follow(self, key: ServiceKey, addresses: tuple[IPAddress, ...]) -> Part | None:
-        """Return the part with these addresses, which may be new."""
+        """Create, update or remove the part of a key so that it has these addresses; return it."""
         addresses = tuple(dict.fromkeys(addresses))  # a status may name one twice
         before = self._parts.by_key.get(key)
         if before is not None and before.addresses == addresses:

@@ -18,10 +18,12 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 HANG_S: Final = 10.0
-"""The grace of a speaker whose process has not ended: its whole node may be hanging."""
+"""How long an unheard speaker whose process has not ended keeps its addresses; its whole node
+may be hanging."""
 
 PAUSE_S: Final = 4.0
-"""Its least grace. Lost packets and short pauses cause suspicions, which are refuted by then."""
+"""The least grace of a speaker whose process has not ended. Lost packets and short pauses cause
+suspicions, which are refuted by then."""
 
 SUSPICIONS_S: Final = 2.0
 """If this speaker's own gossip fails, it suspects all others within about this time."""
@@ -49,7 +51,7 @@ class _Absence:
 
 
 class Speakers:
-    """The members, and the absences of all others that matter. `now` is monotonic seconds."""
+    """Tracks which speakers run, and the grace of absent ones. `now` is monotonic seconds."""
 
     def __init__(self, node: NodeName, *, grace_s: float, shortens_hangs: bool = True) -> None:
         self._node = node
@@ -59,7 +61,7 @@ class Speakers:
         self.present: frozenset[NodeName] = frozenset()
         """The members that are not suspected."""
         self.running: frozenset[NodeName] = frozenset()
-        """Those of them that have started. All other speakers are *absent*."""
+        """The unsuspected members that have finished starting. All other speakers are *absent*."""
         self.old_until = -inf
         """Until when a speaker without records counts as a member, since it may return."""
         self._ring: list[NodeName] = []
@@ -186,7 +188,7 @@ class Speakers:
             yield other
 
     def next_deadline(self) -> float:
-        """Return when `take_overdue` may have something to say."""
+        """Return when the next grace may end, so that `take_overdue` is due."""
         due = self._grace_ends.next_due()
         return inf if due is None else due
 

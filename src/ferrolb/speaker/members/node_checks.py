@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.speaker.shared import Shared
 
 CHECK_S: Final = 0.4
-"""Between two looks for signs of a shutdown."""
+"""Seconds between two checks whether the node of an absent speaker is shutting down."""
 
 
 class NodeChecks:
@@ -48,7 +48,7 @@ class NodeChecks:
         self._is_touched.set()
 
     async def run(self) -> None:
-        """Work until cancelled."""
+        """Check the nodes of absent speakers for signs of a shutdown, until cancelled."""
         try:
             while await self._is_touched.wait():
                 while absent := self._machine.absent_owners():

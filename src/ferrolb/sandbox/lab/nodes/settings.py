@@ -75,7 +75,7 @@ def write_settings(node: NodeHost, disk: Path) -> None:
                 "hairpinMode": True,
                 "ipam": {
                     "type": "host-local",
-                    "ranges": [[{"subnet": str(one)}] for one in node.pods],
+                    "ranges": [[{"subnet": str(subnet)}] for subnet in node.pods],
                     "routes": [{"dst": "0.0.0.0/0"}, {"dst": "::/0"}],
                 },
             },

@@ -66,11 +66,11 @@ COMPONENT: Final = "metallb-controller"
 """Source of the events, as users see it in `kubectl describe` (REQ-7)."""
 
 _POOLS_KEY: Final = "configuration"
-"""Pools, communities and namespaces are one configuration, so one key."""
+"""The only key of the pool queue: pools, communities and namespaces are loaded together."""
 
 
 class Assigner:
-    """Follows the cluster, and writes nothing before `lead`.
+    """Watches the cluster as a standby, and assigns addresses once `lead` is called.
 
     It is dropped when its term ends or it is `overruled`: its decisions are outdated then.
     """
@@ -117,7 +117,7 @@ class Assigner:
             client,
             RecorderSettings(component=COMPONENT, instance=options.pod_name),
             metrics=metrics,
-            turn=self._service_queue.idle,  # addresses first, words later
+            turn=self._service_queue.idle,  # events wait until all addresses are assigned
         )
         self._state = OwnState(
             client,
@@ -256,7 +256,7 @@ class Assigner:
         group.create_task(classes, name="other classes")
 
     def hasten(self) -> None:
-        """The API is back after an outage."""
+        """Retry all failed work now, because the API is back after an outage."""
         for driver in self._drivers:
             driver.hasten()
         self._recorder.hasten()
@@ -318,7 +318,9 @@ class Assigner:
         self._coverage.subscribe()
         watches.speaker_states.subscribe(self._older.on_state)
         watches.own_state.subscribe(lambda change: self._state.on_change(change, self.reload))
-        watches.speaker_states.subscribe(lambda one: self._wake(apply_report(one, self._engine)))
+        watches.speaker_states.subscribe(
+            lambda change: self._wake(apply_report(change, self._engine))
+        )
 
     def _enqueue_all(self) -> None:
         self._pool_queue.add(_POOLS_KEY)
@@ -333,7 +335,7 @@ class Assigner:
             self.reload()
 
     def _on_own_service(self, change: Change[ServiceObject]) -> None:
-        """Look again whether the webhooks' Service is there."""
+        """Reload if a Service of the own namespace comes or goes: it may be the webhooks'."""
         is_there_as_before = change.old is not None and change.new is not None
         if change.key.namespace == self._options.namespace and not is_there_as_before:
             self.reload()

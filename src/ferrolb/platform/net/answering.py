@@ -1,4 +1,4 @@
-"""An event loop that answers questions while it waits for something to do.
+"""An event loop that answers ARP and NDP requests directly from its selector.
 
 To go round once, an asyncio loop takes longer than an answer does. Here the selector, in which
 the loop spends its idle time, calls the responders, and waits on. A busy loop also calls them
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from _typeshed import FileDescriptorLike
 
 Answer: TypeAlias = Callable[[], bool]
-"""Reads and answers. Says whether it has left something for the loop to do, as `call_soon` does."""
+"""A callback that reads a socket and replies. It returns whether it has left work for the loop."""
 
 _Ts = TypeVarTuple("_Ts")
 
@@ -35,30 +35,31 @@ POLL_EVERY_S: Final = 0.001
 """How often a busy loop looks for questions between callbacks; each look is one system call."""
 
 _MAX_EVENTS: Final = 64
-"""Taken from the kernel at once; the others come at the next call."""
+"""The most events that one call of epoll returns; the others come at the next call."""
 
 
 STALL_S: Final = 1.0
-"""A program that stood still for less has lost no address: the gossip suspects it no sooner."""
+"""A longer pause of the program is a stall. After a shorter one it has lost no address, since
+the gossip suspects it no sooner."""
 
 BEAT_S: Final = 0.5
-"""How often it is noted at least that the program runs, so that a stall shows."""
+"""The longest sleep of the loop: it notes the time at least so often, to detect stalls."""
 
 
 class Beat:
-    """When the program was last seen running; infinitely late where nothing notes it."""
+    """Detects stalls, by recording when the event loop last ran."""
 
     __slots__ = ("at", "is_stall", "on_stall")
 
     def __init__(self) -> None:
         self.at = float("inf")
         self.is_stall = False
-        """Whether it stood still before this turn of the loop: what waited is old."""
+        """Whether the program stalled before this turn of the loop, so queued frames are old."""
         self.on_stall: Callable[[], None] = lambda: None
         """Called after the program stood still."""
 
     def note(self) -> None:
-        """The loop has a turn."""
+        """Record that the loop runs now, and call `on_stall` if it had stalled."""
         now = monotonic()
         self.is_stall = now - self.at > STALL_S
         self.at = now
@@ -67,7 +68,7 @@ class Beat:
 
 
 class AnsweringLoop(asyncio.SelectorEventLoop):
-    """Linux only. Everything but `answer` and `ignore` is as in any asyncio loop."""
+    """An asyncio loop for Linux that can serve chosen sockets directly from its selector."""
 
     def __init__(self) -> None:
         self._answering = _Selector(self._on_failure)
@@ -115,7 +116,7 @@ def answering_loop() -> AnsweringLoop:
 
 
 class _Selector(BaseSelector):
-    """As `selectors.EpollSelector`, which keeps its epoll object to itself."""
+    """An epoll selector that also calls the `Answer` callbacks while the loop waits."""
 
     def __init__(self, on_failure: Callable[[Exception], None]) -> None:
         self._on_failure = on_failure
@@ -212,7 +213,7 @@ class _Selector(BaseSelector):
             return True
 
     def _poll(self, wait_s: float) -> list[tuple[int, int]]:
-        """Wait for that time, -1 is for ever, or until the next beat."""
+        """Wait for epoll events for `wait_s` (-1: no limit), or until the next beat."""
         if self.beat is None:
             return self._epoll.poll(wait_s, _MAX_EVENTS)
         events = self._epoll.poll(min(wait_s, BEAT_S) if wait_s >= 0 else BEAT_S, _MAX_EVENTS)
@@ -232,6 +233,6 @@ def _mask(events: int) -> int:
 
 
 def _events(event: int) -> int:
-    """An error or a hang-up, which nobody asked for, makes a descriptor ready for both."""
+    """Convert epoll flags to selector events; an error or hang-up is both read and write."""
     writing = EVENT_WRITE if event & ~select.EPOLLIN else 0
     return writing | (EVENT_READ if event & ~select.EPOLLOUT else 0)

@@ -35,11 +35,11 @@ _UNKNOWN_PEER: Final = ControlPacket(
     required_min_rx_us=1,
     required_min_echo_rx_us=0,
 )
-"""The initial values of section 6.8.1."""
+"""What is assumed of the peer before its first packet (section 6.8.1)."""
 
 
 class Session:
-    """Packets and time come in as arguments; packets go out when `next_deadline` is reached."""
+    """The state machine of one BFD session. Packets and time come in; packets to send go out."""
 
     def __init__(
         self, settings: Settings, discriminator: int, *, jitter: Callable[[], float]
@@ -212,7 +212,7 @@ class Session:
         return max(self.settings.desired_min_tx_us, least_us), self.settings.required_min_rx_us
 
     def _advertise(self) -> None:
-        """While up, the safer of old and new intervals applies until Final (section 6.8.3)."""
+        """Advertise the wanted intervals; while up, the safer ones apply until Final (6.8.3)."""
         wanted = tx_us, rx_us = self._wanted_intervals()
         self._is_polling = self.state is State.UP and wanted != self._advertised
         self._advertised = wanted
@@ -221,7 +221,7 @@ class Session:
         self._tx_us, self._rx_us = tx_us, rx_us
 
     def _adjust_echo(self, now: float) -> None:
-        """Section 6.8.9."""
+        """Start, stop or pace the echo packets as state and peer allow (section 6.8.9)."""
         least_us = self.remote.required_min_echo_rx_us
         is_on = self.settings.is_echo and least_us and self.state is State.UP
         interval_us = max(self.settings.echo_interval_us, least_us) if is_on else 0

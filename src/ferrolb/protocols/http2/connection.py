@@ -1,4 +1,4 @@
-"""The machine behind one connection: streams that are open, what they may receive, what to send."""
+"""The state machine of one HTTP/2 connection: streams, flow control, and the frames to send."""
 
 from __future__ import annotations
 
@@ -48,15 +48,15 @@ if TYPE_CHECKING:
     from ferrolb.protocols.http2.headers import Header
 
 STREAM_WINDOW_BYTES: Final = 1 << 20
-"""What a server may send of one answer before it has been read: the memory that a slow reader
-costs. A server 50 ms away can still send 20 MB/s."""
+"""The flow-control window of a stream: the memory that a slow reader of a response costs. A
+server 50 ms away can still send 20 MB/s."""
 
 CONNECTION_WINDOW_BYTES: Final = 1 << 24
-"""What it may send of all answers before this end has received it. Whether it has been read
-does not count, or a slow reader would hold up the others."""
+"""The flow-control window of the connection. It is refilled when data arrives, not when it is
+read, or a slow reader would hold up the others."""
 
 MAX_WAITING_FRAMES: Final = 10_000
-"""A server that asks on and on, and takes no answer, would fill the memory with them."""
+"""The most unsent frames. A server that sends PINGs and reads no ACK would fill the memory."""
 
 _DEFAULT_WINDOW_BYTES: Final = 65_535
 _NO_LIMIT: Final = 2**31
@@ -68,7 +68,7 @@ _INTEGER: Final = Struct(">L")
 
 
 class Answer(NamedTuple):
-    """The head of an answer."""
+    """The status and headers of a response."""
 
     stream: int
     status: int
@@ -76,25 +76,25 @@ class Answer(NamedTuple):
 
 
 class Data(NamedTuple):
-    """A piece of an answer's body; call `on_read` when it has been read."""
+    """A piece of a response's body; call `on_read` when it has been read."""
 
     stream: int
     data: bytes
 
 
 class End(NamedTuple):
-    """An answer is complete."""
+    """A response is complete (END_STREAM)."""
 
     stream: int
 
 
 class Reset(NamedTuple):
-    """The server ends a stream before its answer is complete."""
+    """The server ended a stream before its response was complete, by RST_STREAM or GOAWAY."""
 
     stream: int
     code: int
     is_refused: bool
-    """It has done nothing of the request, which may be made again."""
+    """Whether the server has not processed the request, so that it is safe to retry."""
 
 
 Event: TypeAlias = Answer | Data | End | Reset
@@ -103,31 +103,31 @@ Event: TypeAlias = Answer | Data | End | Reset
 @dataclass(slots=True)
 class _Stream:
     unread_bytes: int = 0
-    """Received, and not yet given back to the server as room for more."""
+    """Received bytes for which no WINDOW_UPDATE has been sent yet."""
     read_bytes: int = 0
-    """The part of them that has been read."""
+    """Bytes that the caller has consumed since the last WINDOW_UPDATE."""
     is_answered: bool = False
 
 
 class ClientConnection:
-    """One connection. After each call, send what `bytes_to_send` returns."""
+    """The client's end of an HTTP/2 connection. After each call, send `bytes_to_send()`."""
 
     def __init__(self) -> None:
         self.max_streams: int | None = None
         """How many streams may be open at a time; None until the server has said so."""
         self.is_leaving = False
-        """There can be no further stream; those that are open go on."""
+        """Whether no new stream may be opened, as after a GOAWAY; open ones go on."""
         self.wants_http1 = False
         """The server asks for HTTP/1.1, or did not understand the very first request."""
         self._has_answered = False
         self._streams: dict[int, _Stream] = {}
         self._next_stream = 1
         self._body_bytes = _DEFAULT_WINDOW_BYTES
-        """The longest body that a request may have at once."""
+        """The server's initial stream window: the longest body that a request may have."""
         self._bodies_bytes = _DEFAULT_WINDOW_BYTES
-        """The same for all together, until the server has taken some."""
+        """What is left of the server's connection window, for the bodies of all requests."""
         self._table_change = b""
-        """What the server has to read before the next headers."""
+        """An HPACK dynamic table size update that must begin the next header block."""
         self._decoder = HeaderDecoder()
         self._rest = b""
         self._headers: tuple[int, int, bytes] | None = None
@@ -177,11 +177,11 @@ class ClientConnection:
         return stream
 
     def ping(self) -> None:
-        """Ask for a sign of life. Whatever comes is one."""
+        """Queue a PING frame. Any frame that arrives then shows that the server is alive."""
         self._send(PING, bytes(8))
 
     def on_read(self, stream: int, size: int) -> None:
-        """Let the server send as much again as has been read of an answer's body."""
+        """Note consumed bytes of a response; send a WINDOW_UPDATE after half a window."""
         state = self._streams.get(stream)
         if state is None:
             return
@@ -192,12 +192,12 @@ class ClientConnection:
             state.read_bytes = 0
 
     def cancel(self, stream: int) -> None:
-        """End a stream whose answer is no longer needed."""
+        """Send RST_STREAM for a stream whose response is no longer needed."""
         if self._streams.pop(stream, None) is not None:
             self._send(RST_STREAM, _INTEGER.pack(CANCEL), stream=stream)
 
     def on_bytes(self, data: bytes) -> list[Event]:
-        """Take what the server sent, in pieces of any size.
+        """Decode bytes from the server, in pieces of any size, and return the events.
 
         Raises:
             WireError: it breaks the protocol; the connection is of no more use.
@@ -280,14 +280,16 @@ class ClientConnection:
             self._headers = (stream, flags, block)
 
     def _on_answer(self, stream: int, headers: list[Header], events: list[Event]) -> None:
-        """Take the head of an answer; whatever comes behind its body is of no interest."""
+        """Report a response's headers; ignore informational responses and trailers."""
         state = self._streams.get(stream)
         if state is None or state.is_answered:
             return
         status = _status(headers)
-        if status >= 200:  # before, more follows (RFC 9110 section 15.2)
+        if status >= 200:  # 1xx is informational (RFC 9110 section 15.2)
             state.is_answered = self._has_answered = True
-            events.append(Answer(stream, status, [each for each in headers if each[0][:1] != b":"]))
+            events.append(
+                Answer(stream, status, [header for header in headers if header[0][:1] != b":"])
+            )
 
     def _end(self, stream: int, events: list[Event]) -> None:
         if not self._streams.pop(stream).is_answered:
@@ -295,9 +297,9 @@ class ClientConnection:
         events.append(End(stream))
 
     def _on_control(self, kind: int, body: bytes) -> None:
-        """Take what concerns the whole connection.
+        """Handle WINDOW_UPDATE, PING and SETTINGS on stream 0.
 
-        That a single stream has more room is of no interest: bodies are sent in one go.
+        A WINDOW_UPDATE for another stream does not matter: a request's body is sent at once.
         """
         if len(self._outgoing) > MAX_WAITING_FRAMES:
             raise Http2Error("questions without end")
@@ -314,18 +316,18 @@ class ClientConnection:
             self.max_streams = settings.get(MAX_CONCURRENT_STREAMS, self.max_streams)
             self._body_bytes = settings.get(INITIAL_WINDOW_SIZE, self._body_bytes)
             if settings.get(HEADER_TABLE_SIZE, TABLE_BYTES) < TABLE_BYTES:
-                # unused as it is, but a server may insist on hearing so (4.3.1)
+                # we do not use the table, but a server may insist on the update (4.3.1)
                 self._table_change = NO_TABLE
             self._send(SETTINGS, flags=ACK)
 
     def _on_leaving(self, reader: Reader, events: list[Event]) -> None:
-        """Give up the streams that the server has not looked at; the others go on (6.8)."""
+        """Handle GOAWAY: reset the streams that the server has not processed (6.8)."""
         self.is_leaving = True
         last = reader.u32() & 0x7FFF_FFFF
         code = reader.u32()
         if code == HTTP_1_1_REQUIRED or (code == PROTOCOL_ERROR and not self._has_answered):
             self.wants_http1 = True
-        for stream in [each for each in self._streams if each > last]:
+        for stream in [number for number in self._streams if number > last]:
             del self._streams[stream]
             events.append(Reset(stream, code, is_refused=True))
 

@@ -1,6 +1,6 @@
-"""One HTTP/2 connection with many requests on it, and the pings that keep it.
+"""One HTTP/2 connection with many requests on it, and the PINGs that keep it open.
 
-The protocol is in `http2`; this module moves bytes, wakes the readers of answers, and notices
+The protocol is in `http2`; this module moves bytes, wakes the readers of responses, and notices
 when the server is gone. Errors are those of the HTTP library, as for every other request.
 """
 
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
 UNANSWERED_PINGS: Final = 2
-"""So many without a sign of life, and the next is due: the server is gone. With a ping every 8 s
-that is 16 to 24 s after its last byte, time enough for a busy server and for packets lost."""
+"""After so many unanswered PINGs the server counts as gone. With one every 8 s that is 16 to 24
+s after its last byte, time enough for a busy server and for lost packets."""
 
 LATE_PINGS: Final = 1.2
-"""So long without a sign of life, in pings, and new requests take another connection: below a
-request's 10 s, so that its repetition does not meet the same silence."""
+"""After so many PING intervals of silence, new requests take another connection. It is below a
+request's 10 s, so that a retry does not meet the same silence."""
 
 _READ_BYTES: Final = 65_536
 
@@ -37,7 +37,7 @@ _OF_ONE_CONNECTION: Final = (
     *(b"connection", b"host", b"keep-alive"),
     *(b"proxy-connection", b"transfer-encoding", b"upgrade"),
 )
-"""HTTP/2 has no such headers (RFC 9113 section 8.2.2), and another one for the host."""
+"""Headers that are not sent: HTTP/2 forbids them (RFC 9113 section 8.2.2), or has `:authority`."""
 
 
 class RefusedError(httpx2.RemoteProtocolError):
@@ -78,11 +78,11 @@ class SharedConnection:
         return bool(self._bodies)
 
     async def started(self) -> None:
-        """Wait until the server has said what it allows."""
+        """Wait until the server's SETTINGS have arrived, or the connection has ended."""
         await self._is_known.wait()
 
     async def aclose(self) -> None:
-        """Close the connection; every reader of an answer gets an error."""
+        """Close the connection; every reader of a response gets an error."""
         self._end()
         await asyncio.wait({self._running})
 
@@ -92,7 +92,7 @@ class SharedConnection:
         self._close_if_done()
 
     async def ask(self, request: httpx2.Request) -> httpx2.Response:
-        """Make a request, and return the answer once its head is there.
+        """Send a request, and return the response once its headers have arrived.
 
         Raises:
             RefusedError: it is to be made again elsewhere.
@@ -116,12 +116,12 @@ class SharedConnection:
         )
 
     def on_read(self, number: int, size: int) -> None:
-        """Let the server send more of an answer."""
+        """Note that `size` bytes of a response were consumed, so that the server may send more."""
         self._machine.on_read(number, size)
         self._send()
 
     def leave(self, number: int) -> None:
-        """End an answer, whether it is complete or not."""
+        """Close a stream, and reset it if its response is incomplete."""
         self._machine.cancel(number)
         self._bodies.pop(number, None)
         self._send()
@@ -132,7 +132,7 @@ class SharedConnection:
             self._end()
 
     def _end(self) -> None:
-        """Stop running: not before it has begun, or nothing would close the connection."""
+        """Cancel the reading task once it has begun; otherwise nothing would close the socket."""
         asyncio.get_running_loop().call_soon(self._running.cancel)
 
     async def _run(self) -> None:
@@ -229,17 +229,17 @@ class _Body(httpx2.AsyncByteStream):
         self._bell = asyncio.Event()
 
     def add(self, data: bytes) -> None:
-        """Take a piece."""
+        """Append received bytes to the body, and wake its reader."""
         self._pieces.append(data)
         self._bell.set()
 
     def end(self) -> None:
-        """Note that nothing follows."""
+        """Mark the body as complete, and wake its reader."""
         self._is_complete = True
         self._bell.set()
 
     def fail(self, error: httpx2.TransportError) -> None:
-        """Note that the rest will never come."""
+        """Make the reader of this response raise `error`."""
         self._error = error
         self._bell.set()
         if not self.head.done():

@@ -77,7 +77,7 @@ class Daemon:
         self._has_news = True
 
     def _apply(self, now: float) -> None:
-        """A session with another path or profile name starts when the previous one has ended."""
+        """Start, update and end sessions as ordered; a replacement waits for the old one's end."""
         for key, driver in list(self._drivers.items()):
             profile = self._wanted.get(driver.path)
             if profile is None or profile.name != driver.profile.name:

@@ -71,7 +71,7 @@ class Driver:
         self._sockets = ExitStack()
         self._route: Route | None = None
         self._is_multihop = path.is_multihop
-        """As the route says, or as an iBGP router on a single-hop route does."""
+        """Whether the session is multihop: by its route, or because an iBGP router uses that."""
         self._multihop_listener: ExitStack | None = None
         """Open while a single-hop session may follow its router to multihop, or has done so."""
         self._sender: socket.socket | None = None

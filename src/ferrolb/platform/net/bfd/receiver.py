@@ -27,14 +27,14 @@ MAX_ROUNDS: Final = 512
 process from sending."""
 
 MAX_PACKET_BYTES: Final = 256
-"""The length field has one byte."""
+"""The receive size for a BFD packet, whose length field has one byte."""
 
 _TIMESPEC: Final = struct.Struct("ll")
 _ANCILLARY_BYTES: Final = socket.CMSG_SPACE(_TIMESPEC.size) + socket.CMSG_SPACE(4)
 
 
 class Receiver:
-    """Sessions with the same local address share a socket."""
+    """Reads all sockets and dispatches packets. Sessions with one local address share a socket."""
 
     def __init__(self) -> None:
         self.ports = Ports()

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.net.bfd.messages import BfdPath
 
 _SOURCE_PORTS: Final = range(49152, 65536)
-"""RFC 5881 section 4."""
+"""The UDP source ports that BFD packets may use (RFC 5881 section 4)."""
 
 _CS6: Final = 0xC0
 _IP_RECVTTL: Final = 12
@@ -38,7 +38,7 @@ class Route:
     local: IPAddress
     device: str
     device_index: int
-    """A device that is created again keeps its name, but needs new sockets."""
+    """The index of `device`. If it is created again under its name, new sockets are needed."""
     interface_index: int
     is_multihop: bool
 
@@ -49,7 +49,7 @@ class Route:
 
 
 def find_route(path: BfdPath) -> Route:
-    """Ask the kernel, which chooses the same local address as for BGP. Nothing is sent."""
+    """Look up the kernel's route and local address for a peer, as for BGP. Nothing is sent."""
     peer = ip_address(path.address)
     with _opening(peer, path.device) as udp, udp:
         udp.bind((path.source_address, 0))
@@ -135,7 +135,7 @@ def open_echo_listener(route: Route, discriminator: int) -> socket.socket:
 
 
 def _bind(udp: socket.socket, local: IPAddress, port: int) -> bool:
-    """Return whether the port was free."""
+    """Bind the socket; return False if the port is in use."""
     try:
         udp.bind((str(local), port))
     except OSError as error:

@@ -106,7 +106,7 @@ class _Stream:
     """Received bytes for which no WINDOW_UPDATE has been sent yet."""
     read_bytes: int = 0
     """Bytes that the caller has consumed since the last WINDOW_UPDATE."""
-    is_answered: bool = False
+    has_response: bool = False
 
 
 class ClientConnection:
@@ -119,7 +119,7 @@ class ClientConnection:
         """Whether no new stream may be opened, as after a GOAWAY; open ones go on."""
         self.wants_http1 = False
         """The server asks for HTTP/1.1, or did not understand the very first request."""
-        self._has_answered = False
+        self._has_responded = False
         self._streams: dict[int, _Stream] = {}
         self._next_stream = 1
         self._body_bytes = _DEFAULT_WINDOW_BYTES
@@ -136,7 +136,7 @@ class ClientConnection:
         self._outgoing = [PREFACE]
         settings = {ENABLE_PUSH: 0, INITIAL_WINDOW_SIZE: STREAM_WINDOW_BYTES}
         self._send(SETTINGS, b"".join(_SETTING.pack(*pair) for pair in settings.items()))
-        self._widen(0, CONNECTION_WINDOW_BYTES - _DEFAULT_WINDOW_BYTES)
+        self._send_window_update(0, CONNECTION_WINDOW_BYTES - _DEFAULT_WINDOW_BYTES)
 
     def has_room(self, body_bytes: int = 0) -> bool:
         """Return whether a request with such a body may be sent now, in one go."""
@@ -187,7 +187,7 @@ class ClientConnection:
             return
         state.read_bytes += size
         if state.read_bytes >= STREAM_WINDOW_BYTES // 2:
-            self._widen(stream, state.read_bytes)
+            self._send_window_update(stream, state.read_bytes)
             state.unread_bytes -= state.read_bytes
             state.read_bytes = 0
 
@@ -235,7 +235,7 @@ class ClientConnection:
                 is_refused = code in (REFUSED_STREAM, HTTP_1_1_REQUIRED)
                 events.append(Reset(stream, code, is_refused))
         elif kind == GOAWAY:
-            self._on_leaving(Reader(body), events)
+            self._on_goaway(Reader(body), events)
         elif kind == PUSH_PROMISE:
             raise Http2Error("an answer that nobody has asked for")
         elif stream == 0 and not flags & ACK:
@@ -244,7 +244,7 @@ class ClientConnection:
     def _on_data(self, flags: int, stream: int, body: bytes, events: list[Event]) -> None:
         self._received_bytes += len(body)
         if self._received_bytes >= CONNECTION_WINDOW_BYTES // 2:
-            self._widen(0, self._received_bytes)
+            self._send_window_update(0, self._received_bytes)
             self._received_bytes = 0
         state = self._streams.get(stream)
         if state is None:  # it was sent before the server knew that we had cancelled
@@ -273,26 +273,26 @@ class ClientConnection:
         if len(block) > MAX_LIST_BYTES:
             raise Http2Error(f"headers of more than {MAX_LIST_BYTES} bytes")
         if flags & END_HEADERS:
-            self._on_answer(stream, self._decoder.decode(block), events)
+            self._on_response(stream, self._decoder.decode(block), events)
             if flags & END_STREAM and stream in self._streams:
                 self._end(stream, events)
         else:
             self._headers = (stream, flags, block)
 
-    def _on_answer(self, stream: int, headers: list[Header], events: list[Event]) -> None:
+    def _on_response(self, stream: int, headers: list[Header], events: list[Event]) -> None:
         """Report a response's headers; ignore informational responses and trailers."""
         state = self._streams.get(stream)
-        if state is None or state.is_answered:
+        if state is None or state.has_response:
             return
         status = _status(headers)
         if status >= 200:  # 1xx is informational (RFC 9110 section 15.2)
-            state.is_answered = self._has_answered = True
+            state.has_response = self._has_responded = True
             events.append(
                 Answer(stream, status, [header for header in headers if header[0][:1] != b":"])
             )
 
     def _end(self, stream: int, events: list[Event]) -> None:
-        if not self._streams.pop(stream).is_answered:
+        if not self._streams.pop(stream).has_response:
             raise Http2Error("an answer without a status")
         events.append(End(stream))
 
@@ -320,18 +320,18 @@ class ClientConnection:
                 self._table_change = NO_TABLE
             self._send(SETTINGS, flags=ACK)
 
-    def _on_leaving(self, reader: Reader, events: list[Event]) -> None:
+    def _on_goaway(self, reader: Reader, events: list[Event]) -> None:
         """Handle GOAWAY: reset the streams that the server has not processed (6.8)."""
         self.is_leaving = True
         last = reader.u32() & 0x7FFF_FFFF
         code = reader.u32()
-        if code == HTTP_1_1_REQUIRED or (code == PROTOCOL_ERROR and not self._has_answered):
+        if code == HTTP_1_1_REQUIRED or (code == PROTOCOL_ERROR and not self._has_responded):
             self.wants_http1 = True
         for stream in [number for number in self._streams if number > last]:
             del self._streams[stream]
             events.append(Reset(stream, code, is_refused=True))
 
-    def _widen(self, stream: int, size: int) -> None:
+    def _send_window_update(self, stream: int, size: int) -> None:
         self._send(WINDOW_UPDATE, _INTEGER.pack(size), stream=stream)
 
     def _send(self, kind: int, body: bytes = b"", flags: int = 0, stream: int = 0) -> None:

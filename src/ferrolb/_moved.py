@@ -57,8 +57,10 @@ _MOVED: Final = {
     **_renamed(
         "controller",
         node_addresses="foreign_addresses",
+        pool_definition="pools",
         recording="decision_log",
         rivals="status_conflicts",
+        state="pools",
         urgency="assigner",
         used_addresses="foreign_addresses",
     ),

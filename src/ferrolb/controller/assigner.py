@@ -14,16 +14,14 @@ from ferrolb.controller.foreign_addresses import NodeAddresses, apply_report
 from ferrolb.controller.leader_election import fence_services
 from ferrolb.controller.older_speakers import OlderSpeakers
 from ferrolb.controller.other_class import report_other_classes
-from ferrolb.controller.pool_definition import check_pool_definition
 from ferrolb.controller.pool_status import PoolStatusReconciler, PoolStatusTrigger
-from ferrolb.controller.pools import PoolReconciler
+from ferrolb.controller.pools import PoolReconciler, PoolReport, check_pool_definition
 from ferrolb.controller.review import ConfigurationReviewer
 from ferrolb.controller.rule_reports import RuleReports
 from ferrolb.controller.services import ServiceReconciler
 from ferrolb.controller.signals import Signals
 from ferrolb.controller.speakers import Speakers
 from ferrolb.controller.standby_adoption import StandbyAdoption
-from ferrolb.controller.state import PoolReport
 from ferrolb.controller.watches import Watches
 from ferrolb.decisions.announce import View
 from ferrolb.decisions.assign import Engine, Urgency

@@ -3,28 +3,85 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.controller.left_webhooks import left_webhook_remarks
 from ferrolb.decisions.config import (
     AcceptedPools,
     PoolConfig,
+    definitions_condition,
+    field_condition,
+    pool_condition,
+    remark_condition,
 )
 from ferrolb.model import Namespace
-from ferrolb.platform.kube import IP_ADDRESS_POOLS, contents
+from ferrolb.platform.kube import (
+    CUSTOM_RESOURCE_DEFINITIONS,
+    IP_ADDRESS_POOLS,
+    ApiError,
+    ForbiddenError,
+    allocated_from,
+    contents,
+    parse_object,
+)
 from ferrolb.platform.runtime import ConfigurationLog
 from ferrolb.platform.telemetry import get_logger
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
+    from ferrolb.controller.rule_reports import RuleReports
     from ferrolb.controller.signals import Signals
-    from ferrolb.controller.state import PoolReport
     from ferrolb.controller.watches import Watches
     from ferrolb.decisions.assign import Engine
+    from ferrolb.decisions.config import ConfigError, ConfigRemark
     from ferrolb.model import PoolSet
-    from ferrolb.platform.kube import RequeueAfter
+    from ferrolb.platform.kube import ApiClient, OwnState, RequeueAfter
+    from ferrolb.platform.runtime import ObjectEvents
     from ferrolb.platform.telemetry import ClientMetrics
+
+
+_DEFINITION_PATH: Final = CUSTOM_RESOURCE_DEFINITIONS.path(name="ipaddresspools.metallb.io")
+
+
+class PoolReport:
+    """Reports the pools' errors in the ConfigurationState, and by events on the objects."""
+
+    def __init__(
+        self,
+        state: OwnState,
+        events: ObjectEvents,
+        other_remarks: Callable[[], Sequence[ConfigRemark]],
+        rules: RuleReports,
+    ) -> None:
+        """`other_remarks` returns remarks whose events are sent elsewhere."""
+        self._other_remarks = other_remarks
+        self._rules = rules
+        self._state = state
+        self._events = events
+
+    async def tell(
+        self,
+        errors: Sequence[ConfigError],
+        remarks: Sequence[ConfigRemark],
+        missing: Sequence[str] = (),
+    ) -> RequeueAfter | None:
+        """Report the current state; return when to retry, if that failed.
+
+        Raises:
+            ApiError: the API failed; retry.
+        """
+        remarks = (*remarks, *self._rules.remarks())
+        self._events.tell((*errors, *remarks))
+        return await self._state.report(
+            [
+                pool_condition(errors),
+                field_condition(errors),
+                remark_condition((*remarks, *self._other_remarks())),
+                definitions_condition(missing),
+                *self._rules.conditions(),
+            ]
+        )
 
 
 class PoolReconciler:
@@ -86,3 +143,29 @@ class PoolReconciler:
         self._in_force(config.pools)
         self._said.loaded(config.errors, config.remarks)
         return config
+
+
+async def check_pool_definition(client: ApiClient, watches: Watches) -> None:
+    """Mark the pools' CRD as replaced if no pool exists and an assigned Service is older."""
+    if watches.pools:
+        return
+    created = [
+        obj.metadata.creationTimestamp or ""
+        for obj in watches.services.values()
+        if obj.ingress
+        and (pool := allocated_from(obj))
+        and (watches.namespace, pool) not in watches.legacy_pools
+    ]
+    if created and await _is_newer(client, min(created)) and not watches.pools.known():
+        watches.definitions[IP_ADDRESS_POOLS].on_replaced()
+
+
+async def _is_newer(client: ApiClient, timestamp: str) -> bool:
+    try:
+        metadata = parse_object(await client.get(_DEFINITION_PATH)).get("metadata")
+    except ForbiddenError:
+        return False
+    except ApiError:
+        return True  # a failed request must not cost every Service its address
+    # the API writes all times in one format, in UTC
+    return isinstance(metadata, dict) and str(metadata.get("creationTimestamp", "")) > timestamp

@@ -146,7 +146,7 @@ class Archive:
 
 
 class Members:
-    """The files of an open archive."""
+    """Reads the files inside an open archive of `ferrolb gather`, line by line."""
 
     def __init__(self, path: Path, packed: zipfile.ZipFile | None) -> None:
         self._path = path

@@ -1,4 +1,4 @@
-"""Objects from an archive of `ferrolb gather`, answered as the API server did at that time."""
+"""Serves Kubernetes objects from an archive of `ferrolb gather`, in place of an API server."""
 
 from __future__ import annotations
 

@@ -54,7 +54,7 @@ _MAX_SINGLE_READS: Final = 32
 
 
 async def read_change(survey: Survey, intent: Intent) -> Change:
-    """Read the cluster into `survey`, and return the change that `intent` would make.
+    """Read the cluster into `survey`, and return the change that the input of `plan` makes.
 
     Raises:
         SurveyError: objects that the plan needs cannot be read, or do not exist.
@@ -99,7 +99,7 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
 
 
 def _has_own_annotations(snapshot: Snapshot, applied: Sequence[JsonObject]) -> bool:
-    """Return whether an annotation is in use that makes an address's present node matter."""
+    """Return whether an annotation, such as for failback, may keep an address on its node."""
     objects = (*snapshot.own("L2Advertisement"), *snapshot.own("IPAddressPool"), *applied)
     names = chain(
         *(own_annotations(obj) for obj in objects),
@@ -133,7 +133,7 @@ def _placed(target: Target, namespace: str) -> Target:
 
 
 async def _read_live(survey: Survey, targets: Sequence[Target]) -> None:
-    """Read the complete objects that the change touches; a snapshot has only some fields."""
+    """Fetch in full the objects that a plan changes; a snapshot has only some of their fields."""
     kinds = {PLANNED[target.kind] for target in targets}
     lists = {resource for resource in kinds if resource.group != _GROUP}
     if lists != kinds:

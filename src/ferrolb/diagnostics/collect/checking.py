@@ -1,4 +1,4 @@
-"""Reads what `status`, `preflight` and `ui` need."""
+"""Reads the cluster objects and logs that `ferrolb status`, `preflight` and `ui` need."""
 
 from __future__ import annotations
 
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.report import Answer
 
 _MAX_LOGS: Final = 3
-"""The most Pod logs that are read for one answer; more usually show the same error."""
+"""The most Pod logs that one command searches for errors; more usually show the same error."""
 
 
 async def ask_preflight(survey: Survey, *, ignore: Collection[str] = ()) -> Answer:
-    """Read the cluster, and return the answer of `ferrolb preflight`."""
+    """Read the cluster, and return the environment's problems for `ferrolb preflight`."""
     await survey.read_configuration()
     await asyncio.gather(survey.read_services(), read_environment(survey))
     await read_programs(survey)
@@ -52,7 +52,7 @@ async def read_environment(survey: Survey) -> None:
 
 
 async def read_missing_causes(survey: Survey, findings: Iterable[Finding] = ()) -> bool:
-    """Read the logs of programs that are not ready, or that may explain one of the findings.
+    """Read the last errors of controller and speaker Pods that crash, or may explain a finding.
 
     Return whether any of them has logged an error.
     """
@@ -101,7 +101,7 @@ async def ask_status(
 
 
 async def read_everything(survey: Survey) -> Decisions:
-    """Read enough for the status, and to explain any object without another request."""
+    """Read all objects for `ferrolb status`, and for explaining any object without an API call."""
     await _read_services(survey)
     await survey.read_endpoints()
     if any(service.unknown_annotations for service in survey.snapshot().services.values()):

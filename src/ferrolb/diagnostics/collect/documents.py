@@ -27,7 +27,7 @@ _LINE_END: Final = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
 """Matches the line breaks that the YAML parser counts (YAML 1.1 section 4.1.4)."""
 
 _ODD: Final = "\xa0\xad\u1680\u2000-\u200f\u202f\u205f\u2060\u3000"
-"""Characters that look like a space or like nothing. To YAML they are letters."""
+"""Unicode characters that look like a space or are invisible, but that YAML reads as letters."""
 
 _FOR_SPACE: Final = re.compile(rf"""[ -]*+(?:"?[\w./-]++"?: *+)??([\t{_ODD}])""")
 """Matches a tab or a space look-alike in the indentation, after a dash, or after a key."""
@@ -117,7 +117,7 @@ def _parse(data: bytes, *, is_typed: bool) -> list[Json]:
 
 
 def _parse_json(text: str) -> list[Json]:
-    """Parse one value, or several in a row as jq writes them."""
+    """Parse one JSON value, or several in a row as jq writes them."""
     documents, end, decoder = [], 0, json.JSONDecoder()
     while start := _NOT_SPACE.search(text, end):
         document, end = decoder.raw_decode(text, start.start())

@@ -1,4 +1,4 @@
-"""Reads what each kind of explanation needs, and no more."""
+"""Reads from the cluster only the objects that each `ferrolb explain` subcommand needs."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ class Explainer:
         return kinds[0]
 
     async def service(self, key: ServiceKey) -> Answer:
-        """Explain a Service."""
+        """Read a Service and what it depends on, and return why it works or does not."""
         survey = self._survey
         await survey.read_services(key)
         survey.require("Service")
@@ -133,7 +133,7 @@ class Explainer:
         return explain_service(await self._examine([key]), key, connections=connections)
 
     async def address(self, ip: IPAddress) -> Answer:
-        """Explain an address."""
+        """Return which Service has an IP address and whether it works, or why none has it."""
         await self._survey.read_services_at([ip])
         self._survey.require("Service")
         if any(ip in service.external_ips for service in self._survey.snapshot().services.values()):
@@ -148,7 +148,7 @@ class Explainer:
         return explain_address(await self._examine(keys), ip, connections=connections)
 
     async def pool(self, name: PoolName) -> Answer:
-        """Explain a pool."""
+        """Return whether an IPAddressPool is valid, has free addresses, and is announced."""
         await self._read_around([])
         self._survey.require(POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
         decisions = self._decisions()
@@ -158,7 +158,7 @@ class Explainer:
         return explain_pool(await self._examine([]), name)
 
     async def node(self, name: NodeName) -> Answer:
-        """Explain a node."""
+        """Return whether a node may announce addresses, and what its speaker reports."""
         await self._survey.read_configuration()
         self._survey.require_installation()
         self._survey.require("Node")
@@ -167,7 +167,7 @@ class Explainer:
         return explain_node(await self._examine([]), name)
 
     async def peer(self, name: str) -> Answer:
-        """Explain a BGPPeer."""
+        """Return which nodes have a session with a BGPPeer, and why the others have none."""
         await self._survey.read_configuration()
         self._survey.require(PEER_KIND, "Node")
         await self._survey.read_warnings()
@@ -181,7 +181,7 @@ class Explainer:
         )
 
     async def _examine(self, keys: list[ServiceKey]) -> Examination:
-        """Return the cluster's checks, after reading logs that may explain these Services."""
+        """Return the cluster's findings, with logged errors that may explain these Services."""
         examination = Examination(self._decisions())
         services = examination.decisions.snapshot.services
         problems = (diagnose(examination, services[key]).problem for key in keys)

@@ -46,7 +46,7 @@ class FileSource:
     def __init__(self, root: Path) -> None:
         self._objects: dict[tuple[str, str], dict[tuple[str, str], JsonObject]] = {}
         self.skipped: list[str] = []
-        """Why files were left out."""
+        """The reasons why some of the saved files were not loaded."""
         below = (
             path for path in root.rglob("*") if path.suffix.lower() in _SUFFIXES and path.is_file()
         )

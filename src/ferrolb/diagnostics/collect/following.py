@@ -22,10 +22,13 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _SETTLE_S: Final = 1.0
-"""The wait after a change: one `kubectl apply` causes several, and the programs must react."""
+"""The wait between a watch event and recomputing a command's output.
+
+One `kubectl apply` causes several events, and controller and speakers must react.
+"""
 
 _AGE_S: Final = 10.0
-"""The interval for recomputing an answer without a change, because Leases and events age."""
+"""How often a command's output is recomputed without a watch event, as Leases and events age."""
 
 _RETRY: Final = Backoff(base_s=0.5, cap_s=15.0)
 """The backoff between attempts while lists or watches fail."""
@@ -34,7 +37,9 @@ _RETRY: Final = Backoff(base_s=0.5, cap_s=15.0)
 async def follow_answers(
     client: ApiClient, question: Callable[[Survey], Awaitable[T]], *, lb_namespace: str = ""
 ) -> AsyncGenerator[T | Answer, None]:
-    """Yield a new answer to `question` after each change; "not known" during an outage.
+    """Rerun a command's `question` after each change in the cluster, and yield its answer.
+
+    While the cluster cannot be read, the answer is "not known".
 
     Raises:
         SurveyError: the first answer failed, or waiting cannot help.
@@ -66,7 +71,7 @@ async def follow_answers(
 
 
 async def _wait_for_change(source: LiveSource, took_s: float) -> None:
-    """Wait until the objects have changed and settled, or the last answer is too old.
+    """Wait until watched objects have changed and settled, or the command's output is too old.
 
     The pauses grow with the work, so that a large cluster does not keep a core busy.
     """

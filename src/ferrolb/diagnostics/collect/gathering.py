@@ -189,7 +189,7 @@ class _Objects:
 
 
 class _Logs:
-    """Copies the programs' logs, with those of their previous containers."""
+    """Copies controller and speaker logs into the archive, also those of previous containers."""
 
     def __init__(
         self,

@@ -44,7 +44,7 @@ PLANNED: Final = {
         kube.ENDPOINT_SLICES,
     )
 }
-"""The kinds whose effect can be predicted."""
+"""The Kubernetes kinds for which `ferrolb plan` can predict the effect of a change."""
 
 _NAMES: Final = {
     **{

@@ -1,4 +1,4 @@
-"""The fields that the commands read. An archive of `ferrolb gather` has no others.
+"""The fields of Kubernetes objects that diagnostics read; `ferrolb gather` saves no others.
 
 A command that begins to read another field must add it here, or `--from` gives another answer than
 the cluster. The tests on saved clusters ask each question of both forms.
@@ -48,7 +48,7 @@ def _presence(value: Json) -> Json:
 
 
 def _items(is_kept: Callable[[Json], object], keep: Filter = _unchanged) -> Filter:
-    """Return a filter that keeps some items of a list."""
+    """Return a filter that archives only the wanted items of a JSON list."""
     return lambda items: [keep(item) for item in array_at(items) if is_kept(item)]
 
 
@@ -89,7 +89,7 @@ def _may_be_program(subject: Json) -> bool:
 
 
 def _nested(path: str, keep: Filter) -> Filter:
-    """Return a filter that keeps only what is at a path with dots."""
+    """Return a filter that archives only the JSON field at a dotted path, such as `a.b`."""
     for name in reversed(path.split(".")):
         keep = only(**{name: keep})
     return keep
@@ -204,11 +204,13 @@ BY_KIND: Final[dict[str, Filter]] = {
         only(myASN=only("format"), peerASN=only("format")),
     ),
 }
-"""By kind, the filter for all but the metadata. For our own workloads, see `of_program`."""
+"""By kind, the filter for the fields to archive besides metadata; see also `of_program`."""
 
 
 def of_program(container: str) -> Filter:
-    """Return the filter for a Pod, workload or revision whose `container` is controller or speaker.
+    """Return the filter for the fields to archive of a controller's or speaker's Pod or workload.
+
+    It also applies to revisions. `container` is the one that runs the controller or speaker.
 
     Its other containers are other products: their names, images and states are kept.
     """

@@ -1,4 +1,4 @@
-"""The last error in a program's log, for answers whose cause is recorded nowhere else."""
+"""Finds the last error in a controller's or speaker's log, for faults that no object explains."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _PATIENCE_S: Final = 1.5
 _TAIL: Final = {"tailLines": "200"}
 
 _RECENT: Final = {"sinceSeconds": "600"}
-"""Log parameters for a running program: its older errors have probably been resolved."""
+"""Query parameters for only the recent log of a running Pod: older errors are probably fixed."""
 
 
 class _Record(msgspec.Struct):

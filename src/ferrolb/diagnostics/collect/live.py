@@ -115,7 +115,7 @@ class LiveSource(ApiSource):
     async def _watch(
         self, resource: Resource, query: Query, objects: _Objects, version: str
     ) -> str:
-        """Apply the events of one request; return where to resume, or "" if a list is needed."""
+        """Apply one watch's events to the cache; return the version to resume at, "" to relist."""
         options = WatchOptions(
             resource_version=version,
             timeout_s=_WATCH_S,

@@ -1,4 +1,4 @@
-"""Reads what `migrate check` needs."""
+"""Reads the workloads, RBAC roles and other objects that `ferrolb migrate check` examines."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 async def read_migration(survey: Survey, *, namespace: str, is_back: bool) -> Snapshot:
-    """Read what `migrate check` needs: possible obstacles, or with `is_back` old revisions."""
+    """Read the objects that may hinder a switch from MetalLB, or with `is_back` a return to it."""
     await survey.read_configuration()
     found = survey.snapshot().installation
     own = Query(namespace=found.namespace if found.is_found else namespace)

@@ -1,4 +1,4 @@
-"""Follows the speakers' logs, for a timeline of moves that stays current without polling."""
+"""Streams the speakers' logs, to keep a live timeline of address moves between nodes."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 _RETRY: Final = Backoff(base_s=1.0, cap_s=60.0)
 
 _SILENCE_S: Final = 1800.0
-"""A quiet stream is opened again after this time, in case its connection is dead."""
+"""A log stream is opened again after this long without a line, in case its connection is dead."""
 
 _RECORDS: Final = 2000
 """How many of the newest log records are kept for each speaker."""
@@ -47,7 +47,7 @@ class MoveFeed:
         lb_namespace: str = "",
         changed: Callable[[], None] = lambda: None,
     ) -> None:
-        """Prepare the feed; it calls `changed` whenever the result of `moves` may differ."""
+        """Prepare to stream speaker logs; `changed` is called when `moves` may have changed."""
         self._client = client
         self._lb_namespace = lb_namespace
         self._changed = changed

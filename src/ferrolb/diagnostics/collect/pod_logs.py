@@ -85,7 +85,7 @@ async def read_previous(client: ApiClient, pod: ProgramPod, log: Log) -> str:
 
 
 async def read_log(client: ApiClient, pod: ProgramPod, log: Lines, **params: str) -> str:
-    """Add the lines of one container; return why not all could be read, or ""."""
+    """Pass on each line of a container's log; return why not all could be read, or ""."""
     try:
         async with (
             asyncio.timeout(_SILENCE_S) as waiting,
@@ -130,7 +130,7 @@ def failure_of(error: ApiError, pod: ProgramPod) -> str:
 
 
 def describe_failures(failures: Mapping[str, str]) -> list[str]:
-    """Return one phrase for the Pods with the same failure."""
+    """Return a message for each reason why logs cannot be read, naming the affected Pods."""
     names: dict[str, list[str]] = {}
     for name, failure in sorted(failures.items()):
         names.setdefault(failure, []).append(name)

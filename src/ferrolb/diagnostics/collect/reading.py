@@ -70,7 +70,7 @@ class Survey:
             self._unread["files"] = source.skipped[0].removesuffix(".")
 
     def snapshot(self) -> Snapshot:
-        """Return what was read so far."""
+        """Return a snapshot of the cluster objects that were read so far."""
         return replace(
             self._snapshot,
             objects=dict(self._objects),
@@ -86,7 +86,7 @@ class Survey:
             raise SurveyError("notReadable", f"The answer is not known: {'; '.join(missing)}.")
 
     def require_installation(self) -> None:
-        """Raise `SurveyError` if the programs run only in other namespaces than the given one."""
+        """Raise `SurveyError` if controller and speakers run only outside the given namespace."""
         snapshot = self.snapshot()
         found = snapshot.installation
         if found.others and not (found.is_found or snapshot.own(kube.IP_ADDRESS_POOLS.kind)):
@@ -224,7 +224,7 @@ class Survey:
         self._snapshot = replace(self._snapshot, events={**self._snapshot.events, key: found})
 
     async def read_all_events(self, fields: dict[str, str]) -> None:
-        """Add the events of all Services that have these fields."""
+        """Add to the snapshot all events about Services that match this field selector."""
         query = Query(fields={"involvedObject.kind": "Service", **fields})
         found = await self._read(kube.EVENTS, query, _decode_object)
         events = {key: list(known) for key, known in self._snapshot.events.items()}
@@ -351,7 +351,7 @@ class Survey:
     async def _search(
         self, resource: kube.Resource, query: Query, decode: Callable[[msgspec.Raw], T]
     ) -> list[T]:
-        """Read from all namespaces; without that right, from the installation's."""
+        """List a kind in all namespaces; if that is forbidden, in the load balancer's own."""
         narrow = replace(query, namespace=self._lb_namespace or DEFAULT_NAMESPACE)
         return await self._read(resource, query, decode, fallback=narrow)
 

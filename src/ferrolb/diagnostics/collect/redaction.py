@@ -120,7 +120,10 @@ def _identity(kind: str, names: JsonObject) -> tuple[str, ...]:
 
 
 def _annotations_for_us(obj: JsonObject) -> JsonObject:
-    """Return our annotations and their misspellings; of others that mention us, only the name."""
+    """Return the MetalLB and FerroLB annotations to archive, including misspelt ones.
+
+    Other annotations with a similar name lose their value.
+    """
     kept: JsonObject = {}
     for name, value in object_at(obj, "metadata", "annotations").items():
         if name.lower().startswith((*ANNOTATION_PREFIXES, "ferrolb.io/", SOURCE_RANGES_ANNOTATION)):

@@ -1,4 +1,4 @@
-"""The kinds and selections that the commands read, and that `gather` therefore saves."""
+"""The Kubernetes kinds and selectors that diagnostic commands read, and `gather` saves."""
 
 from __future__ import annotations
 

@@ -52,7 +52,7 @@ class Query:
 
 @dataclass(frozen=True, slots=True)
 class Listing:
-    """Objects as JSON, or why there are none."""
+    """The result of listing one Kubernetes kind: the objects as JSON, or why that failed."""
 
     items: Sequence[msgspec.Raw] = ()
     failure: str = ""

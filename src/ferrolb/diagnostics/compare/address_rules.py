@@ -36,7 +36,7 @@ _ABOUT_ADDRESSES: Final = frozenset({ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTAT
 
 
 def addresses_shown(service: Service) -> frozenset[IPAddress]:
-    """Return the addresses in the status."""
+    """Return the load balancer IP addresses in a Service's status."""
     return frozenset(ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress))
 
 
@@ -112,7 +112,7 @@ def _metallb_rule(
 def find_equal_pool(
     state: Decisions, service: Service, *, ours: Verdict, theirs: frozenset[IPAddress]
 ) -> PoolName | None:
-    """Return MetalLB's pool if it is another than FerroLB's, and neither has precedence."""
+    """Return the pool that MetalLB chose, if FerroLB chose another one of equal precedence."""
     pool = pool_of(state, theirs)
     is_free_choice = ours.reason is Reason.CHOSEN and not (
         service.annotation(Annotation.ADDRESS_POOL)

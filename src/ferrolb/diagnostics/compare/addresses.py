@@ -71,7 +71,10 @@ class AddressComparer:
     def on_service(
         self, key: ServiceKey, service: Service | None, *, now: float, is_in_order: bool
     ) -> None:
-        """Record a changed or deleted Service; `is_in_order` is false if a list showed it."""
+        """Queue a changed or deleted Service for comparing its addresses with FerroLB's choice.
+
+        `is_in_order` is false if the change came from a list, and not from a watch.
+        """
         if self._inputs is not None:
             self._changes.append(_Change(key, service, now, is_in_order))
         elif service is not None:
@@ -111,7 +114,7 @@ class AddressComparer:
             self._due.update(self._services)
 
     def compare(self, *, now: float) -> Iterator[Compared]:
-        """Yield the comparisons that may have changed, and all that differ."""
+        """Compare MetalLB's addresses with FerroLB's for Services that changed or still differ."""
         if self._acceptance.is_stale:
             self._stale_at = now
         while self._changes and self._changes[0].at <= now - _LAG_S:
@@ -194,7 +197,7 @@ class AddressComparer:
     def _with_patience(
         self, key: ServiceKey | None, found: Comparison | None, now: float
     ) -> list[Comparison]:
-        """Return the comparison, with more time to settle if MetalLB has not written since."""
+        """Give an unexplained difference longer to settle while MetalLB has written nothing."""
         if found is None or not found.metallb or not found.patience_s:
             self._differing.pop(key, None)
             return [found] if found else []

@@ -30,7 +30,7 @@ _STATUSES: Final = {
     Subject.NODE: ("ServiceL2Status", (0, 14, 9)),
     Subject.ROUTES: ("ServiceBGPStatus", (0, 15, 0)),
 }
-"""By subject, MetalLB's status kind and the first version that always writes it.
+"""For layer 2 and for BGP, MetalLB's status kind and the first version that always writes it.
 
 From these versions on, a missing object means that nothing is announced. With an older or unknown
 version it means that only after one object of the kind has been seen.
@@ -60,7 +60,7 @@ class AnnouncementComparer:
     subjects: Final = (Subject.NODE, Subject.INTERFACES, Subject.ROUTES, Subject.CONFIGURATION)
 
     def __init__(self, read: Callable[[ServiceKey], Published], *, node: str = "") -> None:
-        """Prepare to compare the Services that `read` returns, on `node` or else on all."""
+        """Prepare to compare the announcements of the Services from `read`, on `node` or all."""
         self._read = read
         self._only = node
         self._state = Decisions(Snapshot())
@@ -86,7 +86,7 @@ class AnnouncementComparer:
         self._due.add(key)
 
     def on_status(self, subject: Subject, node: NodeName, *, now: float) -> None:
-        """Record that a speaker has written a status object."""
+        """Record when a MetalLB speaker last wrote a ServiceL2Status or ServiceBGPStatus."""
         self._written_at[node] = now
         if subject not in self._seen:
             self._seen.add(subject)
@@ -134,7 +134,7 @@ class AnnouncementComparer:
                 self._stale.add(node)
 
     def compare(self, *, now: float) -> Iterator[Compared]:
-        """Yield the comparisons that may have changed, and all that differ."""
+        """Compare MetalLB's announcements with FerroLB's where they changed or still differ."""
         due, self._due = self._due, set()
         for key in due:
             found = self._compare(key)

@@ -1,4 +1,4 @@
-"""Judges each change of a Service's addresses against the state just before it.
+"""Judges whether FerroLB could have made each of MetalLB's assignments, in the state before it.
 
 MetalLB has one worker and writes with a resource version, so the watch shows its decisions in
 order, each after the version of the Service that it was made for. The watch does not show which
@@ -60,7 +60,7 @@ class _Recent(Generic[K]):
         return len(self._times)
 
     def add(self, *keys: K, now: float) -> None:
-        """Add or renew members."""
+        """Add members to the expiring set, or restart their lifetime."""
         for key in keys:
             self._times[key] = now
             self._times.move_to_end(key)
@@ -86,7 +86,7 @@ class Choices:
         self._left = _Recent[IPAddress]()
 
     def expire(self, *, now: float) -> None:
-        """Forget the changes that MetalLB must know by now."""
+        """Forget address and pool changes so old that MetalLB must have processed them."""
         for recent in (
             self.changed_pools,
             self._freed,
@@ -133,7 +133,7 @@ class Choices:
         return None
 
     def _can_reach(self, engine: Shadow, state: Decisions, *, old: Service, new: Service) -> bool:
-        """Return whether some order of recent changes and equal pools gives MetalLB's choice."""
+        """Return whether a race or a tie between pools could give FerroLB MetalLB's addresses."""
         theirs = addresses_shown(new)
         pools = (pool_of(state, theirs), pool_mark(new))
         if any(pool in self.changed_pools for pool in pools) or any(

@@ -1,4 +1,4 @@
-"""Whether MetalLB runs, and whether both programs accept the configuration."""
+"""Whether MetalLB runs, and whether it and FerroLB agree that the configuration is valid."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def compare_configuration(state: JsonObject | None, errors: Sequence[ConfigError
 
 
 def find_obstacle(snapshot: Snapshot, pods: Iterable[ProgramPod], *, component: str) -> str:
-    """Return why none of this component's decisions can be compared; "" if they can."""
+    """Return why MetalLB's controller or speakers cannot be compared, such as none ready, or ""."""
     installation = snapshot.installation
     if snapshot.unread:
         return min(snapshot.unread.values())

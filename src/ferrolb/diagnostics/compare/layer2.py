@@ -32,7 +32,7 @@ class Layer2:
     """Compares MetalLB's ServiceL2Status objects with FerroLB's layer 2 election."""
 
     def __init__(self, state: Decisions, nodes: frozenset[NodeName]) -> None:
-        """Prepare to compare `nodes`; all running speakers take part in the election."""
+        """Prepare to compare the layer 2 announcements of `nodes`, electing among all speakers."""
         self._nodes = nodes
         self._running = state.running_speakers
         self._beside_metallb = state.view
@@ -50,7 +50,7 @@ class Layer2:
         return set(self._contested.values())
 
     def forget(self, key: ServiceKey) -> None:
-        """Drop what is known of a Service."""
+        """Stop counting a Service's announcement as proof that its node is alive."""
         self._contested.pop(key, None)
 
     def compare(

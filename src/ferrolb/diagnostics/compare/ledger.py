@@ -1,4 +1,4 @@
-"""The current result of each comparison, and the differences since the start."""
+"""Tracks where MetalLB's and FerroLB's decisions differ now, and did since the observer began."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 MAX_LISTED: Final = 100
-"""The most differences in a summary, which must fit into a ConfigMap. The log has all."""
+"""The most differences from MetalLB in the observer's summary ConfigMap. The log has all."""
 
 MAX_EXTENSION_S: Final = 20.0
-"""The most time that further changes can add before a lasting difference is reported."""
+"""The most that further changes to an object can delay reporting its difference from MetalLB."""
 
 _CATCH_UP_S: Final = 5.0
 """The time that a silent program of MetalLB gets to catch up, once it writes again."""
@@ -39,11 +39,11 @@ class _Entry(NamedTuple):
     result: Result
     since: float
     extended_s: float
-    """The least time for which the difference counts as transient, raised by later changes."""
+    """How long a difference from MetalLB at least counts as a delay; later changes raise it."""
 
 
 class Ledger:
-    """Keeps each comparison's latest result, and reports differences that last.
+    """Keeps the latest comparison of each MetalLB decision, and reports lasting differences.
 
     Each decision has its own clock, so changes to other objects prolong no transition.
     """
@@ -51,7 +51,7 @@ class Ledger:
     def __init__(self) -> None:
         self.current: Final = Counter[tuple[Subject, Result]]()
         self.total: Final = Counter[tuple[Subject, Result]]()
-        """Differences since the start, each counted once."""
+        """The counts of differences from MetalLB since the observer started, each counted once."""
         self._obstacles = Counter[str]()
         self._entries: dict[Subject, dict[str, _Entry]] = {subject: {} for subject in Subject}
         self._open: dict[Result, dict[tuple[Subject, str], Difference]] = {
@@ -60,7 +60,7 @@ class Ledger:
         self._ended = {result: deque[Difference](maxlen=MAX_LISTED) for result in _DIFFERENT}
 
     def put(self, name: str, comparisons: Iterable[Comparison], *, now: float) -> list[Difference]:
-        """Replace the comparisons of one object; return the differences that begin or end."""
+        """Store an object's comparisons with MetalLB; return the differences that begin or end."""
         by_subject = {comparison.subject: comparison for comparison in comparisons}
         news = []
         for subject, entries in self._entries.items():
@@ -77,12 +77,12 @@ class Ledger:
         return news
 
     def differences(self) -> list[Difference]:
-        """Return unexplained differences first, and of each kind the current ones first."""
+        """Return differences from MetalLB: unexplained first, then current before ended ones."""
         groups = (chain(self._open[result].values(), self._ended[result]) for result in _DIFFERENT)
         return list(islice(chain.from_iterable(groups), MAX_LISTED))
 
     def obstacles(self) -> list[str]:
-        """Return why decisions cannot be compared now."""
+        """Return the reasons why some of MetalLB's decisions cannot be compared with ours now."""
         return sorted(self._obstacles)
 
     def _count(self, entry: _Entry, step: int) -> None:

@@ -1,4 +1,4 @@
-"""Routes: each Service's peers from ServiceBGPStatus, and prefixes from FRRConfigurations.
+"""Compares MetalLB's BGP routes, from ServiceBGPStatus and FRRConfigurations, with FerroLB's.
 
 MetalLB publishes both regardless of the state of its sessions, so all count as established.
 """
@@ -92,7 +92,7 @@ class Routes:
         return self._prefixes.get(key, ())
 
     def forget(self, key: ServiceKey) -> None:
-        """Drop the routes of a Service."""
+        """Drop the BGP routes that were stored for a Service at its last comparison."""
         self._routes.pop(key, None)
         for prefix in self._prefixes.pop(key, ()):
             self._users[prefix].remove(key)

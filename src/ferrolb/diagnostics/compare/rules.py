@@ -1,4 +1,4 @@
-"""The rows of docs/differences.md that can explain a difference."""
+"""The intended differences between MetalLB and FerroLB, as rows of docs/differences.md."""
 
 from __future__ import annotations
 

@@ -14,14 +14,16 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 TRANSITION_S: Final = 10.0
-"""How long MetalLB may take to follow a change."""
+"""How long MetalLB may lag behind a cluster change before a difference from it is reported."""
 
 SILENT_S: Final = 70.0
-"""How long MetalLB may take if it shows no sign of life. Kubernetes needs up to 55 s to mark the
-Pods of a dead node, which look healthy until then."""
+"""How long a difference from MetalLB goes unreported while MetalLB shows no sign of life.
+
+Kubernetes needs up to 55 s to mark the Pods of a dead node, which look healthy until then.
+"""
 
 MAX_TEXT_CHARS: Final = 300
-"""The length limit for each side's text in a difference, which could name every node."""
+"""The length limit for describing MetalLB's or FerroLB's decision, which could name every node."""
 
 
 class Subject(StrEnum):
@@ -55,14 +57,14 @@ class Comparison:
     ferrolb: str = ""
     rule: Rule | None = None
     obstacle: str = ""
-    """Why the decisions cannot be compared."""
+    """Why MetalLB's decision cannot be compared with FerroLB's; empty if it can."""
     nodes: frozenset[NodeName] = frozenset()
-    """The nodes whose failure would cause this difference."""
+    """The nodes whose failure would explain this difference between MetalLB and FerroLB."""
     patience_s: float = TRANSITION_S
 
     @property
     def result(self) -> Result:
-        """The outcome of the comparison, assuming that it is not transient."""
+        """Whether MetalLB and FerroLB agree, differ or are not comparable, ignoring delays."""
         if self.obstacle:
             return Result.NOT_COMPARABLE
         if not self.metallb:
@@ -71,7 +73,7 @@ class Comparison:
 
 
 Compared = tuple[str, list[Comparison]]
-"""An object's name and all its comparisons; the list is empty if the object is gone."""
+"""An object's name, and how MetalLB's decisions on it compare with ours; none if it is gone."""
 
 
 @lru_cache

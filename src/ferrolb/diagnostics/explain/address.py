@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
 
 _MAX_USERS: Final = 20
-"""Services that are examined for one address; each costs four requests."""
+"""The most Services that are explained for one IP address; each costs four API requests."""
 
 
 def users_of(decisions: Decisions, ip: IPAddress) -> list[ServiceKey]:
@@ -46,7 +46,7 @@ def users_of(decisions: Decisions, ip: IPAddress) -> list[ServiceKey]:
 def explain_address(
     examination: Examination, ip: IPAddress, *, connections: Sequence[Connection] = ()
 ) -> Answer:
-    """Return the answer about a Service at this address, one with a problem if there is any."""
+    """Explain a Service with this IP address, preferably a faulty one, or why none has it."""
     decisions = examination.decisions
     snapshot = decisions.snapshot
     answers = {}

@@ -1,4 +1,4 @@
-"""Why a request that has reached a node does not reach a Pod."""
+"""Finds target ports and NetworkPolicies that keep a Service's traffic from reaching its Pods."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def about_backends(snapshot: Snapshot, service: Service) -> Iterator[Finding]:
 
 
 def _about_port(entry: Entry, service: Service, backends: Backends, port: Port) -> Finding:
-    """Return a finding about a port; it has a fix if only one target is possible."""
+    """Return a finding about a wrong `targetPort`, with a fix if the Pods offer only one port."""
     declared = sorted({pod_port for pod in backends.pods for pod_port in pod.ports}, key=str)
     ref, fix = kubectl.ref_of(service), ""
     if (

@@ -1,4 +1,4 @@
-"""Counts all Services by their state, and asks `explain` for the causes."""
+"""Counts the Services that are announced, unannounced or without address, and finds the causes."""
 
 from __future__ import annotations
 
@@ -40,9 +40,9 @@ class State(StrEnum):
 
     SERVED = "served"
     WAITING = "waiting"
-    """It has no address."""
+    """The Service has not been assigned an address."""
     SILENT = "silent"
-    """It has an address that no node announces."""
+    """The Service has an address that no node announces."""
     STARTING = "starting"
     UNKNOWN = "unknown"
 
@@ -88,7 +88,7 @@ class Census:
         self._explained_nodes: dict[ServiceKey, tuple[str, ...]] = {}
 
     def suspects(self) -> list[Service]:
-        """Return the Services that need an explanation."""
+        """Return the Services to diagnose: all in a small cluster, else those that look faulty."""
         services, is_small = self._snapshot.services, len(self.states) <= MAX_EXPLAINED
         expected = State.UNKNOWN if self._only_assigns else State.SERVED
         keys = (

@@ -50,7 +50,7 @@ _MAX_REPAIRED: Final = 16
 
 
 def misplaced(snapshot: Snapshot, kind: str, name: str = "") -> Finding | None:
-    """Return a finding if such an object is in a namespace that no installation reads."""
+    """Return a finding if a resource of this kind is in a namespace that no installation reads."""
     found = next((obj for obj in _strays(snapshot, kind) if name in {"", _name(obj)}), None)
     if found is None:
         return None
@@ -91,7 +91,7 @@ def reserved_namespaces(snapshot: Snapshot, pool: str) -> list[str]:
 
 
 def missing_namespaces(snapshot: Snapshot, pool: str) -> list[str]:
-    """Return those of `reserved_namespaces` that are known not to exist."""
+    """Return the namespaces in a pool's `serviceAllocation` that are known not to exist."""
     if "Namespace" in snapshot.unread:
         return []
     return [
@@ -128,13 +128,13 @@ def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
 
 
 def configuration_remarks(decisions: Decisions) -> Iterator[Finding]:
-    """Yield the remarks that the controller makes about valid objects."""
+    """Yield findings for valid configuration that has no effect or is probably a mistake."""
     for remark in (*decisions.pools.remarks, *decisions.review.remarks):
         yield of_pools.REMARK(ref=remark.object, message=remark.message)
 
 
 def broken_rules(decisions: Decisions) -> Iterator[Finding]:
-    """Yield a finding for each pool rule that earlier assignments to Services violate."""
+    """Yield findings for Services that keep addresses which their pool now excludes or limits."""
     for breach in decisions.breaches:
         yield of_pools.RULE_BROKEN(
             pool=breach.pool, rule=breach.rule, text=breach.text, service=list(breach.services)
@@ -277,7 +277,7 @@ def _starts_at(line: str, prefix: IPNetwork) -> bool:
 
 
 def _entries(prefixes: list[IPNetwork]) -> list[str]:
-    """Return adjacent prefixes as one range."""
+    """Format prefixes for a pool's `spec.addresses`: as one range if all are adjacent."""
     if len(prefixes) > 1 and all(int(a[-1]) + 1 == int(b[0]) for a, b in pairwise(prefixes)):
         return [f"{prefixes[0][0]}-{prefixes[-1][-1]}"]
     return [str(prefix) for prefix in prefixes]

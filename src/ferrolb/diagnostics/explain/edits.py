@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 GIVES_UP_ADDRESS: Final = "gives up the address that it asks for"
 
 _MAX_TRIED: Final = 200
-"""Edits tried for one Service; each is one pass of the engine."""
+"""The most candidate edits that are simulated to find one that gets a Service an address."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +32,7 @@ class Edit:
 
     @property
     def lines(self) -> tuple[str, ...]:
-        """The commands; as comments if they give up something that the Service asks for."""
+        """The edit's kubectl commands; commented out if they drop something the Service wants."""
         if not self.costs:
             return self.do
         return at_a_cost(f"this {' and '.join(dict.fromkeys(self.costs))}", *self.do)
@@ -78,7 +78,7 @@ class Edit:
         return edit.costing("gives up the pool that it asks for")
 
     def costing(self, cost: str) -> Edit:
-        """Return this edit with one more drawback, worded to follow "this"."""
+        """Return this Service edit with one more drawback to warn of, worded to follow "this"."""
         return replace(self, costs=(*self.costs, cost))
 
     def careful(self) -> Edit:
@@ -89,7 +89,7 @@ class Edit:
 
 
 def first_working(decisions: Decisions, edits: Iterable[Edit]) -> tuple[str, ...]:
-    """Return the commands of the first edit that leads to an address, if possible advertised."""
+    """Return the commands of the first edit that gets a Service an address, ideally advertised."""
     fallback: tuple[str, ...] = ()
     for edit in islice(edits, _MAX_TRIED):
         # under another name, so that the trial leaves the Service's own addresses alone
@@ -104,7 +104,7 @@ def first_working(decisions: Decisions, edits: Iterable[Edit]) -> tuple[str, ...
 
 
 def usual_edits(decisions: Decisions, service: Service) -> Iterator[Edit]:
-    """Yield edits of a refused Service, first those that keep most of its request."""
+    """Yield candidate edits for a Service that was refused an address, the least invasive first."""
     pools = {
         name: pool
         for name, pool in decisions.pools.pools.pools.items()

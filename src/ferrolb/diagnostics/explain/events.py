@@ -52,7 +52,7 @@ REVIEWED_KINDS: Final = (POOL_KIND, PEER_KIND, "Node")
 
 
 def newest_event(snapshot: Snapshot, service: Service, *entries: Entry) -> Finding | None:
-    """Return as a finding the Service's newest event whose reason is one of these entries."""
+    """Return as a finding the Service's newest event whose reason is a code of `entries`."""
     reasons = {entry.code for entry in entries}
     found = [
         event for event in _events_of(snapshot, service) if text_at(event, "reason") in reasons
@@ -84,7 +84,7 @@ def contested_status(snapshot: Snapshot, service: Service) -> Finding | None:
 
 
 def only_in_events(decisions: Decisions, service: Service) -> Iterator[Finding]:
-    """Yield findings for what only a Service's events show: the newest of each reason."""
+    """Yield findings for faults that only a Service's events reveal: the newest per reason."""
     snapshot = decisions.snapshot
     newest = {text_at(event, "reason"): event for event in _events_of(snapshot, service)}
     for reason, event in newest.items():
@@ -116,7 +116,7 @@ def other_warnings(decisions: Decisions) -> Iterator[Finding]:
 
 
 def last_warning(snapshot: Snapshot, kind: str, name: str = "", *, reason: str = "") -> str:
-    """Return the message of the newest warning about such an object of the installation."""
+    """Return the message of the newest Warning event about an installation's object, or ""."""
     found = (
         event
         for event in snapshot.warnings.get(kind, ())
@@ -140,7 +140,7 @@ def _quoted(event: JsonObject) -> dict[str, str]:
 
 
 def _events_of(snapshot: Snapshot, service: Service) -> list[JsonObject]:
-    """Return its events, the oldest first, without those of an earlier Service of that name."""
+    """Return a Service's events, oldest first, without those of an earlier one of that name."""
     found = (
         event
         for event in snapshot.events.get(service.key, ())

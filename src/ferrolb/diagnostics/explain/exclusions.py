@@ -1,4 +1,4 @@
-"""The rules that keep nodes from announcing, with either protocol."""
+"""Explains which labels, selectors or missing endpoints keep nodes from announcing a Service."""
 
 from __future__ import annotations
 
@@ -138,7 +138,7 @@ def no_node(
 def _for_all(
     decisions: Decisions, found: Finding, nodes: list[NodeName], *, is_only_cause: bool
 ) -> Finding:
-    """Return one node's finding with a remedy for all, so that the Service gets its failover.
+    """Widen a finding on why one node may not announce, so that its remedy admits all `nodes`.
 
     A label or selector that leaves no node at all cannot be intended, so that remedy has no cost.
     """

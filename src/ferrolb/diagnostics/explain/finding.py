@@ -1,4 +1,4 @@
-"""How findings are grouped, and how they become an answer."""
+"""Merges equal findings of several nodes, and turns findings into a command's output."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ class Announcement:
     nodes: tuple[NodeName, ...] = ()
     problem: Finding | None = None
     is_ruled_out: bool = False
-    """The rules exclude every node, which may be intended if the other protocol works."""
+    """Whether no node may announce by this protocol; that may be intended if the other works."""
     causes: tuple[Cause, ...] = ()
     places: Mapping[str, tuple[NodeName, ...]] = field(default_factory=dict)
     """On layer 2, the announcing nodes of each address."""
 
 
 def not_found(kind: str, name: str, existing: Collection[str] = ()) -> Answer:
-    """Return the answer about an object that does not exist."""
+    """Return a command's result saying that the requested object does not exist."""
     found, hint = of_answers.NOT_FOUND(kind=kind, name=name), explain_name(name, existing)
     return Answer(
         severity=found.severity,
@@ -46,7 +46,7 @@ def not_found(kind: str, name: str, existing: Collection[str] = ()) -> Answer:
 def answer_of(
     found: Finding, snapshot: Snapshot, opening: str, more: Iterable[Cause] = ()
 ) -> Answer:
-    """Return the answer whose first line is `opening`, followed by the finding."""
+    """Return a command's result with the verdict `opening` plus a finding, and its remedy."""
     return Answer(
         severity=found.severity,
         code=found.code,
@@ -72,16 +72,16 @@ class NodeGroup(NamedTuple):
     finding: Finding
 
     def as_finding(self) -> Finding:
-        """Return the finding with the nodes in its sentence."""
+        """Return the nodes' common finding, with "on NODES" before its text."""
         return self.finding.after(f"on {name_some(self.nodes)}")
 
     def as_cause(self) -> Cause:
-        """Return one line for all the nodes."""
+        """Return one output line that names the nodes and their common finding."""
         return self.finding.as_cause(name_some(self.nodes))
 
 
 def group_by_nodes(findings: Iterable[tuple[str, Finding | None]]) -> list[NodeGroup]:
-    """Return the nodes whose findings read the same, in the order of their first node."""
+    """Group the nodes whose findings have the same text, in the order of their first node."""
     groups: dict[tuple[str, str], list[tuple[str, Finding]]] = {}
     for node, finding in findings:
         if finding is not None:

@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 
 
 def ref_of(service: Service) -> ObjectRef:
-    """Return the reference to a Service."""
+    """Return a Service's kind, namespace and name, for use in a kubectl command."""
     return ObjectRef("Service", *service.key)
 
 
 def own_ref(snapshot: Snapshot, kind: str, name: str) -> ObjectRef:
-    """Return the reference to an object in the installation's namespace."""
+    """Return kind, namespace and name for kubectl, of an object in the installation's namespace."""
     return ObjectRef(kind, snapshot.installation.namespace, name)
 
 

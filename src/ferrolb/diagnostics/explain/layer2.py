@@ -122,7 +122,7 @@ class Layer2:
         return decide(self._service, self._endpoints, view, node=node, holder=holder)
 
     def _unfit(self, node: NodeName) -> Finding | None:
-        """Return a finding if the node's interface for the Service has failed, or it starts."""
+        """Return a finding if a node's interface for the Service failed, or it still starts up."""
         standing = self._decisions.view.standing(self._selecting)
         if failed := failed_interfaces(self._service, self._ips, standing).get(node):
             return segment.failed_interface(node, failed)
@@ -183,7 +183,7 @@ class Layer2:
     def _problems(
         self, decision: Announce, leader: NodeName, nodes: tuple[NodeName, ...]
     ) -> Iterator[Finding | None]:
-        """Yield the results of all checks, causes before their symptoms."""
+        """Yield a finding or None for each possible layer 2 fault, causes before symptoms."""
         decisions, facts = self._decisions, self._decisions.facts.get(leader)
         if not nodes and (stopped := speaker_problem(decisions, leader)):
             yield stopped.after(f"on the elected node {leader}")
@@ -294,7 +294,7 @@ class Layer2:
         )
 
     def _add_interfaces(self, elected: NodeFacts, ip: IPAddress) -> tuple[ObjectRef, list[str]]:
-        """Return the advertisement, and commands that add the interface of each of its nodes."""
+        """Return the L2Advertisement, and commands that add its nodes' interfaces to its list."""
         advertisement = next(
             advertisement
             for advertisement in self._selecting

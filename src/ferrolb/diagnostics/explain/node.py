@@ -71,7 +71,7 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
 
 
 def _continued(decisions: Decisions, name: NodeName) -> Iterator[Cause]:
-    """Yield lines on the nodes that this one answers for, and on its kept connections."""
+    """Yield output lines on absent speakers a node stands in for, and connections it has kept."""
     if facts := decisions.facts.get(name):
         if facts.stand_ins:
             yield Cause(

@@ -72,7 +72,7 @@ _SHORTAGES: Final = {
     Reason.EXCLUDED: of_pools.ALL_EXCLUDED,
     **dict.fromkeys(_SHARING, of_pools.NOT_SHARED),
 }
-"""By the reason of a refusal, the entry for a permitted pool that has no usable address."""
+"""By reason for refusing an address, the finding for a permitted pool with no usable address."""
 
 
 def needs_all_services(decisions: Decisions, service: Service) -> bool:
@@ -105,7 +105,7 @@ def _is_sharing_refused(snapshot: Snapshot, service: Service) -> bool:
 
 
 def can_decide(snapshot: Snapshot) -> bool:
-    """Return whether the controller's configuration could be read."""
+    """Return whether enough configuration was readable to recompute address assignments."""
     return POOL_KIND not in snapshot.unread and not (
         "Namespace" in snapshot.unread
         and any(
@@ -271,7 +271,7 @@ def _no_suitable_pool(
 
 
 def _unreadable_bans(decisions: Decisions, pool: Pool) -> str:
-    """Return the errors of the annotations that close the pool, each after a colon."""
+    """Return the parse errors of annotations that stop a pool from assigning, each after ": "."""
     paths = set(map(rule_path, pool.rules.unreadable_bans))
     return "".join(
         f": {error.message}"

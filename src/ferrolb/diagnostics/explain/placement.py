@@ -67,7 +67,7 @@ def examine_layer2(
 def _holders(
     decisions: Decisions, parts: Sequence[Service], endpoints: Endpoints
 ) -> list[NodeName | None]:
-    """Return the announcing node of each part of a Service, or else the node it would get."""
+    """Return the layer 2 node, present or predicted, of each address group of a Service."""
     holders = {addresses_of(service)[0]: decisions.holder_of(service) for service in parts}
     if len(parts) == 1 or all(holders.values()):
         return list(holders.values())

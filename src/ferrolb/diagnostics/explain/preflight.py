@@ -1,4 +1,4 @@
-"""The answer of `ferrolb preflight`."""
+"""Builds the output of `ferrolb preflight`: what in a cluster or its network hinders FerroLB."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def cluster_preflight(decisions: Decisions, *, ignore: Collection[str] = ()) -> Answer:
-    """Return the problems of the environment, each with its remedy."""
+    """Return what in the cluster or its network would hinder FerroLB, each with its remedy."""
     snapshot = decisions.snapshot
     results = Examination(decisions).results(PREFLIGHT)
     unseen = unknown(decisions)

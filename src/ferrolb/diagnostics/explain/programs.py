@@ -34,7 +34,7 @@ _COMPLAINTS: Final = (
 """Reasons of a speaker's conditions that keep it from announcing what is configured."""
 
 _KNOWN_OTHERWISE: Final = {*_COMPLAINTS, ConditionReason.MISSING_RIGHTS, ConditionReason.REMARKS}
-"""Reasons of conditions that are not quoted, because more specific findings cover them."""
+"""Reasons of ConfigurationState conditions that are not quoted, as other findings cover them."""
 
 
 def controller_problem(decisions: Decisions) -> Finding | None:
@@ -101,7 +101,7 @@ def speaker_problem(decisions: Decisions, node: NodeName) -> Finding | None:
 
 
 def speaker_complaint(snapshot: Snapshot, node: NodeName) -> Finding | None:
-    """Return what a running speaker reports as wrong."""
+    """Return a finding if a speaker rejects its configuration, lacks a right, or is not ready."""
     name = f"speaker-{node}"
     for reason in _COMPLAINTS:
         if lines := reported(snapshot, name, reason):
@@ -116,7 +116,7 @@ def speaker_complaint(snapshot: Snapshot, node: NodeName) -> Finding | None:
 
 
 def controller_lacks_right(snapshot: Snapshot) -> Finding | None:
-    """Return the first right that the controller lacks."""
+    """Return a finding for the first RBAC permission that the controller reports as missing."""
     lines = reported(snapshot, "controller", ConditionReason.MISSING_RIGHTS)
     return of_programs.CONTROLLER_LACKS_RIGHT(message=lines[0]) if lines else None
 
@@ -218,7 +218,7 @@ def lease_holder(snapshot: Snapshot) -> str | None:
 
 
 def list_pods(snapshot: Snapshot) -> str:
-    """Return the command that shows the programs' Pods."""
+    """Return the kubectl command that lists the controller and speaker Pods."""
     return command("kubectl", "get", "-n", snapshot.installation.namespace, "pods", "-o", "wide")
 
 

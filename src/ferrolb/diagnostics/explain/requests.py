@@ -41,7 +41,7 @@ def remedy(decisions: Decisions, service: Service) -> tuple[str, ...]:
 
 
 def ignored_requests(decisions: Decisions, service: Service, outcome: Outcome) -> Iterator[Finding]:
-    """Yield the parts of a request that the controller reports as having no effect."""
+    """Yield findings for a Service's ignored annotations, and a requested pool that is missing."""
     for note in outcome.events:
         if note.reason == "AddressPoolNotFound":
             yield _missing_pool(decisions, service).rated(Severity.WARNING)
@@ -53,7 +53,7 @@ def ignored_requests(decisions: Decisions, service: Service, outcome: Outcome) -
 
 
 def bad_request(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
-    """Return why the requested address cannot be read."""
+    """Return a finding on why the IP address that a Service requests cannot be parsed."""
     if source := address_request_of(service, decisions.pools.pools).source:
         why, ref = outcome.verdict.explanation, kubectl.ref_of(service)
         return of_services.BAD_OWN_REQUEST(service=service.key, why=why, ref=ref, source=source)

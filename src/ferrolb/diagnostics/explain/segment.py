@@ -1,4 +1,4 @@
-"""What the speakers have observed on the network segment."""
+"""Findings from speakers' reports on the LAN: failed interfaces, address conflicts, lost gossip."""
 
 from __future__ import annotations
 
@@ -113,7 +113,7 @@ def dropped_echo(decisions: Decisions, nodes: Collection[str]) -> Finding | None
 
 
 def _keys_differ(decisions: Decisions, first: str, second: str) -> bool:
-    """Return whether only one of two speakers has a key, or both get gossip that they cannot read.
+    """Return whether two speakers' gossip keys differ: only one has a key, or neither can decrypt.
 
     One speaker alone may have got it from a stranger.
     """
@@ -210,7 +210,7 @@ def _prefixes(subnet: str) -> tuple[IPNetwork, ...]:
 
 
 def stand_ins(decisions: Decisions) -> dict[NodeName, dict[NodeName, int]]:
-    """Return for each absent speaker's node who answers in its name, and for how many Services."""
+    """Return by absent speaker's node which nodes answer ARP/NDP for it, for how many Services."""
     found: dict[NodeName, dict[NodeName, int]] = {}
     for by, facts in sorted(decisions.facts.items()):
         for stand_in in facts.stand_ins:
@@ -219,7 +219,7 @@ def stand_ins(decisions: Decisions) -> dict[NodeName, dict[NodeName, int]]:
 
 
 def standing_in(decisions: Decisions) -> dict[NodeName, Finding]:
-    """Return a finding for each node in whose name other speakers answer."""
+    """Return a finding for each node whose speaker is absent while others answer ARP/NDP for it."""
     return {
         node: of_layer2.STANDING_IN(
             node=node, by=list(counts), services=count_of(sum(counts.values()), "Service")
@@ -229,7 +229,7 @@ def standing_in(decisions: Decisions) -> dict[NodeName, Finding]:
 
 
 def carried_by_node(facts: Iterable[NodeFacts]) -> dict[str, int]:
-    """Return the nodes that still serve connections to former addresses, and how many."""
+    """Return by node how many connections it still serves for addresses that have moved away."""
     return {
         node_facts.node: node_facts.connections.carried
         for node_facts in facts

@@ -1,4 +1,4 @@
-"""Follows a Service from its request to the nodes that announce it."""
+"""Diagnoses one Service, from the assignment of its address to the nodes that announce it."""
 
 from __future__ import annotations
 
@@ -86,12 +86,12 @@ _REMARKS: Final = {
         of_events.ADDRESSES_MISSING,
     )
 }
-"""By reason, the entries for the controller's events about a Service that has an address."""
+"""By event reason, the kinds of findings for controller events on a Service with an address."""
 
 
 @dataclass(frozen=True, slots=True)
 class Diagnosis:
-    """Everything that is known about one Service."""
+    """The result of diagnosing one Service: its problems, its addresses, and who announces them."""
 
     service: Service
     findings: Sequence[Finding]
@@ -112,7 +112,7 @@ class Diagnosis:
 
     @property
     def nodes(self) -> list[NodeName]:
-        """The nodes that announce it."""
+        """The nodes that announce the Service."""
         return sorted({node for announcement in self.ways for node in announcement.nodes})
 
     @property
@@ -365,7 +365,7 @@ def _announcements(decisions: Decisions, service: Service) -> list[Announcement]
 
 
 def _as_reported(decisions: Decisions, service: Service) -> Announcement:
-    """Return the announcement from statuses and events, when the configuration is unreadable."""
+    """Return who announces a Service by statuses and events, if the configuration is unreadable."""
     snapshot = decisions.snapshot
     # a ServiceBGPStatus also lists peers whose session is down
     routing = [

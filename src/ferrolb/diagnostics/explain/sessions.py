@@ -94,7 +94,7 @@ def session_of(decisions: Decisions, node: NodeName, peer: str) -> SessionFacts 
 
 
 def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Finding:
-    """Return the state of one session; its severity is OK if it is up."""
+    """Return a finding on a node's BGP session with a peer: that it is up (OK), or why not."""
     snapshot, facts = decisions.snapshot, decisions.facts.get(node)
     if stopped := speaker_problem(decisions, node):
         return stopped

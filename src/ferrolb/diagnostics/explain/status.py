@@ -1,4 +1,4 @@
-"""The answer of `ferrolb status`."""
+"""Builds the output of `ferrolb status`: current problems, and an overview of the installation."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ _LABELS: Final = {
 
 
 def needs_explanations(decisions: Decisions) -> bool:
-    """Return whether `status` will explain any Service."""
+    """Return whether `ferrolb status` has to diagnose any Service individually."""
     return bool(Census(decisions).suspects())
 
 
@@ -111,7 +111,7 @@ def cluster_status(
 
 
 def current_findings(census: Census) -> list[Finding]:
-    """Return what is wrong now, the worst first; causes come before their effects on Services."""
+    """Return the cluster's current problems, worst first; causes precede effects on Services."""
     examination = census.examination
     snapshot, found = examination.decisions.snapshot, examination.findings(STATUS)
     if why := unread(snapshot):

@@ -1,4 +1,4 @@
-"""Parses the few messages of other programs whose facts are in no structured field.
+"""Extracts values that no structured field has from the messages of events and conditions.
 
 Nothing else in this package looks into a message; it is quoted whole. If a wording changes, a
 reader finds nothing, and the answer is less specific.

@@ -1,4 +1,4 @@
-"""What happened earlier, according to the decisions in the programs' logs.
+"""Reconstructs past assignments, address moves and failures from controller and speaker logs.
 
 Pure: lines come in; changes and answers come out. `collect` fetches the logs, and
 `runtime.DecisionLog` writes them. The programs do not import this package.

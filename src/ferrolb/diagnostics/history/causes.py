@@ -95,11 +95,11 @@ _REASONS: Final = {
 FAILURES: Final = frozenset(
     {"speakerCrashed", "speakerSilent", "cutOff", "partition", "noInterface", "nodeNotReady"}
 )
-"""Causes of a move in which the old node could not hand over."""
+"""The cause codes for an address move forced by a failure, such as a crash of the old speaker."""
 
 
 def node_cause(fact: str, node: str) -> tuple[str, str]:
-    """Return code and phrase for a node's recorded state, such as `crashed`."""
+    """Return a cause code and a "because" phrase for a node's logged state, such as `crashed`."""
     code, text, _ = _NODE_FACTS[fact]
     return code, text.format(node)
 

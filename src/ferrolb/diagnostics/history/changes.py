@@ -39,5 +39,5 @@ class Change:
     record: Record = field(default=Record(kind=""), compare=False, repr=False)
 
     def lasts_until(self, at: datetime) -> bool:
-        """Return whether this is a fault that has not ended by then."""
+        """Return whether this event is a lasting fault that is still unresolved at time `at`."""
         return self.is_lasting and (self.ended is None or self.ended > at)

@@ -1,4 +1,4 @@
-"""Finds the records in a log, as kubectl prints it or as a container runtime stores it."""
+"""Extracts decision records from a controller's or speaker's log, in kubectl or runtime format."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class Log:
         self._is_metallb = self._has_info = self._has_gap = False
 
     def add(self, line: str) -> bool:
-        """Read one line; return whether it completed a record."""
+        """Parse one log line; return whether it completed a decision record."""
         line = self._unwrap(line.rstrip("\r\n"))
         program = _PROGRAM.search(line)
         at = _stamp_of(line) if program else None

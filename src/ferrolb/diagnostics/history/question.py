@@ -1,4 +1,4 @@
-"""The answer to `--at`: the change at that time, its neighbours, and what the logs lack."""
+"""Answers `--at`: what happened to an object at and around a past time, and what the logs lack."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 _TOGETHER: Final = timedelta(seconds=2)
-"""Equal changes of several Services or nodes within this time make one line."""
+"""Equal past events of several Services or nodes within this time are printed as one line."""
 
 _RELATED: Final = timedelta(seconds=10)
-"""A speaker's failure is shown with a Service that moved from it within this time."""
+"""A Service's history includes a speaker's failure if it left that node within this time."""
 
 _LINES: Final = 4
 _WIDE_LINES: Final = 200
@@ -53,7 +53,7 @@ def explain_past(
     is_wide: bool = False,
     ignore: Sequence[str] = (),
 ) -> Answer:
-    """Return what happened to the subject at that moment, or last before it."""
+    """Return what the logs say happened to an object or the cluster at a time, or last before."""
     entries, unknown = merge(logs), (*unknown, *problems_of(logs))
     firsts = ((log.name, log.first) for log in logs if log.first)
     starts = dict(sorted(firsts, reverse=True))  # the earliest of each name
@@ -206,7 +206,7 @@ def _grouped(changes: Iterable[Change]) -> list[list[Change]]:
 
 
 def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> list[Change] | None:
-    """Return the main changes at the asked time, else an unresolved fault, else the last."""
+    """Pick the events to headline for `--at`: those at that time, an open fault, or the last."""
     until = [group for group in groups if group[0].at < moment.end]
     if within := [group for group in until if group[-1].at >= moment.start]:
         return min(

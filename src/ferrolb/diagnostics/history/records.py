@@ -1,4 +1,8 @@
-"""Version 1 of the `record` in a log line with the message "decision". Empty fields are omitted."""
+"""The schema, version 1, of the `record` in log lines with the message "decision".
+
+Controller and speakers log their assignments, announcements and states so. Empty fields are
+omitted.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,10 @@ _Seconds = Annotated[float, Meta(ge=-1e8, le=1e8)]
 
 
 class Request(Struct, frozen=True, rename="camel"):
-    """What a Service asks for. `sharing` and `backend` are checksums of its key and selector."""
+    """A Service's logged request for addresses: IP family, pool, specific IPs and ports.
+
+    `sharing` and `backend` are checksums of its sharing key and its selector.
+    """
 
     family: str = ""
     policy: str = "SingleStack"
@@ -25,7 +32,7 @@ class Request(Struct, frozen=True, rename="camel"):
 
 
 class PoolInputs(Struct, frozen=True, rename="camel"):
-    """A pool's state when a Service was decided; `reserved` means that it was for others."""
+    """A pool's logged state at an address assignment; `reserved` means for other Services."""
 
     ranges: tuple[str, ...] = ()
     manual: bool = False
@@ -37,10 +44,13 @@ class PoolInputs(Struct, frozen=True, rename="camel"):
 
 
 class Inputs(Struct, frozen=True):
-    """What a decision depended on, with selectors already evaluated."""
+    """The logged inputs of an assignment or announcement, with selectors already evaluated."""
 
     flags: str = ""
-    """Space-separated flags. With `partial`, the decision cannot be repeated from the inputs."""
+    """The boolean inputs that held for a logged decision, as words separated by spaces.
+
+    With `partial`, the decision cannot be repeated from the inputs.
+    """
     nodes: dict[str, str] = field(default_factory=dict)
     """By node, its unusual states, such as `notReady`, separated by spaces."""
     scores: dict[str, int] = field(default_factory=dict)
@@ -51,11 +61,11 @@ class Inputs(Struct, frozen=True):
     former: tuple[str, ...] = ()
     """The addresses of a deleted Service of the same name, if they were assigned again."""
     holders: dict[str, Request] = field(default_factory=dict)
-    """The Services that have a requested address."""
+    """The other Services that already had the requested address, each with its own request."""
     pools: dict[str, PoolInputs] = field(default_factory=dict)
 
     def has(self, flag: str) -> bool:
-        """Return whether a word is among the flags."""
+        """Return whether the logged decision has this flag, such as `partial`."""
         return flag in self.flags.split()
 
     def facts(self, node: str) -> list[str]:
@@ -81,14 +91,14 @@ class Record(Struct, frozen=True):
     text: str = ""
     pool: str = ""
     source: str = field(default="", name="from")
-    """The previous node; for an address, the previous pool."""
+    """The node that announced before this decision; for an assignment, the previous pool."""
     target: str = field(default="", name="to")
     seconds: _Seconds = field(default=0.0, name="for")
-    """How long the silence before this record lasted, or for how long records were omitted."""
+    """How long a node or address was silent before this record, or how long logging was cut."""
     peers: tuple[str, ...] = ()
     before: tuple[str, ...] = ()
     """The Service's previous addresses."""
     count: int = 0
     only: tuple[str, ...] = ()
-    """The subjects of the omitted records; empty if there were many."""
+    """In a note on omitted log records, the objects that they were about; empty if many."""
     inputs: Inputs = Inputs(flags="partial")

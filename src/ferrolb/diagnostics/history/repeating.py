@@ -1,4 +1,4 @@
-"""Runs the programs' own decisions again on recorded inputs."""
+"""Replays logged assignments and announcements through the controller's and speakers' code."""
 
 from __future__ import annotations
 
@@ -131,7 +131,7 @@ def _node(name: NodeName, inputs: Inputs) -> Node:
 
 
 def _assign(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
-    """Repeat the choice of the pool. Which of its addresses were free is not recorded."""
+    """Replay the choice of pool of a logged assignment; the free addresses are not logged."""
     inputs, engine = record.inputs, Engine()
     request, service = inputs.request, _service(_KEY, inputs.request)
     pools = {PoolName(name): _pool(PoolName(name), pool) for name, pool in inputs.pools.items()}

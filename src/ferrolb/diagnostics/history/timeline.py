@@ -1,4 +1,4 @@
-"""Merges the records of all programs into one list of changes."""
+"""Merges the decision logs of controller and speakers into one chronological list of events."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.history.logs import Entry, Log
 
 MAX_MOVES: Final = 10_000
-"""How many of the newest moves are kept; finding so many takes about half a second."""
+"""How many of the newest address moves are kept; finding so many takes about half a second."""
 
 _TOGETHER: Final = timedelta(seconds=10)
 """The time within which records of several programs count as one incident. It is also enough for
@@ -40,7 +40,7 @@ _MUTUAL: Final = timedelta(seconds=2)
 """The time within which both sides of a network partition notice it."""
 
 EFFECTS: Final = frozenset({"noIPAllocated", "ipNotAllowed"})
-"""Codes of speakers' changes that merely follow from a decision of the controller."""
+"""Cause codes for announcements that ended only because the address or its pool was taken away."""
 
 _AT: Final = attrgetter("at")
 
@@ -72,7 +72,7 @@ class Moves:
 
 
 def find_moves(logs: Sequence[Log], unknown: Iterable[str] = ()) -> Moves:
-    """Return the moves in these logs. A first announcement or a deletion is not a move."""
+    """Return the logged moves of addresses between nodes; not first announcements or deletions."""
     entries = [
         entry for entry in merge(logs) if entry.record.kind in {"layer2", "speaker", "omitted"}
     ]
@@ -95,7 +95,7 @@ def find_moves(logs: Sequence[Log], unknown: Iterable[str] = ()) -> Moves:
 
 
 def problems_of(logs: Iterable[Log]) -> list[str]:
-    """Return what the logs lack; logs with the same problem are named together."""
+    """Return messages on why Pod logs are incomplete, one for all logs with the same problem."""
     names = defaultdict(list)
     for log in logs:
         for problem in log.problems():
@@ -104,7 +104,7 @@ def problems_of(logs: Iterable[Log]) -> list[str]:
 
 
 def merge(logs: Iterable[Log]) -> list[Entry]:
-    """Return all records by time; a line that was saved twice counts once."""
+    """Return the decision records of all logs in order of time, without duplicates."""
     unique = {
         (entry.at, msgspec.json.encode(entry.record)): entry
         for log in logs
@@ -116,7 +116,7 @@ def merge(logs: Iterable[Log]) -> list[Entry]:
 def find_changes(
     entries: Sequence[Entry], is_wanted: Callable[[str], bool] = lambda _: True
 ) -> list[Change]:
-    """Return what happened, by time; of the Services only those whose name `is_wanted`."""
+    """Turn log records into a chronological list of events; `is_wanted` filters Services."""
     timeline = _Timeline(entries)
     for at, record in entries:
         if not record.services:
@@ -155,7 +155,7 @@ def _topic(change: Change) -> tuple[str, ...]:
 
 
 class _Timeline:
-    """Turns records, given in order of time, into readable changes without duplicates."""
+    """Turns logged decisions, given in order of time, into readable events without duplicates."""
 
     def __init__(self, entries: Sequence[Entry]) -> None:
         self.changes: list[Change] = []
@@ -242,7 +242,7 @@ class _Timeline:
         self._add_for_routes(record.by, replace(change, what=effect, why=what))
 
     def _add_for_routes(self, node: str, change: Change) -> None:
-        """Repeat a change of a speaker or session for each Service that was routed through it."""
+        """Copy a speaker's or BGP session's event into the history of each Service it routed."""
         self.changes += (
             replace(change, service=name, addresses=advertised.addresses, node=node, peers=())
             for name, advertised in self._routes[node].items()
@@ -341,7 +341,7 @@ class _Timeline:
         return replace(change, what=what, outage_s=outage_s, is_fault=is_fault)
 
     def _split(self, silent: str, reporter: str, at: datetime) -> tuple[str, str, str] | None:
-        """If two speakers reported each other silent, return code, phrase and isolated node."""
+        """Detect a partition from speakers that lost each other; return code, phrase, lone node."""
         of_silent, of_reporter = (
             self._reporters("silent", node, at) for node in (silent, reporter)
         )
@@ -354,7 +354,7 @@ class _Timeline:
         return "cutOff", f"{node} was cut off from the other speakers", node
 
     def _find_reporters(self, state: str, node: str, at: datetime) -> set[str]:
-        """Return the speakers that saw a node in this state then, or a moment later."""
+        """Return the speakers that logged `node` as being in `state` around the time `at`."""
         found = set()
         for reporter, reports in self._reports[node].items():
             start, end = (bisect_right(reports, limit, key=_AT) for limit in (at, at + _MUTUAL))

@@ -25,7 +25,7 @@ class ReadingClient(ApiClient):
         super().__init__(access)
         self._summary = summary
         self.watched: Final[set[ApiPath]] = set()
-        """The paths with an open watch."""
+        """The API server's URL paths on which this client has an open watch."""
         self._opened = asyncio.Event()
 
     async def next_watch(self) -> None:

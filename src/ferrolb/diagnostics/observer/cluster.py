@@ -1,4 +1,4 @@
-"""The caches of an observer, and the snapshot of those that all decisions depend on."""
+"""Caches the Kubernetes objects that the observer watches, and builds snapshots from them."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ class Cluster:
         decode: Callable[[msgspec.Raw], T],
         namespace: str | None = None,
     ) -> kube.Cache[T]:
-        """Return a new cache that is to be kept current."""
+        """Register a Kubernetes kind to be watched, and return the cache for its objects."""
         cache: kube.Cache[T] = kube.Cache()
         self.watches[resource.kind] = Watch(resource, namespace, cache, decode)
         return cache

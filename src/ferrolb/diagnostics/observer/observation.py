@@ -1,4 +1,4 @@
-"""Connects caches, comparer and ledger for the controller or the speakers; opens no connection."""
+"""Feeds cached cluster objects into the comparison of MetalLB with FerroLB; opens no connection."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ class Observation:
         self.subjects: Final = self._comparer.subjects
 
     def compare(self, outdated: Collection[kube.Resource] = ()) -> Iterator[list[Difference]]:
-        """Update the ledger; after each object, yield its differences that began or ended."""
+        """Compare MetalLB with FerroLB; yield per object the differences that began or ended."""
         now = self._clock()
         if snapshot := self.cluster.next_snapshot(outdated):
             self._comparer.configure(snapshot, now=now)
@@ -96,7 +96,7 @@ def _follow_controller(
 
 
 class _Speakers:
-    """Passes Services, endpoints and what the speakers publish to the comparer."""
+    """Feeds Services, endpoints and MetalLB's statuses into the comparison of announcements."""
 
     def __init__(self, cluster: Cluster, clock: Callable[[], float], node: str) -> None:
         self.comparer: Final = AnnouncementComparer(self._read, node=node)

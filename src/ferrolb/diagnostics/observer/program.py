@@ -1,4 +1,4 @@
-"""The observer as a process: watches, one HTTP port, and rounds of comparisons."""
+"""Runs the observer: watches the cluster, compares MetalLB with FerroLB, and serves the results."""
 
 from __future__ import annotations
 
@@ -32,40 +32,43 @@ if TYPE_CHECKING:
     from starlette.types import ASGIApp, Receive, Scope, Send
 
 _ROUND_S: Final = 1.0
-"""The shortest pause between rounds."""
+"""The shortest pause between two rounds of comparing MetalLB's decisions with FerroLB's."""
 
 _REST: Final = 4
-"""The pause after a round, as a multiple of its CPU time: at most a fifth of a core is used."""
+"""The pause after a round of comparisons, as a multiple of its CPU time.
+
+It limits the observer to a fifth of a core.
+"""
 
 _PIECE: Final = 50
 """How many objects are compared before the event loop may serve watches and probes."""
 
 _OUTDATED_S: Final = 3.0
-"""A cache without a watch for this long is not used; well below the time for a transition."""
+"""How long a cache may lack its watch before comparisons stop using it; below `TRANSITION_S`."""
 
 _PUBLISH_S: Final = 10.0
-"""The shortest time between two writes of the summary."""
+"""The shortest time between two writes of the observer's results to its ConfigMap."""
 
 _FIRST_ROUND: Final = "the first comparison"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ObserverOptions:
-    """What to observe, and where to report."""
+    """The settings of `--observe`: which part of MetalLB to compare with, and where to report."""
 
     component: str
-    """`controller` or `speaker`."""
+    """Which of MetalLB's programs is observed: `controller` or `speaker`."""
     kubeconfig: Path | None
     namespace: str
     """The namespace in which MetalLB runs."""
     node: str
-    """The only node to compare; empty: all nodes."""
+    """The only node whose announcements are compared with MetalLB's; empty: all nodes."""
     host: str
     port: int
     summary_namespace: str
     """The namespace of the summary's ConfigMap; empty: that of the Pod or of the kubeconfig."""
     summary_name: str
-    """The ConfigMap to patch; empty: nothing is written."""
+    """The ConfigMap to which the observer writes its results; empty: nothing is written."""
 
 
 async def run_observer(options: ObserverOptions) -> None:
@@ -130,7 +133,7 @@ class _Observer:
         return answer
 
     async def start(self, group: asyncio.TaskGroup) -> None:
-        """Start the watches; return after the first round."""
+        """Start watching the cluster; return after the first comparison with MetalLB."""
         lists = {watch.resource.plural: watch.cache.synced for watch in self._watches.values()}
         for step in (*lists, _FIRST_ROUND):
             self._health.wait_for(step)
@@ -158,7 +161,7 @@ class _Observer:
             await asyncio.sleep(max(_ROUND_S, _REST * (process_time() - began)))
 
     async def publish(self, path: kube.ApiPath) -> None:
-        """Keep the summary in a ConfigMap that exists already."""
+        """Keep writing the summary of differences from MetalLB to an existing ConfigMap."""
         written = failure = ""
         while True:
             if (summary := self._report.summary()) != written:

@@ -26,7 +26,7 @@ _LABELS: Final = ("subject", "result")
 
 
 def log_difference(difference: Difference) -> None:
-    """Log that a difference has begun or ended."""
+    """Log that a difference between MetalLB's and FerroLB's decision has begun or ended."""
     log = get_logger(**{name: text for name, text in _fields(difference).items() if text})
     if difference.has_ended:
         log.info("difference ended")
@@ -43,7 +43,7 @@ class Report(Collector):
     """
 
     def __init__(self, observation: Observation, *, started: datetime, now: float) -> None:
-        """Prepare the report; `started` is the wall-clock time of the monotonic `now`."""
+        """Prepare the observer's metrics; `started` is the wall-clock time of monotonic `now`."""
         self._observation = observation
         self._ledger = observation.ledger
         self._started = started
@@ -65,7 +65,7 @@ class Report(Collector):
         yield from (current, total)
 
     def verdict(self) -> str:
-        """Return the summary in one line."""
+        """Return one line that counts unexplained differences from MetalLB and current results."""
         current, obstacles = self._current(), self._ledger.obstacles()
         counts = ", ".join(
             f"{count} {result.replace('_', ' ')}" for result, count in current.items() if count
@@ -74,7 +74,7 @@ class Report(Collector):
         return f"{line} ({obstacles[0]})" if obstacles else line
 
     def summary(self) -> str:
-        """Return the summary as JSON; it changes only when a result does."""
+        """Return the comparison with MetalLB as JSON; it changes only when a result does."""
         observation, ledger = self._observation, self._ledger
         content = {
             "kind": "ObserverSummary",

@@ -1,4 +1,4 @@
-"""The controller's engine and queue, run on a copy of the Services and with a simulated clock."""
+"""Predicts address assignments by running the controller's code with a simulated clock."""
 
 from __future__ import annotations
 
@@ -29,8 +29,11 @@ _WRITES_AT_ONCE: Final = 16
 """Parallel status writes, as in the controller; an address is free only after its write."""
 
 _TICK_S: Final = 2**-20
-"""The simulated time between two objects. It is tiny, so that delays end in the order in which they
-began, and after the last object."""
+"""The simulated time between applying two objects of a plan.
+
+It is tiny, so that the controller's delays end in the order in which they began, and after the last
+object.
+"""
 
 _HEAD_START_S: Final = 2.0
 """How long the simulation runs before the change, so that start-up waits for missing pools end."""
@@ -41,7 +44,7 @@ _SEVERAL: Final = frozenset({ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION})
 
 @dataclass(frozen=True, slots=True)
 class Write:
-    """A simulated status write."""
+    """A write of a Service's addresses to its status, as the simulated controller would make it."""
 
     outcome: Outcome
     is_delayed: bool
@@ -60,13 +63,13 @@ class Assignments:
         self._now = -_HEAD_START_S
         self.services: Final = dict(before.snapshot.services)
         self.outcomes: Final[dict[ServiceKey, Outcome]] = {}
-        """The result of the last simulated pass over each Service that had one."""
+        """By Service, the simulated controller's latest decision on its addresses, if any."""
         self.writes: Final[dict[ServiceKey, Write]] = {}
-        """For each Service the first write that takes an address away, or else the last."""
+        """By Service, the first simulated status write that removes an address, else the last."""
         self.chosen: Final[set[ServiceKey]] = set()
-        """Services that were assigned an address."""
+        """The Services to which the simulated controller has assigned an address."""
         self.applied: Final[set[ServiceKey]] = set()
-        """Services that the change itself writes."""
+        """The Services that the user's planned change applies directly."""
 
     def set_pools(self, pools: PoolSet) -> None:
         """Simulate that the controller gets a new set of pools."""
@@ -75,11 +78,11 @@ class Assignments:
             self._pools = pools
 
     def set_node(self, node: NodeName, addresses: Iterable[RequestedAddress]) -> None:
-        """Change the addresses of a Node."""
+        """Simulate that the controller sees a Node's IP addresses change."""
         self._work(self._engine, self._engine.set_node(node, addresses))
 
     def set_service(self, key: ServiceKey, service: Service | None) -> None:
-        """Replace a Service except for its status; None deletes it."""
+        """Simulate that a Service is applied, keeping its status; None deletes it."""
         engine, old = self._engine, self.services.pop(key, None)
         if service is not None:
             ingress = old.ingress if old and service.is_load_balancer else ()
@@ -98,7 +101,7 @@ class Assignments:
 
     @cached_property
     def _unstarted(self) -> Engine:
-        """The engine before its initial passes; the queue needs it to order those passes."""
+        """The allocation engine before it has reconciled any Service; it gives their order."""
         return self._before.engine(takeaway_delay_s=TAKEAWAY_DELAY_S)
 
     @cached_property
@@ -113,7 +116,7 @@ class Assignments:
         return engine
 
     def _may_wait(self, service: Service) -> bool:
-        """Return whether a Service may lack something it asks for, so it needs an initial pass."""
+        """Return whether a Service may lack a requested address, so it is reconciled at start."""
         wanted = 1 if service.ip_family_policy is IPFamilyPolicy.SINGLE_STACK else 2
         is_served = len(service.ingress) == wanted and service.allocated_from in self._pools.pools
         is_as_asked = service.annotation(Annotation.ADDRESS_POOL) in ("", service.allocated_from)

@@ -55,7 +55,7 @@ class Announcers:
     def __init__(
         self, state: Decisions, present: Decisions, *, drained: frozenset[NodeName] = frozenset()
     ) -> None:
-        """Predict for `state`, with the speakers' interfaces and sessions from `present`."""
+        """Prepare to predict announcing nodes in `state`, with links and sessions of `present`."""
         self._state = state
         self._present = present
         self._running = state.running_speakers.intersection(state.snapshot.nodes) - drained
@@ -83,17 +83,17 @@ class Announcers:
         self._routings: dict[Hashable, Routing] = {}
 
     def shared_inputs(self) -> object:
-        """Return the inputs common to all announcements, except pools, to test for equality."""
+        """Return what all announcements depend on, except pools, to see if a plan changes it."""
         configs = {node: self._state.bgp(node) for node in self._running}
         return replace(self._view, pools=PoolSet()), configs, self._peers, self._lost
 
     def inputs_of(self, service: Service) -> object:
-        """Return the inputs specific to a Service's announcement, to test for equality."""
+        """Return a Service with its endpoints and pool, to see if a plan changes any of them."""
         ips = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
         return service, self._endpoints(service), ips and self._view.pool_of(service, ips)
 
     def unseen_interfaces(self) -> set[str]:
-        """Return newly named interfaces that some speaker does not report as usable."""
+        """Return interfaces that a plan adds to L2Advertisements, but some speaker cannot use."""
         return set[str]().union(*self._lost.values()) - self._present.view.named_interfaces()
 
     def layer2(self, service: Service) -> tuple[Place, ...]:
@@ -122,7 +122,7 @@ class Announcers:
         return self._routings[key]
 
     def why_not(self, service: Service, node: NodeName, *, ip: IPAddress | None) -> str:
-        """Return the code of the rule that keeps a node from announcing; "" if none does.
+        """Return the code for why a node may not announce a Service; "" if it may.
 
         With `ip` it is about that address on layer 2, otherwise about BGP.
         """

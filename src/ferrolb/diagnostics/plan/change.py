@@ -35,7 +35,7 @@ class Target(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """An object as the API server would store it; without `content` it is deleted."""
+    """One object that a plan applies, as the API server would store it; no `content` deletes it."""
 
     target: Target
     content: JsonObject | None = None
@@ -52,6 +52,6 @@ class Change:
     """The endpoints of the Services after the change; empty if no EndpointSlice changes."""
     drained: frozenset[NodeName]
     problems: tuple[Cause, ...]
-    """Objects that would be refused or ignored."""
+    """Messages about the planned objects that the cluster would refuse or ignore."""
     unknown: tuple[str, ...]
-    """Effects that cannot be predicted."""
+    """Notes for the user on effects of the planned change that cannot be predicted."""

@@ -1,4 +1,4 @@
-"""What a move does to open connections, from what the speakers report about keeping them."""
+"""Predicts from the speakers' reports whether connections survive when an address changes node."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class Fate(StrEnum):
-    """What happens to open TCP connections, the worst first."""
+    """What happens to open TCP connections when their address changes node, the worst first."""
 
     BROKEN = "broken"
     UNKNOWN = "unknown"
@@ -24,13 +24,13 @@ class Fate(StrEnum):
 
 
 class Outlook(NamedTuple):
-    """Whether open connections would survive a move, and a sentence that says why."""
+    """Whether open connections would survive their address's move to another node, and why."""
 
     fate: Fate
     sentence: str
 
     def rank(self) -> int:
-        """Return a key that sorts the worst first."""
+        """Return a sort key that puts the worst outcome for open connections first."""
         return list(Fate).index(self.fate)
 
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class EffectCode(StrEnum):
-    """What happens to a Service, the worst first."""
+    """What a planned change would do to a Service's addresses or nodes, the worst first."""
 
     ADDRESS_LOST = "addressLost"
     ADDRESS_CHANGED = "addressChanged"
@@ -62,7 +62,7 @@ class Placement(NamedTuple):
     bgp: Routing = Routing()
 
     def nodes(self) -> frozenset[NodeName]:
-        """Return the nodes that receive the traffic."""
+        """Return the nodes that receive the Service's traffic."""
         routing = frozenset(node for node, _ in self.bgp.peers)
         return routing | {node for _, node in self.layer2}
 
@@ -85,7 +85,7 @@ class Effect:
 
 
 class Comparison:
-    """The cluster before and after a change."""
+    """Compares each Service's addresses and announcing nodes before and after a planned change."""
 
     def __init__(self, snapshot: Snapshot, change: Change) -> None:
         self.before: Final = Decisions(snapshot)
@@ -101,10 +101,10 @@ class Comparison:
                 if self._is_ours(service)
             }
         )
-        """The Services of this installation, before or after."""
+        """The Services that this load balancer serves before or after the planned change."""
 
     def effects(self) -> Iterator[Effect]:
-        """Yield what changes, by name of the Service."""
+        """Yield how the plan changes each affected Service's addresses or nodes, in name order."""
         for key in self.keys:
             old, new = self.before.snapshot.services.get(key), self.after.snapshot.services.get(key)
             if old and new and self._has_same_inputs(old, new):

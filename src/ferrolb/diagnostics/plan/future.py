@@ -1,4 +1,4 @@
-"""The cluster after a change, once the controller has finished."""
+"""Predicts the cluster's state after a planned change, once the controller has reacted."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _POOL_INPUTS: Final = frozenset({POOL_KIND, LEGACY_POOL_KIND, COMMUNITY_KIND, "N
 
 
 def predict(before: Decisions, change: Change) -> tuple[Decisions, Assignments]:
-    """Return the cluster after the change, and how the controller got there."""
+    """Return the cluster's state after a planned change, and the simulated address assignments."""
     snapshot, pools, assignments = before.snapshot, before.pools, Assignments(before)
     for step in change.steps:
         kind, namespace, name = step.target

@@ -41,7 +41,7 @@ def _check_names(value: Json, schema: JsonObject, path: str) -> None:
 
 
 def convert_version(written: JsonObject, api_version: str) -> JsonObject:
-    """Return the object in the version that the programs read."""
+    """Convert a custom resource to the API version that controller and speakers read."""
     review = convert_review({"request": {"desiredAPIVersion": api_version, "objects": [written]}})
     return object_at(next(iter(array_at(review, "response", "convertedObjects")), written))
 
@@ -53,7 +53,7 @@ def check_webhooks(
     registrations: Sequence[Json],
     namespace: str,
 ) -> None:
-    """Raise `RefusedError` if a registered webhook would refuse the step."""
+    """Raise `RefusedError` if an admission webhook would refuse to apply or delete the object."""
     target = step.target
     paths = {
         text_at(hook, "clientConfig", "service", "path")

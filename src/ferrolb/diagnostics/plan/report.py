@@ -1,4 +1,4 @@
-"""A plan as an answer: the worst effect first, then a line for each Service."""
+"""Builds the output of `ferrolb plan`: the worst effect first, then a line for each Service."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ _CAUSES_SHOWN: Final = 2
 def answer_plan(
     snapshot: Snapshot, change: Change, *, ignore: Collection[str] = (), output: str = "json"
 ) -> Answer:
-    """Return what the change would do; `output` is the format in which it will be printed."""
+    """Return the result of `ferrolb plan`: a change's effects on Services, for format `output`."""
     comparison = Comparison(snapshot, change)
     all_effects = sorted(comparison.effects(), key=lambda effect: _RANKS[effect.code])
     effects = [effect for effect in all_effects if effect.code not in ignore]
@@ -145,7 +145,10 @@ def _problems(state: Decisions) -> Iterator[Cause]:
 
 
 def _new_breaches(comparison: Comparison) -> list[Breach]:
-    """Return each rule with the Services that would break it, and do not today."""
+    """Return the pool restrictions that Services would newly violate by keeping their addresses.
+
+    These are excluded addresses, retirement, permitted classes and the limit per namespace.
+    """
     known = {
         (breach.pool, breach.rule): set(breach.services) for breach in comparison.before.breaches
     }
@@ -161,19 +164,19 @@ def _new_breaches(comparison: Comparison) -> list[Breach]:
 
 
 def _breach_cause(breach: Breach) -> Cause:
-    """Return a violated pool rule as a line of the answer."""
+    """Return an output line on Services that would keep addresses which their pool now forbids."""
     subject = f"{POOL_KIND}/{breach.pool}"
     return Cause(subject, f"{breach.rule}: {breach.text}", "ruleBroken", severity=Severity.WARNING)
 
 
 def _breach_json(breach: Breach) -> JsonObject:
-    """Return a violated pool rule as JSON, with all Services that violate it."""
+    """Return as JSON a pool restriction, such as an exclusion, and the Services that violate it."""
     services = [str(key) for key in breach.services]
     return {"pool": breach.pool, "rule": breach.rule.value, "services": [*services]}
 
 
 def _unmet_requests(comparison: Comparison) -> Iterator[Cause]:
-    """Yield what the controller would refuse or ignore of applied and changed Services."""
+    """Yield output lines on address requests of planned Services that would fail or be ignored."""
     before, after = comparison.before.snapshot.services, comparison.after.snapshot.services
     for key, outcome in sorted(comparison.assignments.outcomes.items()):
         if key not in after:
@@ -289,7 +292,7 @@ def _addresses(place: Placement) -> list[str]:
 
 
 def _nodes(place: Placement) -> dict[str, str]:
-    """Return the node of each address on layer 2, in the order of `_addresses`; or nothing."""
+    """Return a Service's layer 2 node for each address, ordered like `_addresses`; or nothing."""
     nodes = {str(ip): node for ip, node in place.layer2}
     return {ip: nodes.get(ip, "none") for ip in _addresses(place)} if nodes else {}
 

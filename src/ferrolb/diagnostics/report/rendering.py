@@ -1,4 +1,4 @@
-"""An answer as lines for a terminal, or as one JSON document."""
+"""Formats a diagnostic command's result as lines for a terminal, or as one JSON document."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 MAX_LINES: Final = 10
-"""The most lines in a short answer, not counting its table."""
+"""The most lines that a command prints unless its output is wide, not counting its table."""
 
 _MAX_LINE_CHARS: Final = 400
 """The length at which a line is cut, as messages can be very long. Commands are never cut."""
 
 _MAX_PADDING: Final = 28
-"""The widest column of subjects, so that a long one does not push all lines to the right."""
+"""The most padding for the labels of detail lines, so that a long one does not shift them all."""
 
 
 def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = None) -> list[str]:
-    """Return the escaped lines; unless `is_wide`, causes are left out to fit `MAX_LINES`.
+    """Format a command's result as escaped lines; unless `is_wide`, cut causes to `MAX_LINES`.
 
     The table and the causes are then wrapped to `width`. Commands stay whole, to be copied.
     """
@@ -54,7 +54,7 @@ def render_text(answer: Answer, *, is_wide: bool = False, width: int | None = No
 
 
 def render_json(answer: Answer) -> JsonObject:
-    """Return the whole answer as a JSON object; escaping is left to the encoder."""
+    """Return a command's whole result as a JSON object; escaping is left to the encoder."""
     return {
         "verdict": answer.verdict,
         "code": str(answer.code),
@@ -87,7 +87,7 @@ def merge_unknown(unknown: Sequence[str]) -> str:
 
 
 def _fitting(causes: Sequence[Cause], room: int) -> Sequence[Cause]:
-    """Return all causes if they fit, else those that leave a line to count the rest."""
+    """Return the detail lines that fit in `room` lines, leaving one to count any omitted."""
     shown = list(causes[: max(room, 0)])
     while shown and sum(1 + len(cause.do) for cause in shown) + (len(shown) < len(causes)) > room:
         shown.pop()

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 _NAMES_SHOWN: Final = 3
-"""Names in a list before the rest is counted."""
+"""How many names a message lists before it ends with "and N more"."""
 
 _SHELL_SYNTAX: Final = re.compile(r"""[`$;&|<>(){}'"\\!]""")
 

@@ -1,4 +1,4 @@
-"""The parts of an answer."""
+"""The types for a diagnostic command's result: verdict, severity, causes and remedy."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 class Severity(StrEnum):
-    """How bad an answer is; it determines the exit status."""
+    """How bad a finding or a command's result is; it determines the exit status."""
 
     OK = "ok"
     WARNING = "warning"
@@ -27,7 +27,7 @@ class AboutKind(str):
 
     @classmethod
     def of(cls, start: str, plural: str, end: str = "") -> AboutKind:
-        """Return the clause `start + plural + end`."""
+        """Build a message such as "you may not list nodes" around a resource's plural name."""
         clause = cls(start + plural + end)
         clause.parts = (start, plural, end)
         return clause
@@ -35,7 +35,7 @@ class AboutKind(str):
 
 @dataclass(frozen=True, slots=True)
 class Cause:
-    """One line below the verdict: what it is about, and what was found."""
+    """A detail line below a command's verdict: what it is about, and what was found."""
 
     subject: str
     text: str
@@ -47,25 +47,25 @@ class Cause:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """The result of a command."""
+    """The result of a diagnostic command: a one-sentence verdict, its causes, and a remedy."""
 
     severity: Severity
     code: str
     """The identifier of the verdict; it is stable, so scripts can rely on it."""
     verdict: str
-    """One sentence that names the cause."""
+    """The first line of a command's output: what is wrong and why, or that all works."""
     causes: tuple[Cause, ...] = ()
     """The lines below the verdict, the most important first; text output may omit the last."""
     do: tuple[str, ...] = ()
     """The remedy: commands and comments that can be pasted into a shell together."""
     unknown: tuple[str, ...] = ()
-    """What could not be read."""
+    """Notes on what the command could not read or check, such as forbidden kinds."""
     table: tuple[tuple[str, ...], ...] = ()
-    """A heading and rows, for text only; never shortened."""
+    """The heading and rows of a table in the text output, not in JSON; never shortened."""
     footer: str = ""
-    """A closing sentence, for text only."""
+    """A sentence printed at the end of the command's text output, and not in JSON."""
     details: JsonObject = field(default_factory=dict)
-    """More keys for JSON and YAML."""
+    """Additional, command-specific keys for the JSON and YAML output."""
 
     def exit_status(self, fail_on: Severity = Severity.ERROR) -> int:
         """Return 0 if nothing is wrong, 1 if something is, and 2 if that is not known."""

@@ -1,4 +1,4 @@
-"""A cluster at one moment, and what the programs' own rules decide about it.
+"""A cluster's objects at one moment, and the assignments and announcements computed from them.
 
 Pure: `collect` reads a snapshot, and the commands' packages turn it into answers.
 """

@@ -1,4 +1,4 @@
-"""Asks the controller's engine what a Service would get, also without all other Services.
+"""Predicts which addresses the controller would give a Service, even without the other Services.
 
 Listing and adopting 10,000 Services takes seconds, and a tenant may not list them. Without them,
 the counters in the pools' status show which pools are full.

@@ -37,7 +37,7 @@ class Backends:
     """The `targetPort` of each port of the Service, in their order."""
     pods: Sequence[Backend]
     policies: Sequence[JsonObject]
-    """The NetworkPolicies of its namespace."""
+    """The NetworkPolicies in the Service's namespace."""
 
 
 def read_backend(pod: JsonObject) -> Backend:

@@ -46,7 +46,7 @@ class Snapshot:
     services: Mapping[ServiceKey, Service] = field(default_factory=dict)
     has_all_services: bool = False
     refusals: Mapping[ServiceKey, AddressCondition] = field(default_factory=dict)
-    """The controller's condition on the Services that it has refused."""
+    """By Service, the status condition in which the controller says why it assigned no address."""
     events: Mapping[ServiceKey, Sequence[JsonObject]] = field(default_factory=dict)
     status_writers: Mapping[ServiceKey, str] = field(default_factory=dict)
     """By `managedFields`, the program that wrote a Service's addresses, if it is no controller."""
@@ -69,13 +69,13 @@ class Snapshot:
     bgp: Mapping[ServiceKey, Mapping[NodeName, tuple[str, ...]]] = field(default_factory=dict)
     """From ServiceBGPStatus: the announcing nodes with the names of their BGPPeers."""
     objects: Mapping[str, Sequence[JsonObject]] = field(default_factory=dict)
-    """All other objects by kind, from any namespace."""
+    """By kind, the Kubernetes objects of any namespace that have no field of their own here."""
     unread: Mapping[str, str] = field(default_factory=dict)
     """By kind, why it could not be read: `you may not list nodes`."""
     undefined: frozenset[str] = frozenset()
     """Kinds that the API server does not have."""
     api_server: str = ""
-    """The URL that was asked; empty for saved files."""
+    """The URL of the API server that the snapshot was read from; empty for saved files."""
     now: datetime | None = None
     """The API server's time; None for saved files other than an archive of `gather`."""
 

@@ -1,4 +1,4 @@
-"""A snapshot as input for the code by which controller and speakers decide."""
+"""Recomputes from a snapshot the configuration and decisions of controller and speakers."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class Decisions:
 
     @cached_property
     def pools(self) -> PoolConfig:
-        """The pools, and their errors."""
+        """The parsed IPAddressPools, and the errors of the invalid ones."""
         accepted = self._accepted_pools or self._pools_of_controller()
         return self._objects.load_pools(accepted, namespaces=self.snapshot.namespaces)
 
@@ -97,7 +97,7 @@ class Decisions:
 
     @cached_property
     def facts(self) -> dict[NodeName, NodeFacts]:
-        """The speakers' reports, without those of Pods that are gone or not ready."""
+        """What each speaker publishes on its node's network, unless its Pod is gone or unready."""
         snapshot = self.snapshot
         ready = {pod.name for pod in snapshot.installation.speakers.values() if pod.is_ready}
         return {
@@ -122,7 +122,7 @@ class Decisions:
 
     @cached_property
     def gaps(self) -> GossipGaps:
-        """The speakers that do not reach each other."""
+        """The speakers that cannot reach each other by gossip, according to their reports."""
         return gossip_gaps({facts.node: facts for facts in self.facts.values()})
 
     @cached_property
@@ -188,7 +188,7 @@ class Decisions:
 
     @cached_property
     def breaches(self) -> Sequence[Breach]:
-        """The rules of pools that the snapshot's Services break."""
+        """The pool restrictions, such as exclusions or quotas, that assigned addresses violate."""
         has_rules = any(pool.rules.written for pool in self.pools.pools.pools.values())
         return self.engine().breaches() if has_rules else ()
 

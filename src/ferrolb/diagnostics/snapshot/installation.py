@@ -23,7 +23,7 @@ _VARIABLES: Final = {
     "METALLB_ML_BIND_PORT": "ml-bindport",
     "METALLB_BGP_TYPE": "bgp-type",
 }
-"""The environment variables that are read, with their flags; others may hold the gossip key."""
+"""The variables read from controller and speaker Pods, with their flags; others may be secret."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -39,9 +39,9 @@ class ProgramPod:
     is_running: bool = True
     is_ready: bool = True
     problem: str = ""
-    """Why it does not run, such as `CrashLoopBackOff`."""
+    """Why the Pod does not run, such as `CrashLoopBackOff`."""
     message: str = ""
-    """The kubelet's or the scheduler's words about `problem`."""
+    """The kubelet's or the scheduler's message on why the Pod does not run."""
     last_exit: str = ""
     """How its container last ended, such as `OOMKilled, exit code 137`."""
     restarts: int = 0
@@ -52,7 +52,7 @@ class ProgramPod:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Installation:
-    """One controller with its speakers."""
+    """One installation of FerroLB or MetalLB: its namespace, flags, controller and speaker Pods."""
 
     namespace: str = DEFAULT_NAMESPACE
     is_found: bool = False

@@ -1,4 +1,4 @@
-"""Admits only the user's own browser.
+"""Restricts the web page to the user's own browser, by Host header and a secret token.
 
 The token is part of the path. A cookie would also be sent to every other port of this machine.
 """
@@ -58,7 +58,7 @@ class Guard:
         self._is_ticket_used = False
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one request."""
+        """Pass an HTTP request on to the app only if its host, method and token are accepted."""
 
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":

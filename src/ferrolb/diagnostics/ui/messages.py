@@ -1,4 +1,4 @@
-"""What the reader and the server send to each other."""
+"""The messages between the two processes of `ferrolb ui`: cluster reader and HTTP server."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ class Entry(msgspec.Struct, frozen=True, array_like=True, gc=False):
     addresses: tuple[str, ...] = ()
     nodes: tuple[str, ...] = ()
     words: str = ""
-    """What a search looks at, in lower case."""
+    """The lower-case text of this row against which search words are matched."""
     pool: str = ""
     ports: tuple[str, ...] = ()
 
 
 class Update(msgspec.Struct, frozen=True, kw_only=True):
-    """Sent by the reader whenever a view may have changed."""
+    """The cluster reader's message to the HTTP server that the page's content may have changed."""
 
     source: str
     """The URL of the API server, or the path of the saved files."""
@@ -30,7 +30,7 @@ class Update(msgspec.Struct, frozen=True, kw_only=True):
     is_late: bool = False
     """Whether the current refresh from the cluster takes unusually long."""
     headlines: tuple[str, ...] = ()
-    """The current problems, or that there is none."""
+    """Short texts that name the cluster's current problems, or say that there is none."""
     entries: tuple[Entry, ...] | None = None
     """The Services, nodes and pools that a search can find; None if the cluster is unreadable."""
 
@@ -57,5 +57,5 @@ class Question(msgspec.Struct, frozen=True):
     selection: Selection = Selection()
 
     def parameters(self) -> dict[str, object]:
-        """Return the query of the URL that asks this question."""
+        """Return the URL query parameters that request this view of the web page."""
         return {"name": self.name, "page": self.page, **msgspec.structs.asdict(self.selection)}

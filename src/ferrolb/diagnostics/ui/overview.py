@@ -1,4 +1,4 @@
-"""One reading of the cluster: its status, and an entry for each Service, node and pool."""
+"""Summarizes a snapshot for the web page: its status, and a row per Service, node and pool."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ class Overview:
 
     @cached_property
     def entries(self) -> tuple[Entry, ...]:
-        """Everything that a search can find."""
+        """The rows for all Services, nodes and pools, which the page's search looks through."""
         pools = self.decisions.pools.pools
         named = {"node": self.decisions.snapshot.nodes, "pool": {*pools.pools, *pools.invalid}}
         others = (
@@ -101,7 +101,7 @@ class Overview:
 
     @cached_property
     def stand_ins(self) -> dict[NodeName, dict[NodeName, int]]:
-        """For each node whose speaker is absent: who answers in its name, for how many Services."""
+        """By absent speaker's node, which nodes answer ARP/NDP for it, for how many Services."""
         return stand_ins(self.decisions)
 
     @cached_property
@@ -134,7 +134,7 @@ class Overview:
         return Counter(entry.state for entry in self.services.values())
 
     def affected(self, code: str) -> list[Entry]:
-        """Return the Services whose explanation has this code."""
+        """Return the rows of the Services whose main problem has this finding code."""
         return [self.services[key] for key, own in self.census.codes.items() if own == code]
 
     def _service(self, key: ServiceKey) -> Entry:

@@ -41,7 +41,7 @@ _DEFECT: Final = Answer(
 
 
 def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) -> None:
-    """Serve until SIGINT or SIGTERM. Call it in the main thread.
+    """Serve the web page of `ferrolb ui` until SIGINT or SIGTERM. Call it in the main thread.
 
     `ready` gets the page's address, and an address for a browser's command line that works once.
 
@@ -83,14 +83,14 @@ def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) 
 
 
 def _serve(updates: Connection, questions: Connection, listener: socket.socket, keys: Keys) -> None:
-    """Run the server's process; it ends when the reader's pipe closes."""
+    """Run the HTTP server's process; it ends when the pipe from the cluster reader closes."""
     for number in STOP_SIGNALS:
         signal.signal(number, signal.SIG_IGN)
     asyncio.run(Server(updates, questions).run(listener, keys))
 
 
 async def _read(reader: Reader, sentinel: int, ready: Callable[[], None]) -> None:
-    """Run the reader until a signal arrives, or the server's process ends."""
+    """Watch the cluster for the web page until a signal arrives, or the HTTP server ends."""
     loop, task = asyncio.get_running_loop(), asyncio.current_task()
 
     def stop() -> None:
@@ -115,7 +115,7 @@ async def _read(reader: Reader, sentinel: int, ready: Callable[[], None]) -> Non
 
 
 def _reply(questions: Connection, reader: Reader) -> None:
-    """Render views in a thread, so that they need not wait for the end of a reading."""
+    """Render the views that the HTTP server asks for, in a thread that no cluster read blocks."""
     with questions, suppress(EOFError, OSError):
         while True:
             question = questions.recv()

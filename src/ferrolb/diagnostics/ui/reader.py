@@ -1,4 +1,4 @@
-"""Follows the cluster, and reports each new state to the server."""
+"""Watches the cluster for the web page, and reports each new state to the HTTP server process."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ _PROBE: Final = Query(namespace="default", name="kubernetes")
 """A query before each refresh that detects a hung API server, whose watches only seem quiet."""
 
 _MOVES_S: Final = 0.5
-"""The shortest time between page updates for new moves: a failover brings thousands."""
+"""The shortest time between page updates for address moves: a failover brings thousands."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -71,7 +71,7 @@ class Reader:
         self._shown: Views | Answer | None = None
 
     def html(self, question: Question) -> str:
-        """Return the content of a view. One other thread may call this, after the first update."""
+        """Render a view as HTML. One other thread may call this, after the first update."""
         shown = self._shown
         return shown.html(question) if isinstance(shown, Views) else render("failure", answer=shown)
 

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 MAX_RESULTS: Final = 15
-"""Rows that are shown; the browser's time for each key press grows with them."""
+"""The most search results shown; the browser's time for each key press grows with them."""
 
 _PASTED: Final = re.compile(r"(?:[a-z]+://)?(?:\[(.+)\](?::\d*)?|([\d.]+):\d*|([^/]+))(?:/.*)?")
 """Extracts the host from a search text with a scheme, port, path or prefix length."""
@@ -22,7 +22,7 @@ _PADDING: Final = re.compile(r"(?<=:)0+(?=[\da-f])")
 
 
 def search(entries: Sequence[Entry], text: str) -> list[Entry]:
-    """Return the entries that contain all words; those with such a whole word come first."""
+    """Return the Services, nodes and pools that match all search words, whole words first."""
     text = text.strip().lower()
     first = []
     host = "".join(found.groups("")) if (found := _PASTED.fullmatch(text)) else text

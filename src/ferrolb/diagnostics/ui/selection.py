@@ -52,7 +52,7 @@ _ORDERS: Final[dict[str, Callable[[Entry], list[Any]]]] = {
 
 
 def select(entries: Iterable[Entry], selection: Selection) -> list[Entry]:
-    """Return the entries that pass all filters, sorted; empty cells come last in both orders."""
+    """Return the Service rows that pass the user's filters, sorted; empty cells are always last."""
     found = list(entries)
     for word in selection.match.lower().split():
         found = [entry for entry in found if word in entry.words]
@@ -72,7 +72,7 @@ def order_of(selection: Selection) -> tuple[str, bool]:
 
 
 def choices(entries: Sequence[Entry], selection: Selection) -> dict[str, list[str]]:
-    """Return the menu of each filter. A chosen value stays in it when no Service has it."""
+    """Return the menu values of each filter of the Service list, always with the chosen one."""
     menus = {}
     for name, values_of in _FILTERS.items():
         counts = Counter(value for entry in entries for value in values_of(entry))

@@ -1,4 +1,4 @@
-"""The process that speaks HTTP. It searches by itself, and asks the reader for all other views."""
+"""The web page's HTTP server. It runs searches, and gets other views from the reader process."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ class Server:
         self._ended = asyncio.Event()
 
     async def run(self, listener: socket.socket, keys: Keys) -> None:
-        """Serve on the listener."""
+        """Serve the web page on the listening socket until the cluster reader ends."""
         routes = [
             Route("/", self._page),
             Route("/events", self._events),

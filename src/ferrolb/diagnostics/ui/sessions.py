@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Status:
-    """The state of one protocol between a node and a router."""
+    """The state of a BGP or BFD session between a node and a router, as the page shows it."""
 
     severity: Severity
     text: str
@@ -36,12 +36,12 @@ class Cell:
 
     @property
     def is_up(self) -> bool:
-        """Whether all its protocols are known to be up."""
+        """Whether the BGP session, and the BFD session if there is one, are known to be up."""
         return all(status.severity is Severity.OK for status in self.states)
 
 
 def session_rows(decisions: Decisions) -> dict[NodeName, dict[str, Cell]]:
-    """Return the cells of each node by BGPPeer. Nodes with a session that is not up come first.
+    """Return each node's BGP and BFD states by BGPPeer; nodes with a session not up come first.
 
     A node has no row if it has no speaker, or if no BGPPeer selects it.
     """

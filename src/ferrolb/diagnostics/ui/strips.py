@@ -31,19 +31,19 @@ _BUGGY: Final = "left out by avoidBuggyIPs"
 _EXCLUDED: Final = f"left out by {PoolRule.EXCLUDE}"
 
 _Span: TypeAlias = tuple[int, int, int]
-"""IP version, first and last address."""
+"""A range of addresses, as its IP version and its first and last address."""
 
 
 class Use(StrEnum):
-    """What an address is used for."""
+    """The state of an address in a pool's usage bar, such as free, assigned or reserved."""
 
     FREE = "free"
     ASSIGNED = "assigned"
     SHARED = "shared"
     RESERVED = "reserved"
-    """Used by a node, a host or another load balancer, or left out by its pool."""
+    """An address that a node, host or other load balancer uses, or that its pool leaves out."""
     FROZEN = "frozen"
-    """Kept by its Service although no valid pool contains it."""
+    """An address that its Service keeps although no valid pool contains it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ class Run:
 
     @property
     def text(self) -> str:
-        """The range, written as in a pool."""
+        """The address range as text, in the notation of a pool's `spec.addresses`."""
         return str(self.first) if self.count == 1 else f"{self.first}-{self.last}"
 
     @property
@@ -77,7 +77,7 @@ class Strip:
     runs: Sequence[Run]
 
     def counts(self) -> dict[Use, int]:
-        """Return the number of addresses for each use that occurs."""
+        """Return how many of the bar's addresses are free, assigned, reserved or frozen."""
         counts: Counter[Use] = Counter()
         for run in self.runs:
             counts[run.use] += run.count
@@ -179,7 +179,7 @@ def _spans(prefixes: Iterable[IPNetwork]) -> list[_Span]:
 
 
 def _between(pool: Pool, span: _Span, excluded: list[_Span]) -> Iterator[Run]:
-    """Yield the runs of addresses that nothing uses."""
+    """Split an unassigned part of a pool into ranges of free and of reserved addresses."""
     version, following, last = span
     address = IPv4Address if version == 4 else IPv6Address
     start = bisect_left(excluded, (version, following), key=itemgetter(0, 2))

@@ -1,4 +1,4 @@
-"""The moves of addresses, from the speakers' logs or else from events, and their incidents."""
+"""Groups the moves of addresses between nodes, from logs or events, into incidents by cause."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.ui.overview import Overview
 
 _PAUSE: Final = timedelta(seconds=10)
-"""The longest time between two moves of one incident; enough for MetalLB's gossip timing."""
+"""The longest gap between address moves grouped as one incident; enough for MetalLB's gossip."""
 
 _ARRIVALS: Final = frozenset({"nodeReturned", "preferred", "elected", "announced"})
-"""Codes of moves that the new node has caused. All others are caused by the old node."""
+"""Cause codes of address moves that the new node set off; all others are due to the old node."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,21 +30,21 @@ class Incident:
     name: str
     """The incident's identifier in URLs; it stays the same while further moves join."""
     moves: Sequence[Change]
-    """The moves of this incident, the oldest first."""
+    """The moves of addresses between nodes in this incident, the oldest first."""
 
     @property
     def why(self) -> str:
-        """The cause; the shortest wording, as others add what holds only for their Service."""
+        """Why the addresses moved: the shortest wording, as others add details of one Service."""
         return min((change.why for change in self.moves), key=len)
 
     @property
     def sources(self) -> list[str]:
-        """The nodes that announced before."""
+        """The nodes that the addresses moved away from in this incident."""
         return sorted({change.source for change in self.moves} - {""})
 
     @property
     def targets(self) -> list[str]:
-        """The nodes that announced afterwards."""
+        """The nodes that took over the addresses in this incident."""
         return sorted({change.target for change in self.moves} - {""})
 
     @property
@@ -54,19 +54,19 @@ class Incident:
 
     @property
     def outage_s(self) -> float | None:
-        """The longest known time without an answer."""
+        """The longest known time for which an address was unreachable in this incident."""
         return max(
             (change.outage_s for change in self.moves if change.outage_s is not None), default=None
         )
 
     @property
     def is_fault(self) -> bool:
-        """Whether any of the moves was forced by a failure."""
+        """Whether a failure forced any of the incident's addresses to change node."""
         return any(change.is_fault for change in self.moves)
 
 
 def find_incidents(changes: Sequence[Change]) -> list[Incident]:
-    """Group moves into incidents. Both are ordered by time, the newest first."""
+    """Group address moves with the same cause and node into incidents; both are newest first."""
     groups: list[tuple[str, dict[str, Change]]] = []
     latest: dict[tuple[str, str], dict[str, Change]] = {}
     for change in reversed(changes):
@@ -84,7 +84,7 @@ def find_incidents(changes: Sequence[Change]) -> list[Incident]:
 
 
 def complete_moves(overview: Overview, logged: Moves) -> Moves:
-    """Return the logged moves; if logs are incomplete, add those that events show."""
+    """Return the logged address moves; if logs are incomplete, add those from Kubernetes events."""
     if logged.since and not logged.unknown:
         return logged
     snapshot, changes = overview.decisions.snapshot, list(logged.changes)

@@ -1,4 +1,4 @@
-"""What each view shows."""
+"""Collects the template values for each page of `ferrolb ui`, such as status, pools and nodes."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ class Views:
         self._adapt = adapt
 
     def html(self, question: Question) -> str:
-        """Return the content of a view."""
+        """Render the requested view of the web page as HTML."""
         values = VIEWS[question.view](self, question)
         return render(question.view, question=question, overview=self._overview, **values)
 
@@ -103,7 +103,7 @@ class Views:
         }
 
     def services(self, question: Question) -> _Values:
-        """All Services, or those with the code in `name`, filtered and sorted."""
+        """The page that lists all Services, or those whose problem has the code in `name`."""
         overview, code = self._overview, question.name
         entries = overview.affected(code) if code else list(overview.services.values())
         rows = select(entries, question.selection)
@@ -116,7 +116,7 @@ class Views:
         }
 
     def service(self, question: Question) -> _Values:
-        """The explanation of a Service, and its moves."""
+        """The page of one Service: its diagnosis, and the moves of its addresses between nodes."""
         namespace, _, name = question.name.partition("/")
         key = ServiceKey(namespace, name)
         return {
@@ -128,7 +128,7 @@ class Views:
         }
 
     def address(self, question: Question) -> _Values:
-        """The explanation of an address, its Services and its moves."""
+        """The page of one IP address: its diagnosis, its Services and its moves between nodes."""
         ip = parse_address(question.name)
         if isinstance(ip, BadAddress):
             answer = _not_known(f"{quote_short(question.name)} is not an address.")
@@ -148,7 +148,7 @@ class Views:
         return {"page": page, "answers": answers, "unread": self._unread(POOL_KIND)}
 
     def pool(self, question: Question) -> _Values:
-        """The explanation of a pool, and its addresses as strips and as a table."""
+        """The page of one pool: its diagnosis, and its addresses as usage bars and as a table."""
         name = PoolName(question.name)
         strips = self._overview.pools.get(name, [])
         runs = sorted(
@@ -177,7 +177,7 @@ class Views:
         }
 
     def node(self, question: Question) -> _Values:
-        """The explanation of a node, its Services and its moves."""
+        """The page of one node: its diagnosis, its Services, and address moves to and from it."""
         name = NodeName(question.name)
         return {
             "answer": self._unread("Node")
@@ -220,7 +220,7 @@ class Views:
         }
 
     def moves(self, question: Question) -> _Values:
-        """All incidents, the newest first; or all moves of the incident in `name`."""
+        """The page of address moves: all incidents, newest first, or the moves of one (`name`)."""
         incident = next(
             (incident for incident in self._incidents if incident.name == question.name), None
         )

@@ -1,4 +1,4 @@
-"""Every finding, declared once as data. `make docs` writes docs/codes.md from these tables.
+"""Declares every fault and remark that diagnostics report; the source of docs/codes.md.
 
 Detectors call an entry with the concerned objects and the values of its fields. They write no
 sentence and no advice themselves.
@@ -38,7 +38,7 @@ CATALOGUE: Final = {
         "No fault": of_answers,
     }.items()
 }
-"""The entries by their section of the manual, and by name."""
+"""All kinds of findings, by their section of docs/codes.md and by their constant's name."""
 
 REPORTED: Final = {
     entry.code: entry.variant("the controller reports: {message}", concerns=(Kind.SERVICE,))
@@ -46,8 +46,10 @@ REPORTED: Final = {
     for entry in vars(table).values()
     if isinstance(entry, Entry) and entry.severity is Severity.ERROR
 }
-"""By the reason in a Service's condition, an entry that quotes the controller. It is for users who
-may not read enough to recompute the decision."""
+"""By reason for refusing an address, a kind of finding that quotes the Service's condition.
+
+It is for users who may not read enough to recompute the controller's decision.
+"""
 
 DECIDED: Final = {
     entry.code: entry
@@ -55,6 +57,6 @@ DECIDED: Final = {
     for entry in vars(table).values()
     if isinstance(entry, Entry) and entry.text == "{why}"
 }
-"""By the reason for refusing an address, the entry that prints the allocator's explanation."""
+"""By reason for refusing an address, the kind of finding that quotes the allocator's words."""
 
 __all__ = ["CATALOGUE", "DECIDED", "REPORTED", "Entry", "Finding", "Kind", "Path"]

@@ -1,4 +1,4 @@
-"""How a finding is declared (`Entry`), and what a detector makes of it (`Finding`)."""
+"""The types for a kind of diagnosed problem (`Entry`), and for one occurrence (`Finding`)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Kind(StrEnum):
-    """What a finding can concern. The value is the field in which a detector names the objects."""
+    """A kind of object that a finding can be about; the value is the field that names them."""
 
     SERVICE = "service"
     POOL = "pool"
@@ -35,7 +35,7 @@ class Kind(StrEnum):
 
 
 Path: TypeAlias = "Mapping[Kind, Collection[str]]"
-"""The objects on which a Service depends."""
+"""By kind, the names of the objects that a Service depends on, such as its pool and nodes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +47,7 @@ class ByHand:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """A step of a remedy: the commands in the field `fix`.
+    """A step of a finding's remedy that prints the shell commands in its field `fix`.
 
     With a `cost` they are commented out. If the detector has none, `otherwise` takes their place.
     """
@@ -74,7 +74,7 @@ class Entry:
     concerns: tuple[Kind, ...]
     """The kinds of objects that the finding is about; empty for the whole cluster."""
     text: str
-    """A clause that names the cause."""
+    """The template for the finding's message: a clause that names the cause of the problem."""
     do: tuple[Step, ...] = ()
     meaning: str = field(kw_only=True)
     """The description of the code in docs/codes.md, where `remedy` is printed too."""
@@ -82,11 +82,11 @@ class Entry:
     impairs: bool = field(kw_only=True, default=False)
     """Whether this finding of a cluster check is a warning for each Service that it affects."""
     is_uncertain: bool = field(kw_only=True, default=False)
-    """Whether it may be no fault: `status` and `preflight` list it as not known, and pass."""
+    """Whether the finding may be no fault: `status` and `preflight` call it unknown, and pass."""
     is_suspect: bool = field(kw_only=True, default=False)
-    """Whether it is only a remark until `--connect` fails, and then the likely cause."""
+    """Whether the finding is a remark that becomes the likely cause if a `--connect` test fails."""
     wants_logs: bool = field(kw_only=True, default=False)
-    """Whether to read the log of the concerned program, which may name the cause."""
+    """Whether this finding has the controller's or speaker's log searched for its cause."""
 
     def variant(
         self,
@@ -109,7 +109,7 @@ class Entry:
         )
 
     def under(self, other: Entry) -> Entry:
-        """Return a copy of this entry with the code, meaning and remedy of `other`."""
+        """Return a copy of this kind of finding with the code, meaning and remedy of `other`."""
         return replace(self, code=other.code, meaning=other.meaning, remedy=other.remedy)
 
     def __call__(self, *, causes: Collection[Cause] = (), **values: object) -> Finding:
@@ -151,11 +151,11 @@ class Finding:
 
     @property
     def code(self) -> str:
-        """The entry's code."""
+        """The stable identifier of this kind of finding, as listed in docs/codes.md."""
         return self.entry.code
 
     def names(self, kind: Kind) -> list[str]:
-        """Return the concerned objects of one kind."""
+        """Return the sorted names of the objects of one kind that the finding is about."""
         return sorted(name for object_kind, name in self.objects if object_kind is kind)
 
     def lies_on(self, path: Path) -> bool:
@@ -177,11 +177,11 @@ class Finding:
         return replace(self, text=f"{opening} {self.text}", begins_with_name=is_name)
 
     def as_cause(self, subject: str = "also") -> Cause:
-        """Return the finding as a secondary line of an answer."""
+        """Return the finding as a detail line to print below a command's verdict."""
         return Cause(subject, self.text, self.code)
 
     def as_json(self) -> JsonObject:
-        """Return it as an item of `findings` in `-o json`."""
+        """Return the finding as an item of `findings` in the output of `-o json`."""
         return {
             "code": str(self.code),
             "severity": self.severity.value,
@@ -215,7 +215,7 @@ class _Formatter(Formatter):
 
 
 def _items(value: object) -> list[str]:
-    """Return the texts of several values, or of one."""
+    """Return a template field's value, single or a collection, as a list of strings."""
     if isinstance(value, Iterable) and not isinstance(value, str):
         return list(map(str, value))
     return [str(value)]

@@ -1,4 +1,4 @@
-"""Catalogue entries for answers that name no fault: all is well, or something is unknown."""
+"""Findings that name no fault: they say that all is well, or that something is unknown."""
 
 from __future__ import annotations
 

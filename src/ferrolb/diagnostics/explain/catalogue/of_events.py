@@ -1,4 +1,4 @@
-"""Findings that quote an event. Their code is its reason."""
+"""Findings that quote a Kubernetes event; each has the event's reason as its code."""
 
 from __future__ import annotations
 

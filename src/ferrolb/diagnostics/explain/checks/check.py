@@ -1,4 +1,4 @@
-"""What a check is, and how the findings of several make one result."""
+"""The type for a diagnostic check of a cluster, and helpers that sort and count its findings."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def counted(findings: Collection[Finding]) -> str:
 
 
 def as_causes(findings: Iterable[Finding]) -> tuple[Cause, ...]:
-    """Return a line for each finding, with its own remedy."""
+    """Return an output line with remedy for each finding, labelled by its severity."""
     labels = {Severity.ERROR: "problem", Severity.UNKNOWN: "not known"}
     return tuple(
         Cause(
@@ -58,7 +58,7 @@ def as_causes(findings: Iterable[Finding]) -> tuple[Cause, ...]:
 
 
 def unread(snapshot: Snapshot) -> str:
-    """Return why a kind that is essential to the checks could not be read, or ""."""
+    """Return why Nodes, Pods, pools or ConfigurationStates could not be read, if needed, or ""."""
     kinds = ["Node", "Pod"]
     if snapshot.installation.is_found:
         kinds += (

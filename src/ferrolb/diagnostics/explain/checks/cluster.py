@@ -1,4 +1,4 @@
-"""Checks of Kubernetes and of other software. They need no installation."""
+"""Checks for Kubernetes settings and other software that hinder FerroLB, installed or not."""
 
 from __future__ import annotations
 

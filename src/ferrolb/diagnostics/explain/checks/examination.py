@@ -1,4 +1,4 @@
-"""Lists the checks of each command, runs them, and caches their findings."""
+"""Lists the cluster checks of `status` and `preflight`, runs them, and caches their findings."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _EVERY: Final = (
 
 
 class Examination:
-    """The findings of the checks. Each check runs once, when it is first needed."""
+    """Runs diagnostic checks on a cluster snapshot, each once on demand, and keeps the findings."""
 
     def __init__(self, decisions: Decisions) -> None:
         self.decisions = decisions
@@ -63,7 +63,7 @@ class Examination:
         return {check.name: self._results[check] for check in possible}
 
     def findings(self, checks: Iterable[Check] = _EVERY) -> list[Finding]:
-        """Return the findings of these checks."""
+        """Return the problems and remarks that these checks find in the cluster."""
         return [finding for findings in self.results(checks).values() for finding in findings]
 
     def on_path(self, path: Path) -> list[Finding]:
@@ -71,7 +71,7 @@ class Examination:
         return [finding for finding in self._all if finding.lies_on(path)]
 
     def remarks(self, about: Path, known: Iterable[Finding]) -> list[Cause]:
-        """Return a line for each finding that names one of these objects, unless it is known."""
+        """Return an output line per finding about these objects, except for the `known` codes."""
         codes = {finding.code for finding in known}
         return [
             finding.as_cause()

@@ -229,7 +229,10 @@ def _node_addresses(decisions: Decisions) -> Iterator[Finding]:
 
 
 def _api_address(decisions: Decisions) -> Iterator[Finding]:
-    """Names are not resolved, and a node's own address has its own finding."""
+    """Yield a finding if a pool could assign the API server's IP address to a Service.
+
+    Host names are not resolved, and a node's own address has its own finding.
+    """
     snapshot, view = decisions.snapshot, decisions.view
     for host in _HOST.findall(snapshot.api_server):
         ip = parse_address(host.strip("[]"))

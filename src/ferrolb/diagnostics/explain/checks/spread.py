@@ -1,4 +1,4 @@
-"""Finds L2Advertisements with `spread` whose addresses are uneven, and will stay so."""
+"""Finds L2Advertisements with `spread` whose addresses stay unevenly divided among the nodes."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def _by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddress, _Held]]
 
 
 def _moves(addresses: Collection[_Held]) -> set[tuple[NodeName, NodeName]]:
-    """Return the possible moves, as (old node, new node), that the speakers will not make."""
+    """Return the (old node, new node) address moves that are possible, but no speaker will make."""
     siblings = Counter((placing.eldest, node) for node, placing in addresses)
     return {
         (old, new)

@@ -1,4 +1,4 @@
-"""The installation to be switched, read from its workloads, so that a manifest is enough."""
+"""Describes the MetalLB installation to migrate from its workloads, so a manifest is enough."""
 
 from __future__ import annotations
 
@@ -16,13 +16,16 @@ if TYPE_CHECKING:
     from ferrolb.model import Json, JsonObject
 
 FlagParser: TypeAlias = Callable[[str, Sequence[str], Mapping[str, str]], tuple[str, list[str]]]
-"""Takes program, arguments and variables; returns the error, if any, and the ignored flags."""
+"""A function that tries a container's flags on FerroLB's command-line parser.
+
+It takes program, arguments and variables, and returns the error, if any, and the ignored flags.
+"""
 
 _VERSION: Final = re.compile(r"v?0\.([1-9][0-9]?)\.([0-9]{1,3})\b")
 
 
 def ref_to(kind: str, obj: Json) -> ObjectRef:
-    """Return the reference to an object; the items of a list do not name their kind."""
+    """Return an object's kind, namespace and name; `kind` is given, as list items lack it."""
     return ObjectRef(kind, text_at(obj, "metadata", "namespace"), text_at(obj, "metadata", "name"))
 
 
@@ -55,7 +58,7 @@ class Workload:
 
     @property
     def variables(self) -> dict[str, str]:
-        """The program's variables that have a literal value."""
+        """The controller's or speaker's environment variables that have a literal value."""
         return {
             text_at(variable, "name"): text_at(variable, "value")
             for variable in array_at(self.container, "env")
@@ -90,7 +93,7 @@ class Workload:
 
 
 class Migration:
-    """One installation, and the image that it is to be switched to."""
+    """An installation of MetalLB, and the FerroLB image that it is to be switched to."""
 
     def __init__(self, snapshot: Snapshot, *, image: str, parse: FlagParser) -> None:
         found, running = _workloads(snapshot), snapshot.installation
@@ -120,7 +123,7 @@ class Migration:
         self._image = image
 
     def image_of(self, program: str) -> str:
-        """Return FerroLB's image that starts this program."""
+        """Return the FerroLB image to use for the controller or for the speaker."""
         repository, _, tag = self._image.rpartition(":")
         return f"{repository}-{program}:{tag}"
 
@@ -146,7 +149,7 @@ class Migration:
 
     @property
     def has_operator(self) -> bool:
-        """Whether an operator makes the workloads, or will make them."""
+        """Whether MetalLB's operator creates the controller and speaker workloads, or will."""
         return (
             any(workload.owner for workload in self.workloads)
             if self.workloads

@@ -1,4 +1,4 @@
-"""What is in use and would stop working under MetalLB."""
+"""Finds FerroLB features in use that would stop working after a return to MetalLB."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 _OURS: Final = "ferrolb.io/"
 _ANNOTATED: Final = (POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND, PEER_KIND)
 KINDS: Final = ("Service", "Node", *_ANNOTATED)
-"""The kinds that must be readable for the result of `losses` to be complete."""
+"""The kinds that must be readable to find everything that a return to MetalLB would break."""
 
 
 def losses(decisions: Decisions) -> Iterator[Finding]:
-    """Yield the Services that would lose something, and the settings that MetalLB ignores."""
+    """Yield findings for extra addresses, classes and annotations that MetalLB does not support."""
     snapshot, view = decisions.snapshot, decisions.view
     services = [
         service for _, service in sorted(snapshot.services.items()) if service.is_load_balancer

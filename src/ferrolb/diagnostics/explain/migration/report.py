@@ -1,4 +1,4 @@
-"""The answers of `ferrolb migrate check`."""
+"""Builds the output of `ferrolb migrate check`: obstacles to a switch, and its commands."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ _CHECKS: Final = (
     (services.addresses, (POOL_KIND,)),
     (services.old_annotations, ()),
 )
-"""Each check, with the kinds without which it would report false obstacles."""
+"""The checks for a switch from MetalLB, each with the kinds it needs to avoid false alarms."""
 
 _WORKLOADS: Final = ("Deployment", "DaemonSet")
 _NEEDED: Final = (

@@ -33,7 +33,10 @@ _NEW_PREFIX: Final = (14, 9)
 
 
 def configuration(migration: Migration) -> Iterator[Finding]:
-    """Yield invalid objects. A running MetalLB may still use their last valid form."""
+    """Yield findings for invalid configuration objects, which FerroLB would start without.
+
+    A running MetalLB may still use their last valid form.
+    """
     errors = (*migration.decisions.pools.errors, *migration.decisions.review.errors)
     for ref in dict.fromkeys(error.object for error in errors):
         if found := invalid(errors, ref.kind, name=ref.name):
@@ -41,7 +44,7 @@ def configuration(migration: Migration) -> Iterator[Finding]:
 
 
 def addresses(migration: Migration) -> Iterator[Finding]:
-    """Yield each Service whose address a starting controller would change."""
+    """Yield findings for Services whose address FerroLB's controller would change at its start."""
     if "Namespace" in migration.snapshot.unread and any(
         array_at(pool, "spec", "serviceAllocation", "namespaceSelectors")
         for pool in migration.snapshot.own(POOL_KIND)

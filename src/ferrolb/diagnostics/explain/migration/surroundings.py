@@ -32,7 +32,7 @@ _GONE: Final = re.compile(
 
 
 def rights(migration: Migration) -> Iterator[Finding]:
-    """Yield the missing rights without which a program does not start its work."""
+    """Yield findings for missing RBAC permissions that controller or speakers need to start."""
     for workload in migration.workloads:
         program = workload.pod.component
         everywhere = _granted(migration, workload, "ClusterRoleBinding")

@@ -34,7 +34,7 @@ def patch(ref: ObjectRef, content: Json) -> str:
 
 
 def change(workload: Workload, line: str) -> str:
-    """Return the command `line`; if an operator owns the workload, advice to edit it there."""
+    """Return a command that changes a workload or, if an operator owns it, advice to edit there."""
     return kubectl.edit(workload.owner, "change it for the operator") if workload.owner else line
 
 
@@ -99,7 +99,7 @@ def last_metallb(migration: Migration, workload: Workload) -> tuple[int, str] | 
 def back_commands(
     migration: Migration, former: list[tuple[Workload, tuple[int, str]]]
 ) -> list[str]:
-    """Return the commands that restore these revisions."""
+    """Return the commands that roll controller and speakers back to their MetalLB revisions."""
     if migration.has_operator:
         return [
             _set_in_operator(

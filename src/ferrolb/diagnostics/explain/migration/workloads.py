@@ -81,7 +81,7 @@ def _words(workload: Workload) -> list[str]:
 
 
 def rollout(migration: Migration) -> Iterator[Finding]:
-    """Yield what would make the rollout unsafe, or stop it."""
+    """Yield findings for rollout hazards: several controller replicas, or `OnDelete` speakers."""
     for workload in migration.controllers:
         if scale := to_one_replica(workload):
             yield of_migration.SEVERAL_CONTROLLERS(fix=scale)

@@ -1,4 +1,4 @@
-"""What the machine asks its caller to do."""
+"""The I/O and other actions that the layer-2 failover state machine asks its caller to perform."""
 
 from __future__ import annotations
 
@@ -11,28 +11,28 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Decide:
-    """Call `decide` again for these keys, before any others; None: for all."""
+    """Call `Ownership.decide` again for these Services, before any others; None: for all."""
 
     keys: tuple[ServiceKey, ...] | None
 
 
 @dataclass(frozen=True, slots=True)
 class Withdraw:
-    """Stop answering for a key now, since its next decision may have to wait for thousands."""
+    """Stop answering ARP and NDP for a Service now; its next decision may wait for thousands."""
 
     key: ServiceKey
 
 
 @dataclass(frozen=True, slots=True)
 class Mute:
-    """Neither answer nor announce through exactly these interfaces."""
+    """Send no ARP or NDP replies or announcements through these interfaces; unmute all others."""
 
     interfaces: frozenset[str]
 
 
 @dataclass(frozen=True, slots=True)
 class CheckApi:
-    """Speakers disagree, so a view may be old: try the API server, and call `set_api`."""
+    """Test the API server and call `set_api`: speakers disagree, so a cache may be stale."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,7 @@ class ReadMarks:
 
 @dataclass(frozen=True, slots=True)
 class NodeSilent:
-    """For logs and metrics: a node has been silent for the failover time."""
+    """For logs and metrics: a node has answered no ICMP echo for the failover time."""
 
     node: NodeName
     since: float
@@ -81,7 +81,7 @@ class Probe:
 
 @dataclass(frozen=True, slots=True)
 class AnnounceAgain:
-    """Repeat the gratuitous frames of these addresses: clients may have learned another node."""
+    """Repeat gratuitous ARP or NDP for these addresses: clients may have learned another node."""
 
     addresses: tuple[IPAddress, ...]
 

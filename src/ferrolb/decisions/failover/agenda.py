@@ -14,24 +14,24 @@ if TYPE_CHECKING:
 
 
 class Agenda:
-    """Collects actions, and joins repeated requests for a decision. It is true unless empty."""
+    """A queue of failover actions that merges those to re-evaluate Services; false if empty."""
 
     def __init__(self) -> None:
         self._actions: list[Action] = []
         self._undecided: dict[ServiceKey, None] = {}
         self.must_decide_all = False
         self.must_review = True
-        """Whether the speaker's own facts, or the nodes that it watches, may be out of date."""
+        """Whether this node's published interfaces, or the nodes that it pings, may be outdated."""
 
     def __bool__(self) -> bool:
         return bool(self._actions or self._undecided or self.must_decide_all or self.must_review)
 
     def add(self, *actions: Action) -> None:
-        """Ask the caller for these actions."""
+        """Queue actions for the failover state machine's caller to perform."""
         self._actions += actions
 
     def decide_again(self, keys: Iterable[ServiceKey]) -> None:
-        """Ask for new decisions about these parts."""
+        """Queue these Services for a new decision on whether this node announces them."""
         self._undecided |= dict.fromkeys(keys)
 
     def take(self) -> list[Action]:

@@ -1,4 +1,4 @@
-"""What one speaker knows about the other nodes: its elections among them, and its duties."""
+"""Elects the node for a layer-2 address, and finds the nodes that this one pings or answers for."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Facts, Port
 
 NEIGHBOURS: Final = 2
-"""So many speakers watch each owner, and so many stand in for it on each segment."""
+"""How many speakers ping each announcing node, and how many per segment can answer for it."""
 
 MAX_VIEWS: Final = 64
 """The most cached views of the cluster; one is needed for each absent owner."""
 
 
 class Cluster:
-    """Holds elections and looks up nodes, by the members' facts; cached until `on_changed`."""
+    """Elects the node for an address, and finds nodes by MAC or segment; results are cached."""
 
     def __init__(
         self,
@@ -37,7 +37,7 @@ class Cluster:
         *,
         node_at: Callable[[MacAddress], NodeName | None],
     ) -> None:
-        """`node_at` is asked for MAC addresses that no facts name."""
+        """`node_at` finds the node of a MAC address that no speaker has published."""
         self._node = node
         self._speakers = speakers
         self._facts = facts
@@ -48,11 +48,11 @@ class Cluster:
         self._stands_in: dict[tuple[NodeName, str], int] = {}
 
     def on_changed(self) -> None:
-        """Drop all cached results, because the members or their facts have changed."""
+        """Drop all cached results, because the speakers or their interfaces have changed."""
         self._views, self._by_mac, self._stands_in = {}, None, {}
 
     def on_macs_changed(self) -> None:
-        """Drop the index of MAC addresses, because some facts may name other ones now."""
+        """Drop the MAC-to-node index, because a speaker may have published other MAC addresses."""
         self._by_mac = None
 
     def elect(
@@ -63,7 +63,7 @@ class Cluster:
         without: Collection[NodeName] = (),
         also: Collection[NodeName] = (),
     ) -> Judgement:
-        """Hold the election among the members that are not suspected, and those in `also`.
+        """Rank the nodes for a Service, among unsuspected gossip members and those in `also`.
 
         An `owner` takes part even if its speaker is absent. While its grace lasts, it does not
         count as starting: its node has been serving all along.
@@ -101,7 +101,7 @@ class Cluster:
     def shared_segments(
         self, ports: Sequence[Port], node: NodeName, rule: InterfaceRule, ip: IPAddress
     ) -> Iterator[tuple[Port, Port]]:
-        """Yield pairs on one segment: one of `ports`, and a port by which `node` answers."""
+        """Pair own interfaces with those on the same segment by which `node` answers for `ip`."""
         others, usable = self._ports(node), answering_ports(ports, InterfaceRule(), ip)
         for other in answering_ports(others, rule, ip):
             there = _segments(other, others)
@@ -116,11 +116,11 @@ class Cluster:
         return next((ip for ip in found if ip is not None and ip not in local), None)
 
     def watches(self, owner: NodeName) -> bool:
-        """Return whether this speaker is one of the watchers of a node."""
+        """Return whether this speaker is one of the two that monitor `owner` by ICMP echoes."""
         return len([*islice(self._speakers.after(owner), NEIGHBOURS)]) < NEIGHBOURS
 
     def stand_ins_before(self, owner: NodeName, port: Port) -> int:
-        """Return how many speakers come before this one as a node's stand-ins on a segment."""
+        """Count the speakers ahead of this one in line to answer for `owner` on a segment."""
         if (owner, port.name) not in self._stands_in:
             before = (
                 name
@@ -138,7 +138,7 @@ class Cluster:
 
 
 def _segments(port: Port, ports: Sequence[Port]) -> frozenset[IPNetwork | str]:
-    """Return the subnets of a port and those stacked with it, or else their names."""
+    """Return the subnets of an interface and those stacked with it, or else their names."""
     if not port.group:
         return port.segments
     twins = [twin for twin in ports if twin.group == port.group]

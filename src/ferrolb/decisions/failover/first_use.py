@@ -26,7 +26,7 @@ of them is an ARP proxy (RFC 1027), and owns none."""
 
 
 class FirstUse:
-    """Probes a part's `unchecked` addresses, and clears those that no foreign host has."""
+    """Checks by ARP or NDP that no host outside the cluster uses a Service's new addresses."""
 
     def __init__(
         self, parts: Parts, prober: Prober, *, node_at: Callable[[MacAddress], NodeName | None]
@@ -39,7 +39,7 @@ class FirstUse:
     def check(
         self, run: Pass, ports: Callable[[IPAddress], Sequence[Port]]
     ) -> tuple[Occupied, ...]:
-        """Probe each address through its `ports`; return those that foreign hosts have."""
+        """Probe a Service's new addresses by ARP or NDP; return those that outside hosts use."""
         for ip in [ip for ip in run.part.addresses if ip in run.part.unchecked]:
             questions = [Question(port.name, ip) for port in ports(ip)]
             is_open = any(self._prober[question].is_pending for question in questions)

@@ -1,4 +1,4 @@
-"""Handles the frames of other hosts and the messages of other speakers."""
+"""Applies received ARP and NDP frames, and other speakers' messages, to the failover state."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 
 class Inbox:
-    """Notes each event where `rules` will find it, and asks for the decisions that it concerns."""
+    """Records ARP and NDP frames and speakers' messages, and queues the affected Services."""
 
     def __init__(self, rules: Rules, needs: Needs, agenda: Agenda) -> None:
         self._rules, self._needs, self._agenda = rules, needs, agenda
@@ -42,14 +42,14 @@ class Inbox:
         self._watch, self._prober = rules.watch, rules.prober
         self._requests = Requests()
         self.stands_in = True
-        """Whether this speaker may answer in the name of other nodes."""
+        """Whether this speaker may answer ARP and NDP with another node's MAC address."""
 
     # Events of the segment
 
     def on_request(
         self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
     ) -> MacAddress | None:
-        """A client asks for an address; return the MAC address to give as its owner's stand-in.
+        """Handle an ARP or NDP request; return the owner's MAC if this node answers for it.
 
         Probes are no requests: they must get no such answer.
         """
@@ -80,7 +80,10 @@ class Inbox:
     def on_frame(
         self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
     ) -> None:
-        """Note that another host has an address. An answer is no claim: a switch may send it."""
+        """Handle another host's ARP or NDP reply or announcement for an address.
+
+        Only an announcement claims the address: a switch may send a reply.
+        """
         parts = self._parts.having(ip)
         self._prober.on_answer(interface, ip, mac, now=now)
         if is_answer or not parts:
@@ -96,7 +99,7 @@ class Inbox:
                 self._on_claim(part, Claim(node, interface, mac, now))
 
     def _on_claim(self, part: Part, claim: Claim) -> None:
-        """Another node has announced an address."""
+        """Handle another node's gratuitous ARP or NDP, which is a handover or may be a conflict."""
         record = self._replica.records.get(part.ip)
         if record is not None and (record.node, part.consented_to) == (self._node, claim.node):
             # the frame has overtaken the record, and says the same
@@ -121,7 +124,7 @@ class Inbox:
     # Events of other speakers
 
     def on_record(self, ip: IPAddress) -> None:
-        """The record of an address has changed."""
+        """Re-evaluate an address whose ownership record changed; withdraw it if it has moved."""
         for part in self._parts.of_record(ip):
             part.asked_at, part.consent, part.contradiction = -inf, None, None
             part.consented_to, part.stand_in, part.outbid_since = None, None, inf
@@ -138,7 +141,7 @@ class Inbox:
         self._agenda.decide_again((part.key,))
 
     def on_entry(self, sender: NodeName, entry: Entry | FactsChanged, now: float) -> None:
-        """Handle one entry of another speaker's datagram."""
+        """Handle one message of another speaker, such as a new owner or a handover request."""
         match entry:
             case Record(ip):
                 self.on_record(ip)
@@ -179,7 +182,7 @@ class Inbox:
             self._replica.channel.send(sender, (Consent(ask.ip, ask.term),), now=now)
 
     def on_cluster_changed(self) -> None:
-        """The members or their facts have changed."""
+        """Queue all Services for a new decision, because speakers or interfaces have changed."""
         self._cluster.on_changed()
         self._agenda.must_review = True
         self._agenda.must_decide_all = True

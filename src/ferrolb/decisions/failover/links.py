@@ -26,14 +26,20 @@ RETURN_S: Final = 60.0
 answered. Classic spanning tree takes up to 50 s."""
 
 CATCH_UP_S: Final = 2.0
-"""How long a connected interface waits for the records. The other speakers may be gone."""
+"""Longest time that a reconnected interface stays muted to learn who owns each address now.
+
+The other speakers, which would tell it, may be gone.
+"""
 
 MAX_LOST: Final = 64
-"""At most so many lost interfaces are remembered; those of Pods never return."""
+"""The most interfaces that are remembered after losing carrier; those of Pods never return."""
 
 
 class Links:
-    """Tracks which interfaces work and which are muted. `now` is monotonic seconds."""
+    """Tracks this node's interfaces, and keeps ARP and NDP off those that lost their carrier.
+
+    `now` is monotonic seconds.
+    """
 
     def __init__(self) -> None:
         self.ports: dict[str, Port] = {}
@@ -68,7 +74,7 @@ class Links:
         }
 
     def on_client(self, interface: str, ip: IPAddress) -> bool:
-        """A client has asked for a Service's address; return whether that is news."""
+        """Note an ARP or NDP request; True for an interface's first, or one after a reconnect."""
         is_first = interface not in self._clients
         self._clients[interface] = ip
         if interface in self._returned_at:
@@ -88,7 +94,7 @@ class Links:
         return [*{port.name: port for port in ports}.values()]
 
     def witness(self, interface: str) -> IPAddress | None:
-        """Return a host that should answer through an interface: its gateway, or a client."""
+        """Return a host to probe to test an interface's connectivity: its gateway, or a client."""
         return self.gateways.get(interface) or self._clients.get(interface)
 
     def open_questions(
@@ -119,22 +125,22 @@ class Links:
 
     @property
     def muted(self) -> frozenset[str]:
-        """The interfaces that are lost, not yet connected, or waiting for `on_caught_up`."""
+        """The interfaces barred from ARP and NDP: down, or back but untested or not up to date."""
         waiting = (*self._returned_at, *self._muted_until)
         twins = (twin.name for name in waiting for twin in self._twins(name))
         return frozenset((*self._lost, *waiting, *twins))
 
     @property
     def is_catching_up(self) -> bool:
-        """Whether an interface waits for `on_caught_up`."""
+        """Whether a reconnected interface is muted until the current address owners are known."""
         return bool(self._muted_until)
 
     def on_caught_up(self) -> None:
-        """Another speaker has sent all records that this one lacked."""
+        """Unmute reconnected interfaces, since another speaker has sent the current owners."""
         self._muted_until.clear()
 
     def next_deadline(self) -> float:
-        """Return when `open_questions` gives up a question, or the wait for the records."""
+        """Return when a reconnected interface's connectivity test or wait for owners times out."""
         unanswered = min(self._returned_at.values(), default=inf) + RETURN_S
         return min((unanswered, *self._muted_until.values()))
 
@@ -148,6 +154,6 @@ class Links:
         ]
 
     def _asker(self, name: str) -> str | None:
-        """Return the interface that probes for a stack whose carrier has returned."""
+        """Return which of several stacked interfaces tests connectivity after carrier returns."""
         twins = (twin for twin in self._twins(name) if twin.name in self._returned_at)
         return next((twin.name for twin in twins if not is_virtual_router(twin.mac)), None)

@@ -93,7 +93,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Port
 
 RECORDS_S: Final = 10.0
-"""How long a starting speaker waits for the records of the members that it does not suspect."""
+"""Longest time that a starting speaker waits to learn from the others who owns each address."""
 
 
 class Ownership:
@@ -111,7 +111,7 @@ class Ownership:
         node_at: Callable[[MacAddress], NodeName | None],
         now: float,
     ) -> None:
-        """Start without records.
+        """Start without knowing the owner of any address.
 
         Args:
             node: this node.
@@ -160,11 +160,11 @@ class Ownership:
         # the events of the segment, which make the machine an announcer's listener
         self.on_request, self.on_frame = self._inbox.on_request, self._inbox.on_frame
         self.has_records = False
-        """Whether it has the other speakers' records, or has waited long enough for them."""
+        """Whether the other speakers have said who owns each address, or that wait is over."""
         self.foreign_hosts: Final[dict[ServiceKey, Mapping[IPAddress, ForeignHost]]] = {}
         """By Service, the foreign hosts that have addresses which this node therefore withholds."""
         self.has_excess_facts = False
-        """Whether this node's interfaces and mark are too many bytes to be published."""
+        """Whether this node's interface list and gossip metadata are too large to publish."""
         self._mark = b""
         self._macs: frozenset[MacAddress] = frozenset()
         self._peers: list[NodeName] = []  # the other members; if there are none, the last ones
@@ -178,7 +178,7 @@ class Ownership:
 
     @property
     def is_plain(self) -> bool:
-        """Whether the election alone decides, as in MetalLB, because a member keeps no records."""
+        """Whether MetalLB's election alone decides, as some speaker does not track owners."""
         return self._rules.is_plain
 
     @property
@@ -188,23 +188,23 @@ class Ownership:
 
     @property
     def facts(self) -> Mapping[NodeName, Facts]:
-        """What the speakers have published about their nodes."""
+        """The interfaces, MAC addresses and metadata that each speaker has published, by node."""
         return self._replica.facts
 
     @property
     def refused(self) -> int:
-        """How many datagrams were malformed, or entries found no room."""
+        """How many messages of other speakers were dropped as malformed or for lack of room."""
         return self._replica.refused
 
     @property
     def has_news(self) -> bool:
-        """Whether a frame, an echo or its reply has left something for `take_actions`."""
+        """Whether an ARP or NDP frame or an ICMP echo has left work for `take_actions`."""
         return bool(self._agenda or self._prober.changed or self._watch.has_news)
 
     def absent_owners(self) -> dict[NodeName, bool]:
-        """Return the owners whose speaker is absent, each with whether its process has ended.
+        """Return the nodes that own addresses but lack a speaker, and whether its process ended.
 
-        If it is, look for a reason to call `on_going_down`; otherwise for one to call `on_ended`.
+        If it has, look for a reason to call `on_going_down`; otherwise for one to call `on_ended`.
         """
         speakers = self._speakers
         return {
@@ -215,7 +215,7 @@ class Ownership:
         }
 
     def nodes_without_echo(self) -> list[NodeName]:
-        """Return the watched nodes that answer only the gossip's pings."""
+        """Return the monitored nodes that answer gossip pings but never an ICMP echo."""
         return self._watch.without_echo()
 
     def node_at(self, mac: MacAddress) -> NodeName | None:
@@ -223,7 +223,7 @@ class Ownership:
         return self._cluster.node_at(mac)
 
     def stand_in(self, key: ServiceKey) -> StandIn | None:
-        """Return how this node stands in for a part, by the last decision."""
+        """Return how this node answers ARP or NDP for a Service on its owner's behalf, or None."""
         part = self._parts.by_key.get(key)
         return None if part is None else part.stand_in
 
@@ -238,7 +238,7 @@ class Ownership:
         *,
         now: float,
     ) -> Announce | Withhold:
-        """Return what this node does about one of the `keyed_parts` of a Service."""
+        """Return whether this node announces a Service, or one of its `keyed_parts`, on layer 2."""
         self._now = now
         self.foreign_hosts.pop(key, None)
         is_fit = service is not None and unfit_reason(service, view) is None
@@ -276,11 +276,11 @@ class Ownership:
                     self._prober.send_once(Probe(port.name, ip, None), now=now)
 
     def on_joined(self, *, now: float) -> None:
-        """The gossip has found the other speakers, or has given up for now."""
+        """Start the wait for ownership records, once joining the gossip has succeeded or failed."""
         self._joined_at = min(self._joined_at, now)
 
     def on_reported(self, ip: IPAddress, node: NodeName, *, now: float) -> None:
-        """A ServiceL2Status names a node. At the start, that stands in for a missing record."""
+        """At startup, take a ServiceL2Status's node as the address's owner if none is known."""
         self._now = now
         if node == self._node:
             self._inherited.add(ip)
@@ -288,7 +288,7 @@ class Ownership:
             self._inbox.on_record(ip)
 
     def on_decided(self) -> None:
-        """Every Service has been decided since `has_records`; from now on it may take addresses."""
+        """Let this node take over addresses, now that it has evaluated every Service once."""
         self._rules.has_decided = self._rules.may_acquire = True
         self._agenda.must_decide_all |= not self.is_plain
 
@@ -300,7 +300,7 @@ class Ownership:
         self._rules.may_acquire, self._inbox.stands_in = False, False
 
     def set_api(self, *, is_reachable: bool) -> None:
-        """Say whether this speaker's view of the cluster is current."""
+        """Record whether the API server is reachable, and so whether cached objects are current."""
         self._agenda.must_decide_all |= is_reachable != self._rules.has_api
         self._rules.has_api = is_reachable
 
@@ -318,11 +318,11 @@ class Ownership:
         self._macs, self._agenda.must_review = macs, True
 
     def set_mark(self, mark: bytes) -> None:
-        """Set this speaker's mark (metadata for the election), to publish it with its facts."""
+        """Set this speaker's gossip metadata, to send it in full to the other speakers."""
         self._mark, self._agenda.must_review = mark, True
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
-        """Take the members of the gossip, this speaker included."""
+        """Update which speakers run from the gossip's member list, which includes this one."""
         speakers, replica = self._speakers, self._replica
         if members == speakers.members:
             return
@@ -343,12 +343,12 @@ class Ownership:
         self._agenda.decide_again(self._needs.users(Owner(node)))
 
     def on_going_down(self, node: NodeName) -> None:
-        """The node of an absent speaker is shutting down, or may be about to."""
+        """End the restart grace of a node that seems to shut down, so that its addresses move."""
         if self._speakers.end_grace(node):
             self._agenda.decide_again(self._needs.users(Owner(node)))
 
     def on_datagram(self, data: bytes, *, now: float) -> NodeName | None:
-        """Take a user message of the gossip, whatever it holds; return its sender."""
+        """Handle another speaker's failover datagram, which may be malformed; return its sender."""
         sender, news = self._replica.on_datagram(data, now=now)
         if sender is not None:
             self._speakers.on_heard(sender, now=now)
@@ -359,7 +359,7 @@ class Ownership:
     def on_echo_reply(
         self, node: NodeName, address: IPAddress | None, *, by_kernel: bool, now: float
     ) -> None:
-        """A node has answered an `Echo`, or its speaker the ping that went with it."""
+        """Record that a node is alive: it has answered an ICMP echo, or its speaker a ping."""
         self._watch.on_reply(Target(node, address), by_kernel=by_kernel, now=now)
         for owner in self._takeovers.on_echo_reply(now=now):
             self._agenda.decide_again(self._needs.users(Takeover(owner)))
@@ -367,21 +367,21 @@ class Ownership:
     # Time and actions
 
     def next_echo(self) -> float:
-        """Return when `take_echoes` has to be called at the latest."""
+        """Return when `take_echoes` is next due, to send the ICMP echoes that monitor nodes."""
         return self._watch.next_deadline()
 
     def take_echoes(self, *, now: float) -> list[Echo]:
-        """Return the echoes that are due. `take_actions` need follow only if `has_news`."""
+        """Return the ICMP echoes to send now. `take_actions` need follow only if `has_news`."""
         return self._watch.echoes_to_send(now=now)
 
     def next_deadline(self) -> float:
-        """Return when `take_actions` has to be called at the latest."""
+        """Return when the next failover timer expires, so that `take_actions` must be called."""
         timed = (self._replica, self._speakers, self._prober, self._plan)
         own = min(inf if self.has_records else self._records_deadline(), self._review_deadline())
         return min(own, *(component.next_deadline() for component in timed))
 
     def take_actions(self, *, now: float) -> list[Action]:
-        """Do what is due, and return what the caller has to do, in order. Harmless at any time."""
+        """Run the due failover timers, and return the queued actions in order; safe at any time."""
         self._now = now
         watch, prober, replica = self._watch, self._prober, self._replica
         if not self.has_records and (replica.is_complete or now >= self._records_deadline()):
@@ -421,7 +421,7 @@ class Ownership:
         return min(self._links.next_deadline(), self._speakers.old_until if saw_old else inf)
 
     def _review(self, now: float) -> None:
-        """Bring the speaker's own facts and duties up to date."""
+        """Update which interfaces this speaker publishes and mutes, and which nodes it pings."""
         was_catching_up = self._links.is_catching_up
         questions = self._links.open_questions(
             is_answered=lambda question: self._prober[question].answer is not None,
@@ -462,7 +462,7 @@ class Ownership:
             self._inbox.on_cluster_changed()
 
     def _follow(self, key: ServiceKey, addresses: tuple[IPAddress, ...]) -> Part | None:
-        """Create, update or remove the part of a key so that it has these addresses; return it."""
+        """Create, update or drop a Service's failover state to match its addresses; return it."""
         addresses = tuple(dict.fromkeys(addresses))  # a status may name one twice
         before = self._parts.by_key.get(key)
         if before is not None and before.addresses == addresses:

@@ -1,4 +1,4 @@
-"""Which Services' decisions depend on what.
+"""Tracks which probes and nodes each Service's layer-2 announcement depends on.
 
 Each decision lists all that it needs: nodes to watch, questions to the segment, an owner's state.
 Those run for as long as a decision lists them, and a change of one repeats just these decisions.
@@ -32,7 +32,7 @@ class Hail:
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """A node to watch by ICMP echoes; `address` is as in `Echo`."""
+    """A node to monitor by ICMP echoes, at `address` or else at its gossip or Node address."""
 
     node: NodeName
     address: IPAddress | None = None
@@ -40,18 +40,20 @@ class Target:
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """Probes through an interface: for an address, or to a MAC address for any that it has."""
+    """What to probe by ARP or NDP on an interface: who has an IP, or whether a MAC answers."""
 
     interface: str
     about: IPAddress | MacAddress
     since: float | None = None
-    """When the question arose; earlier probes do not count. None: a foreign host is sought, with
-    growing pauses, until none answers."""
+    """When these ARP or NDP probes became necessary; earlier ones do not count.
+
+    None: a host outside the cluster is sought, with growing pauses, until none answers.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Takeover:
-    """The checks before this node takes addresses from a node without its consent."""
+    """A Service's dependency on the probes that precede taking a failed node's addresses."""
 
     node: NodeName
 
@@ -60,17 +62,17 @@ Need: TypeAlias = Owner | Hail | Target | Question | Takeover
 
 
 class Needs:
-    """Tracks what each Service's decision depends on. The key None is the speaker itself."""
+    """Tracks the probes and nodes that each Service depends on; the key None is the speaker."""
 
     def __init__(self, *, begin: Callable[[Need], None], end: Callable[[Need], None]) -> None:
-        """The callbacks get each need when its first user comes, and when its last one goes."""
+        """`begin` and `end` get a dependency when its first Service comes and its last one goes."""
         self._begin = begin
         self._end = end
         self._by_key: dict[ServiceKey | None, Collection[Need]] = {}
         self._users: dict[Need, dict[ServiceKey | None, None]] = {}
 
     def set(self, key: ServiceKey | None, needs: Iterable[Need]) -> None:
-        """Replace the needs of a key."""
+        """Replace the probes and nodes that a Service depends on; start new ones, stop unused."""
         before, current = self._by_key.pop(key, ()), dict.fromkeys(needs)
         if current:
             self._by_key[key] = current
@@ -87,5 +89,5 @@ class Needs:
                     self._end(need)
 
     def users(self, need: Need) -> list[ServiceKey]:
-        """Return the Services whose decisions depend on `need`."""
+        """Return the Services to re-evaluate when this probe's result or node's state changes."""
         return [key for key in self._users.get(need, ()) if key is not None]

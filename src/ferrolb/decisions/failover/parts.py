@@ -1,4 +1,4 @@
-"""What the machine remembers about one election, and the values of one pass over it."""
+"""The failover state of each Service's addresses, and the inputs for deciding who announces."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class Claim(NamedTuple):
-    """Another speaker's gratuitous frame."""
+    """A gratuitous ARP or NDP frame in which another node has announced an address."""
 
     node: NodeName
     interface: str
@@ -35,7 +35,7 @@ class Claim(NamedTuple):
 
 
 class StandIn(NamedTuple):
-    """How this node answers for a part in the name of its owner."""
+    """What this node needs to answer ARP or NDP for a Service with the owning node's MAC."""
 
     owner: NodeName
     addresses: tuple[IPAddress, ...]
@@ -44,7 +44,7 @@ class StandIn(NamedTuple):
     macs: Mapping[str, Mapping[IPAddress, MacAddress]]
     """The owner's MAC address for each address, by this node's interface on the same segment."""
     is_reporting: bool
-    """The owner's speaker is absent, and this is its first stand-in, which reports for both."""
+    """Whether this node reports the announcement on behalf of the owner's absent speaker."""
 
 
 class ForeignHost(NamedTuple):
@@ -52,66 +52,66 @@ class ForeignHost(NamedTuple):
 
     mac: MacAddress
     is_replaceable: bool
-    """It has answered twice, and no client can know the address: the Service may get another."""
+    """Whether the Service may get another address: the host answered twice, no client knows it."""
 
 
 @dataclass(slots=True)
 class Part:
-    """A Service, or one of its `parts_of`: addresses that share a node and a record."""
+    """The failover state of those addresses of a Service that move between nodes together."""
 
     key: ServiceKey
     addresses: tuple[IPAddress, ...]
     unchecked: set[IPAddress]
     """The addresses that probes have not yet shown to be free of foreign hosts."""
     has_candidates: bool = False
-    """Whether any node may announce it. A Service without endpoints may share its address."""
+    """Whether any node is eligible for this Service; others that share its address may differ."""
     answering: Announce | None = None
-    """The last decision, if it was to announce."""
+    """What this node currently announces for the Service; None if nothing."""
     leaving_since: float = inf
     """Since when this node has been answering only to bridge the time until its successor does."""
     able_since: float = inf
     """Since when this node has been able to serve the addresses; failback counts from then."""
     outbid_since: float = inf
-    """Since when the plain rule elects this node, while the record names another."""
+    """Since when MetalLB's election picks this node while the ownership record names another."""
     asked_at: float = -inf
     """When this node last asked the owner to hand the addresses over."""
     consent: int | None = None
-    """The term of the record whose owner has consented to hand the addresses to this node."""
+    """The ownership record's term for which the owner has agreed to a handover to this node."""
     asks: dict[NodeName, tuple[Ask, float]] = field(default_factory=dict)
-    """Other speakers' requests for the addresses, each with its time of arrival."""
+    """Other speakers' requests for a handover of the addresses, each with its time of arrival."""
     consented_to: NodeName | None = None
     """The node that may take the addresses from this one."""
     stand_in: StandIn | None = None
     may_be_announced: bool = False
-    """Whether routers, or a speaker without records, may have announced its new addresses."""
+    """Whether clients may already know the new addresses, through BGP or an older speaker."""
     contradiction: Claim | None = None
-    """The last gratuitous frame since the record changed, if its sender was not the owner."""
+    """The last gratuitous ARP or NDP frame under the current owner, if another node sent it."""
     claimed_at: float = -inf
-    """When another host last claimed an address."""
+    """When another host last sent gratuitous ARP or NDP for one of the Service's addresses."""
     rival: Claim | None = None
-    """A speaker that the gossip does not reach has claimed what this node announces."""
+    """The gratuitous ARP or NDP frame of another node that announces the same address."""
 
     @property
     def ip(self) -> IPAddress:
-        """The part's first address, which is the key of its election and its record."""
+        """The first of the addresses; it is the key for electing and recording their owner."""
         return self.addresses[0]
 
 
 class Parts:
-    """All parts, by key and by each of their addresses."""
+    """The failover state of all Services, indexed by Service key and by address."""
 
     def __init__(self) -> None:
         self.by_key: dict[ServiceKey, Part] = {}
         self._by_address: dict[IPAddress, dict[ServiceKey, Part]] = {}
 
     def add(self, part: Part) -> None:
-        """Add a part with a new key."""
+        """Index the failover state of a new Service by its key and its addresses."""
         self.by_key[part.key] = part
         for ip in part.addresses:
             self._by_address.setdefault(ip, {})[part.key] = part
 
     def remove(self, part: Part) -> None:
-        """Remove a part."""
+        """Remove a Service's failover state from the indexes by key and by address."""
         del self.by_key[part.key]
         for ip in part.addresses:
             del self._by_address[ip][part.key]
@@ -119,17 +119,17 @@ class Parts:
                 del self._by_address[ip]
 
     def having(self, ip: IPAddress) -> list[Part]:
-        """Return the parts with an address."""
+        """Return the failover state of each Service that has this address."""
         return [*self._by_address.get(ip, {}).values()]
 
     def of_record(self, ip: IPAddress) -> Iterator[Part]:
-        """Yield the parts whose record is that of an address: one, or those that share it."""
+        """Yield the failover state of each Service whose ownership record is keyed by `ip`."""
         return (part for part in self.having(ip) if part.ip == ip)
 
 
 @dataclass(slots=True)
 class Pass:
-    """The inputs of one decision, and what would change it."""
+    """One evaluation of whether this node announces a Service: its inputs and dependencies."""
 
     part: Part
     service: Service
@@ -141,7 +141,7 @@ class Pass:
     foreign_hosts: dict[IPAddress, ForeignHost] = field(default_factory=dict)
 
     def has_come(self, at: float) -> bool:
-        """Return whether a time has come. If not, the decision is made again when it does."""
+        """Return whether the time `at` has come; if not, have the Service re-evaluated then."""
         if self.now < at < inf:
             self.recheck_at = earliest(self.recheck_at, at)
         return self.now >= at

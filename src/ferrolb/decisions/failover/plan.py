@@ -21,29 +21,34 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
 
     _Loads: TypeAlias = defaultdict[IPAddress | str, Counter[NodeName]]
-    """Addresses on each node: of a Service by its first one, of an L2Advertisement by its name."""
+    """Address counts per node, for each Service (by first address) and each L2Advertisement."""
 
 QUIET_S: Final = 0.005
 LONGEST_WAIT_S: Final = 0.1
-"""A plan is made once its inputs have been unchanged for `QUIET_S`, but after `LONGEST_WAIT_S`
-at the latest: one event changes the inputs of many addresses."""
+"""Longest delay before addresses are rebalanced over the nodes while changes keep coming.
+
+Normally that happens after `QUIET_S` without a change: one event affects many addresses.
+"""
 
 REST_S: Final = 50e-6
-"""The least pause between two plans, per address: several times what planning costs."""
+"""The least pause between two rebalancing runs, per address: several times what a run costs."""
 
 
 class Urgency(Enum):
-    """Whether an address that has an owner needs a successor."""
+    """Whether an address needs a node to replace its owner: no, now, or as a precaution."""
 
     NONE = auto()
     NOW = auto()
     IN_RESERVE = auto()
-    """Only the owner's speaker is absent. Speakers differ on that, so these are planned last."""
+    """Pick a next node as a precaution: the owning node lives, but its speaker is absent.
+
+    Speakers differ on that, so these addresses are planned last.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Placed:
-    """What the plan knows about an address."""
+    """An address to balance over nodes, with its current owner and the nodes that may take it."""
 
     ip: IPAddress
     service: IPAddress | None
@@ -51,16 +56,20 @@ class Placed:
     spread: str
     """The L2Advertisement whose addresses are spread evenly."""
     able: tuple[NodeName, ...]
-    """The nodes that may take it, in the order of its election."""
+    """The nodes that may take the address, the most preferred one first."""
     owner: NodeName | None
     """The node that has the address; None if there is none, or it cannot keep it."""
     urgency: Urgency = Urgency.NONE
     may_part: bool = False
-    """Whether it may move from a working owner that has at least two more of its Service's
-    addresses than another node."""
+    """Whether the address may leave a working node to keep its Service's addresses apart.
+
+    That node must have at least two more of them than another.
+    """
     may_even_out: bool = False
-    """Whether it may move from a working owner that has at least two more of its
-    L2Advertisement's addresses than another node."""
+    """Whether the address may leave a working node to balance its L2Advertisement's addresses.
+
+    That node must have at least two more of them than another.
+    """
 
 
 def placed(
@@ -71,7 +80,7 @@ def placed(
     owner: NodeName | None,
     urgency: Urgency = Urgency.NONE,
 ) -> Placed:
-    """Return an address as the plan sees it, from the result of its election."""
+    """Build the input for balancing one address over nodes, from its node ranking and owner."""
     return Placed(
         ip=ip,
         service=placing.eldest,
@@ -87,7 +96,7 @@ def placed(
 def settle(
     addresses: Mapping[IPAddress, tuple[NodeVerdicts, NodeName | None]],
 ) -> dict[IPAddress, NodeName]:
-    """Return where the addresses with a `placing` go, given each one's election and owner."""
+    """Return the node of each address that is balanced over nodes, given its ranking and owner."""
     planned = [
         placed(ip, verdict.order, placing, owner=owner if owner in placing.able else None)
         for ip, (verdict, owner) in addresses.items()
@@ -97,7 +106,7 @@ def settle(
 
 
 def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
-    """Return where each address goes next, without those that stay."""
+    """Return the new node of each address that needs one, or that moves for a better balance."""
     ordered = sorted(addresses, key=lambda address: (address.ip.version, int(address.ip)))
     loads: _Loads = defaultdict(Counter)
     for address in ordered:
@@ -121,7 +130,7 @@ def _count(address: Placed, node: NodeName | None, loads: _Loads, by: int) -> No
 
 
 def _choose(addresses: Sequence[Placed], loads: _Loads) -> dict[IPAddress, NodeName]:
-    """Give each address a node, and count it there. Those with less choice come first."""
+    """Share addresses out among nodes and update `loads`; those with fewer candidates go first."""
     batches: defaultdict[tuple[IPAddress | None, str, frozenset[NodeName]], list[Placed]]
     batches = defaultdict(list)
     for address in addresses:
@@ -157,7 +166,7 @@ def _better_node(address: Placed, loads: _Loads) -> NodeName | None:
 
 
 class Plan:
-    """Caches where each address goes next, and plans again after changes. `now` is monotonic."""
+    """Balances addresses over nodes after changes, and caches the result. `now` is monotonic."""
 
     def __init__(self) -> None:
         self._addresses: dict[IPAddress, Placed] = {}
@@ -174,16 +183,16 @@ class Plan:
         return self._next.get(address.ip)
 
     def discard(self, ip: IPAddress, *, now: float) -> None:
-        """Remove an address from the plan."""
+        """Stop counting an address when balancing addresses over nodes."""
         if self._addresses.pop(ip, None) is not None:
             self._outdate(now)
 
     def next_deadline(self) -> float:
-        """Return when `take_changes` has something to do."""
+        """Return when the addresses are next rebalanced over nodes; infinity if nothing changed."""
         return max(min(self._quiet_at, self._stale_since + LONGEST_WAIT_S), self._rests_until)
 
     def take_changes(self, *, now: float) -> list[IPAddress]:
-        """Make a new plan if one is due, and return the addresses for which it differs."""
+        """Rebalance addresses over nodes if that is due; return those whose next node changed."""
         if now < self.next_deadline():
             return []
         self._stale_since = self._quiet_at = inf

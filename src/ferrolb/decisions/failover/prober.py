@@ -1,4 +1,4 @@
-"""Sends every ARP and NDP probe of a speaker, within the budget, and keeps the answers."""
+"""Schedules a speaker's ARP and NDP probes within the ARP rate limit, and keeps the replies."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 TRIES: Final = 3
 TRY_S: Final = 0.03
-"""A question counts as unanswered after `TRIES` probes, each with `TRY_S` for its answer."""
+"""Seconds to wait for the reply to an ARP or NDP probe; `TRIES` misses count as no answer."""
 
 TRIES_AFTER_ANSWER: Final = 12
 """Unanswered probes until a speaker that has answered before counts as silent. It is more than
@@ -26,21 +26,20 @@ TRIES_AFTER_ANSWER: Final = 12
 
 REPEAT_S: Final = 1.0
 REPEAT_MAX_S: Final = 30.0
-"""The pause before a question is probed again. For a foreign host it doubles from `REPEAT_S` up
-to `REPEAT_MAX_S`."""
+"""Longest pause between ARP or NDP probes for an outside host; it doubles from `REPEAT_S`."""
 
 
 @dataclass(slots=True)
 class Inquiry:
-    """The progress and the result of the probes for one `Question`."""
+    """The progress and the result of the ARP or NDP probes for one IP or MAC address."""
 
     is_pending: bool = True
-    """It has no result yet."""
+    """Whether the ARP or NDP probes have neither been answered nor timed out yet."""
     answer: MacAddress | None = None
-    """The MAC address that answered; kept until the question counts as unanswered again."""
+    """The MAC address that replied to the ARP or NDP probes; None once they go unanswered."""
     answered_at: float | None = None
     answers: int = 0
-    """How many results in a row have had this answer."""
+    """How many times in a row the same MAC address has replied to the ARP or NDP probes."""
     misses: int = 0
     pause_s: float = REPEAT_S
 
@@ -49,12 +48,12 @@ _NOT_ASKED: Final = Inquiry()
 
 
 class Prober:
-    """Repeats the ARP or NDP probes of each question until `end`. `now` is monotonic seconds."""
+    """Schedules repeated ARP or NDP probes, and keeps who replied. `now` is monotonic seconds."""
 
     def __init__(
         self, budget: ArpBudget, *, addresses_of: Callable[[Question], list[IPAddress]]
     ) -> None:
-        """`addresses_of` returns what the host of a unicast question should answer for."""
+        """`addresses_of` returns the IP addresses to ask for in unicast probes to a MAC address."""
         self._budget = budget
         self._addresses_of = addresses_of
         self._inquiries: dict[Question, Inquiry] = {}
@@ -62,20 +61,20 @@ class Prober:
         self._due: DueQueue[Question] = DueQueue()
         self._single: DueQueue[Probe] = DueQueue()
         self.changed: list[Question] = []
-        """The questions with a new result; the caller empties the list."""
+        """The ARP or NDP probes with a new result; the caller empties the list."""
 
     def __getitem__(self, question: Question) -> Inquiry:
         return self._inquiries.get(question, _NOT_ASKED)
 
     def begin(self, question: Question, *, now: float) -> None:
-        """Start probing for a question."""
+        """Start repeated ARP or NDP probes for an IP or MAC address on one interface."""
         self._inquiries[question] = Inquiry()
         subject = Question(question.interface, question.about)
         self._by_subject.setdefault(subject, {})[question] = None
         self._due.set(question, now)
 
     def end(self, question: Question) -> None:
-        """Stop probing for a question, and forget its result."""
+        """Stop the ARP or NDP probes for an IP or MAC address, and forget their result."""
         del self._inquiries[question]
         subject = Question(question.interface, question.about)
         del self._by_subject[subject][question]
@@ -84,13 +83,13 @@ class Prober:
         self._due.discard(question)
 
     def send_once(self, probe: Probe, *, now: float) -> None:
-        """Send a probe whose answer no decision waits for."""
+        """Queue a single ARP or NDP probe, without tracking its reply."""
         self._single.set(probe, now)
 
     def on_answer(
         self, interface: str, about: IPAddress | MacAddress, mac: MacAddress, *, now: float
     ) -> None:
-        """A frame from `mac` answers the questions about an address, or to that MAC address."""
+        """Record a frame from `mac` as the reply to the running probes for an IP or MAC address."""
         for question in self._by_subject.get(Question(interface, about), ()):
             inquiry = self._inquiries[question]
             if inquiry.answer is not None and not inquiry.misses:
@@ -104,12 +103,12 @@ class Prober:
                 inquiry.pause_s = min(2 * inquiry.pause_s, REPEAT_MAX_S)
 
     def next_deadline(self) -> float:
-        """Return when `probes_to_send` has something to do."""
+        """Return when the next ARP or NDP probe is due or times out."""
         due = earliest(self._due.next_due(), self._single.next_due())
         return inf if due is None else due
 
     def probes_to_send(self, *, now: float) -> list[Probe]:
-        """Judge the probes sent so far, and return the next ones."""
+        """Time out unanswered ARP and NDP probes, and return those to send now."""
         probes = []
         while (popped := self._due.pop(now)) is not None:
             question = popped[0]
@@ -136,7 +135,7 @@ class Prober:
         return probes
 
     def _wait_until(self, probe: Probe, now: float) -> float | None:
-        """Charge a probe to the budget; without room, return when to try again instead."""
+        """Charge a probe to the ARP rate limit; if that is used up, return when to try again."""
         if probe.ip.version != 4:
             return None
         return self._budget.take(probe.interface, frames=1, is_probe=True, now=now)

@@ -1,4 +1,4 @@
-"""Counts how often a client repeats its request for an address."""
+"""Counts clients' repeated ARP and NDP requests, to notice that an address goes unanswered."""
 
 from __future__ import annotations
 
@@ -8,36 +8,40 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 REPEAT_S: Final = 3.0
-"""A request within this time of the last one is a repetition; hosts retry after 1 or 2 s."""
+"""A client's second ARP or NDP request within this time is a retry; hosts retry after 1 or 2 s."""
 
 POLLING_S: Final = 0.2
-"""A request that follows the last one this closely is a monitor's, a copy or a flood, and no
-sign of a lost answer: a host retries at most once a second (RFC 1122 section 2.3.2.1, RFC
-4861 section 7.2.2)."""
+"""ARP or NDP requests closer together than this are polling, copies or a flood, not retries.
+
+A host retries at most once a second (RFC 1122 section 2.3.2.1, RFC 4861 section 7.2.2).
+"""
 
 UNHEARD: Final = 6
 UNHEARD_S: Final = 10.0
-"""A client that sends so many broadcasts within this time gets no answer that it accepts."""
+"""A client that broadcasts `UNHEARD` ARP or NDP requests within this time counts as unanswered."""
 
 MAX_CLIENTS: Final = 4096
-"""Pairs of client and address that are remembered; the oldest is forgotten first."""
+"""The most pairs of client and address whose ARP or NDP requests are counted; the oldest go."""
 
 
 class Asked(NamedTuple):
-    """Whether a client is repeating its request, and whether it seems to get no answer at all."""
+    """Whether a client is retrying an ARP or NDP request, and whether it seems to get no reply."""
 
     is_repeated: bool
     is_unheard: bool
 
 
 class Requests:
-    """The latest broadcast requests of clients. `now` is monotonic seconds."""
+    """Detects clients' retries from the times of their ARP and NDP requests. `now` is monotonic."""
 
     def __init__(self) -> None:
         self._times: dict[tuple[IPAddress, IPAddress], tuple[float, ...]] = {}
 
     def on_broadcast(self, ip: IPAddress, client: IPAddress, *, since: float, now: float) -> Asked:
-        """Count a request. Those before `since` may be repeated, but do not count as unheard."""
+        """Count an ARP or NDP request; return whether its client is retrying or gets no reply.
+
+        Requests before `since` count only towards a retry.
+        """
         earlier = self._times.pop((ip, client), ())
         is_polling = bool(earlier) and now - earlier[-1] < POLLING_S
         times = (*(earlier[:-1] if is_polling else earlier[1 - UNHEARD :]), now)

@@ -1,4 +1,7 @@
-"""The decision about one part of a Service. `machine` has the guarantees that these rules give."""
+"""Decides whether this node keeps, hands over or takes over a Service's layer-2 addresses.
+
+`machine` has the guarantees that these rules give.
+"""
 
 from __future__ import annotations
 
@@ -35,20 +38,19 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Port, Record, Replica
 
 SUCCESSORS: Final = 3
-"""So many nodes watch a doubted owner and each other, so that two may die together."""
+"""How many nodes next in line ping a failing owner and each other, so that two may die together."""
 
 ASK_S: Final = 1.0
-"""Seconds between two requests to an owner for its address. It remembers one for twice as long."""
+"""Seconds between requests that a node hand over an address. It remembers one for twice as long."""
 
 FORBIDDEN_S: Final = 1.0
 """Longest time that a node answers for an address that it may not announce any more."""
 
 YIELD_S: Final = 5.0
-"""Longest time that a node which is still eligible answers for an address after the plain rule
-has elected another."""
+"""Longest time that an eligible node keeps answering after MetalLB's election picks another."""
 
 DISPUTE_S: Final = 1.0
-"""Time for the records to end a double announcement, before probes and `rank` decide it."""
+"""Seconds that two nodes may announce one address before probes and a hash pick the winner."""
 
 _UNREACHABLE: Final = frozenset({NodeRule.NETWORK_UNAVAILABLE, NodeRule.NO_ENDPOINT})
 """Exclusions under which a node loses the traffic that it gets, so it stops answering at once."""
@@ -61,7 +63,7 @@ def rank(node: NodeName, ip: IPAddress) -> bytes:
 
 @dataclass(kw_only=True)
 class Rules:
-    """Decides whether this node announces a part, and adds each dependency to the `Pass`."""
+    """Decides whether this node announces a Service on layer 2, and lists what that depends on."""
 
     node: NodeName
     parts: Parts
@@ -78,11 +80,11 @@ class Rules:
     has_api: bool = True
     is_plain: bool = False
     muted: frozenset[str] = frozenset()
-    """The interfaces that must neither answer nor announce."""
+    """The interfaces that must send no ARP or NDP replies or announcements after losing carrier."""
     has_decided: bool = False
     """Whether this speaker has seen every Service."""
     may_acquire: bool = False
-    """Whether it may take addresses: it has seen every Service, and is not about to stop."""
+    """Whether this node may take over addresses: it has seen every Service, and is not stopping."""
 
     def __post_init__(self) -> None:
         # what a speaker without facts has claimed last; such a speaker is not in the gossip
@@ -137,7 +139,7 @@ class Rules:
         return election.withhold(self.node) if is_replaced else self._linger(run, election)
 
     def _defers(self, run: Pass) -> bool:
-        """Return whether to leave an address to a node that claims it, while the API is away here.
+        """Return whether to yield an address to a rival while this node lacks the API server.
 
         That node's view is newer. This lasts for as long as it answers and is a member: a switch
         may answer for a dead node.
@@ -188,7 +190,7 @@ class Rules:
         )
 
     def _consent(self, run: Pass, record: Record | None, *, to: list[NodeName]) -> None:
-        """Let the first of these nodes take the address. This one answers until that one has it."""
+        """Grant the first valid handover request from `to`; answer until that node takes over."""
         asks = run.part.asks
         for name, (ask, at) in [*asks.items()]:
             is_own = record is not None and (record.node, record.term) == (self.node, ask.term)
@@ -200,7 +202,7 @@ class Rules:
             self.replica.channel.send(asker, (Consent(ask.ip, ask.term),), now=run.now)
 
     def _linger(self, run: Pass, election: Judgement) -> Announce | Withhold:
-        """Go on answering for a moment, although another node is elected."""
+        """Keep answering ARP and NDP briefly after losing an election, to bridge the handover."""
         part, verdict = run.part, election.verdict
         excluded = verdict.excluded if part.answering else ()  # as many as there are nodes
         rules = {out.rule for out in excluded if out.node == self.node}
@@ -215,12 +217,12 @@ class Rules:
         return election.withhold(self.node)
 
     def _has_failed(self, run: Pass, rule: InterfaceRule) -> bool:
-        """Return whether this node has no interface for a part, or one that served it is down."""
+        """Return whether this node has no interface for a Service, or one that it used is down."""
         ips, failed = run.part.addresses, run.view.fitness.failed.get(self.node, ())
         return not self.links.admitted(rule, *ips) or any(card.serves(ips) for card in failed)
 
     def _loses_dispute(self, run: Pass, record: Record) -> bool:
-        """End a double announcement with a speaker that no record reaches, by `rank`."""
+        """Return whether this node yields, by hash, to a second announcer outside the gossip."""
         part, rival = run.part, run.part.rival
         if rival is None or rival.node in self.speakers.present:
             part.rival = None
@@ -266,7 +268,7 @@ class Rules:
         return self._as_successor(run, record, election, is_out=is_out)
 
     def _stand_in(self, run: Pass, record: Record, election: Judgement) -> StandIn | None:
-        """Return how this node would answer in the owner's name; None if others do."""
+        """Return how this node would answer ARP or NDP with the owner's MAC; None if others do."""
         owner, before = record.node, self.cluster.stand_ins_before
         macs: dict[str, dict[IPAddress, MacAddress]] = {}
         places = []
@@ -288,7 +290,7 @@ class Rules:
     def _as_successor(
         self, run: Pass, record: Record, election: Judgement, *, is_out: bool
     ) -> Announce | Withhold:
-        """Decide whether to take over from an owner whose speaker is absent or node is doubted."""
+        """Decide whether to take an address whose node lacks a speaker or misses ICMP echoes."""
         owner, watch = record.node, self.watch
         can_keep = _is_able(owner, election.verdict)
         succession, first, line = self._succession(run, owner, election, is_out=is_out)
@@ -353,7 +355,7 @@ class Rules:
         return succession, first, line
 
     def _is_locating(self, run: Pass, owner: NodeName, ports: list[Port]) -> bool:
-        """Probe for the MAC address of an owner without facts; return whether that is pending."""
+        """Probe for an owner's unpublished MAC address; return whether the probe is pending."""
         if owner in self.claims or owner in self.replica.facts:
             return False
         questions = [Question(port.name, run.part.ip) for port in ports]
@@ -381,7 +383,7 @@ class Rules:
         return max((self.watch.health(Target(owner)), *map(self.watch.proven_health, interfaces)))
 
     def _ask(self, run: Pass, record: Record) -> bool:
-        """Ask the owner for its address, again and again; return whether it has consented."""
+        """Ask the owning node each second to hand over an address; return whether it has agreed."""
         part = run.part
         if part.consent == record.term:
             return True
@@ -425,7 +427,7 @@ class Rules:
     def _announce(
         self, run: Pass, election: Judgement, *, is_taking: bool = True, is_recorded: bool = True
     ) -> Announce | Withhold:
-        """Announce what no foreign host has, and let the record say so."""
+        """Announce the addresses that no outside host uses, and record this node as their owner."""
         part, decision = run.part, election.announce(run.part.addresses, self.node)
         occupied = self.first_use.check(
             run, lambda ip: self.links.admitted(decision.interfaces, ip)
@@ -457,7 +459,7 @@ def _failback_s(verdict: NodeVerdicts) -> float:
 
 
 def _withhold(election: Judgement, node: NodeName, owner: NodeName) -> Withhold:
-    """Return a decision whose verdict names the owner first, as events and logs report it."""
+    """Return a decision not to announce, with the owner ranked first for events and logs."""
     order = election.verdict.order
     if owner in order[1:]:
         order = (owner, *(other for other in order if other != owner))

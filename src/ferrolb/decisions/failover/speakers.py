@@ -22,23 +22,25 @@ HANG_S: Final = 10.0
 may be hanging."""
 
 PAUSE_S: Final = 4.0
-"""The least grace of a speaker whose process has not ended. Lost packets and short pauses cause
-suspicions, which are refuted by then."""
+"""The least time that a suspected speaker keeps its addresses if its process has not ended.
+
+Lost packets and short pauses cause suspicions, which are refuted by then.
+"""
 
 SUSPICIONS_S: Final = 2.0
 """If this speaker's own gossip fails, it suspects all others within about this time."""
 
 LEAVING_S: Final = 1.5
-"""For so long after its goodbye, a speaker may still answer while it waits for a successor."""
+"""Seconds after leaving the gossip in which a speaker may still answer ARP and NDP for handover."""
 
 
 class Speaker(NamedTuple):
-    """A member of the gossip."""
+    """A speaker as the gossip sees it: its protocol version, and whether suspected or starting."""
 
     protocol: int
     is_suspected: bool = False
     is_starting: bool = False
-    """It has not yet decided its Services, or it waits for its Node or its service proxy."""
+    """Whether the speaker has yet to evaluate its Services, or awaits its Node or service proxy."""
 
 
 @dataclass(slots=True)
@@ -46,12 +48,12 @@ class _Absence:
     since: float
     heard_at: float
     ended_at: float | None
-    """When its process was seen to have ended; None while it may only hang."""
+    """When the absent speaker's process was seen to have ended; None while it may only hang."""
     is_cut_short: bool = False
 
 
 class Speakers:
-    """Tracks which speakers run, and the grace of absent ones. `now` is monotonic seconds."""
+    """Tracks which speakers run, and how long absent ones keep addresses. `now` is monotonic."""
 
     def __init__(self, node: NodeName, *, grace_s: float, shortens_hangs: bool = True) -> None:
         self._node = node
@@ -59,11 +61,14 @@ class Speakers:
         self._hang_s = HANG_S if shortens_hangs else inf
         self.members: Mapping[NodeName, Speaker] = {}
         self.present: frozenset[NodeName] = frozenset()
-        """The members that are not suspected."""
+        """The speakers in the gossip that are not suspected of having failed."""
         self.running: frozenset[NodeName] = frozenset()
         """The unsuspected members that have finished starting. All other speakers are *absent*."""
         self.old_until = -inf
-        """Until when a speaker without records counts as a member, since it may return."""
+        """Until when a speaker that tracks no owners, such as MetalLB's, counts as a member.
+
+        That outlasts its membership, since it may return.
+        """
         self._ring: list[NodeName] = []
         self._absences: dict[NodeName, _Absence] = {}
         self._doubted: set[NodeName] = set()
@@ -72,7 +77,7 @@ class Speakers:
     def on_members(
         self, members: Mapping[NodeName, Speaker], *, owners: Collection[NodeName], now: float
     ) -> None:
-        """Take all members, this speaker included. Former ones are forgotten unless `owners`."""
+        """Update which speakers run from all gossip members; forget former ones but `owners`."""
         were_running, self.members = self.running, members
         self.present = frozenset(
             name for name, member in members.items() if not member.is_suspected
@@ -103,12 +108,12 @@ class Speakers:
             absence.ended_at = now
 
     def on_heard(self, name: NodeName, *, now: float) -> None:
-        """A datagram of a speaker has arrived, so it does not hang."""
+        """Restart an absent speaker's hang timeout, because a datagram from it has arrived."""
         if name in self._absences and now < self.grace_end(name, now=now):
             self._absences[name].heard_at = now
 
     def on_doubted(self, name: NodeName, *, is_doubted: bool, now: float) -> None:
-        """A node's kernel has stopped answering, or answers again.
+        """Record that a node has stopped answering ICMP echoes, or answers again.
 
         Meanwhile its speaker's silence is no sign of a hang, so only the failover time counts.
         """
@@ -121,7 +126,7 @@ class Speakers:
                 self._grace_ends.set(name, self.grace_end(name, now=now))
 
     def end_grace(self, name: NodeName) -> bool:
-        """End the grace of an absent speaker now; return whether that is news."""
+        """Let an absent speaker's addresses move now; return whether this ended its grace."""
         absence = self._absences.get(name)
         if absence is None or absence.is_cut_short or name in self.running:
             return False
@@ -152,7 +157,7 @@ class Speakers:
         return self._absences[name].since if is_absent else inf
 
     def surely_absent_at(self, name: NodeName, *, now: float) -> float:
-        """Return from when an absence cannot be a failure of this speaker's own gossip."""
+        """Return from when another speaker's absence cannot be a fault of this one's own gossip."""
         absence = self._absences[name]
         if absence.ended_at is not None:
             return absence.since
@@ -160,7 +165,7 @@ class Speakers:
         return inf if hears_nobody else absence.since + SUSPICIONS_S
 
     def unheard(self, *, now: float) -> set[NodeName]:
-        """Return the absent speakers in their grace that may still run, cut off from the gossip."""
+        """Return the absent speakers that still keep their addresses and may only be cut off."""
         names = (name for name, absence in self._absences.items() if absence.ended_at is None)
         return {name for name in names if now < self.grace_end(name, now=now)}
 
@@ -169,7 +174,7 @@ class Speakers:
         return name in self._absences and self._absences[name].ended_at is not None
 
     def is_leaving(self, name: NodeName, *, now: float) -> bool:
-        """Return whether a speaker has only just ended."""
+        """Return whether a speaker left so recently that it may still answer ARP and NDP."""
         ended_at = self._absences[name].ended_at if name in self._absences else None
         return ended_at is not None and now < ended_at + LEAVING_S
 
@@ -188,12 +193,12 @@ class Speakers:
             yield other
 
     def next_deadline(self) -> float:
-        """Return when the next grace may end, so that `take_overdue` is due."""
+        """Return the earliest time at which an absent speaker may lose its addresses."""
         due = self._grace_ends.next_due()
         return inf if due is None else due
 
     def take_overdue(self, *, now: float) -> list[NodeName]:
-        """Return the nodes whose grace has just ended."""
+        """Return the nodes whose speaker has just been absent too long to keep its addresses."""
         found = []
         while (popped := self._grace_ends.pop(now)) is not None:
             name = popped[0]

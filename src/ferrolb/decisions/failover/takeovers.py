@@ -30,16 +30,18 @@ WITNESS_S: Final = 0.05
 """How long a takeover waits for any host to answer, which shows that this node is connected."""
 
 CUT_OFF_S: Final = 10.0
-"""How long a takeover waits for a witness if this node has a gateway. While that is silent too,
-this node is probably cut off, and its frames would pull clients from a working node at the
-moment when it returns."""
+"""How long a takeover waits for any host to answer if this node has a gateway.
+
+While that is silent too, this node is probably cut off, and its frames would pull clients from a
+working node at the moment when it returns.
+"""
 
 WITNESSES: Final = 2
 """How many other nodes get echoes before a takeover, to show that this one is connected."""
 
 
 class Finding(Enum):
-    """Whether the checks allow a takeover yet, and whether a witness has answered."""
+    """Whether this node may take a failed node's addresses, and has proved its own connectivity."""
 
     WAIT = auto()
     FREE = auto()
@@ -54,7 +56,10 @@ class _Checks:
 
 
 class Takeovers:
-    """The running witness and veto checks, by owner. `now` is monotonic seconds."""
+    """Checks before taking a node's addresses that it is silent and this node is not cut off.
+
+    `now` is monotonic seconds.
+    """
 
     def __init__(self, links: Links, watch: Watch, prober: Prober) -> None:
         self._links = links
@@ -63,11 +68,11 @@ class Takeovers:
         self._checks: dict[NodeName, _Checks] = {}
 
     def end(self, owner: NodeName) -> None:
-        """Drop the checks for an owner, which no decision needs any more."""
+        """Forget the probes that precede a takeover from `owner`, as no Service waits for them."""
         del self._checks[owner]
 
     def on_echo_reply(self, *, now: float) -> list[NodeName]:
-        """Some node has answered an echo; return the owners whose checks waited for a witness."""
+        """Count an ICMP reply as proof of connectivity; return the owners whose takeover waited."""
         waiting = (name for name, checks in self._checks.items() if checks.witnessed_at is None)
         owners = [name for name in waiting if self._checks[name].counts_echoes]
         for owner in owners:
@@ -83,7 +88,7 @@ class Takeovers:
         others: Iterable[NodeName] | None,
         vetoes: Iterable[tuple[str, MacAddress]],
     ) -> Finding:
-        """Return whether this node may take over, and add the necessary probes to the pass.
+        """Return whether this node may take `owner`'s addresses, and request the probes for that.
 
         Args:
             owner: the node that has the address.
@@ -112,7 +117,7 @@ class Takeovers:
     def _seek_witness(
         self, owner: NodeName, run: Pass, ports: Sequence[Port], others: Iterable[NodeName] | None
     ) -> bool:
-        """Probe for a witness; return whether one has answered, or the wait is over."""
+        """Probe other hosts to prove this node's connectivity; True on a reply or a timeout."""
         since = self._checks[owner].since
         hosts = ((port.name, self._links.witness(port.name)) for port in ports)
         questions = [Question(name, host, since) for name, host in hosts if host is not None]

@@ -1,4 +1,4 @@
-"""Finds out whether a node lives by asking its kernel, which answers however busy the node is."""
+"""Detects dead nodes by ICMP echoes, which a kernel answers however busy its node is."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 BEAT_S: Final = 0.1
-"""Seconds between two echoes to a node that answers. A miss is noticed at the next one."""
+"""Seconds between two ICMP echoes to a node that answers. A miss is noticed at the next one."""
 
 RETRY_S: Final = 0.006
 MISSES: Final = 30
@@ -24,26 +24,31 @@ unanswered. With 20 % loss on every port, 59 % of all exchanges fail; 30 in a ro
 seven million times."""
 
 DOUBT_MISSES: Final = 10
-"""Missed echoes after which a watcher doubts a node and tells all speakers. A successor sends
-the other 20 itself."""
+"""Missed ICMP echoes after which all speakers are told that a node may be dead.
+
+The node that would take over its addresses sends the other 20 itself.
+"""
 
 DOUBT_S: Final = BEAT_S + (DOUBT_MISSES - 1) * RETRY_S
 """How long a node has been silent when it has missed `DOUBT_MISSES` echoes."""
 
 LEAD_S: Final = 0.15
-"""So long before the failover time ends, a successor begins its checks."""
+"""The probes for taking a silent node's addresses begin this long before it counts as dead."""
 
 REPORT_S: Final = 1.0
-"""Seconds between a watcher's reports of a doubted node. A report counts for twice as long."""
+"""Seconds between reports to all speakers that a node misses ICMP echoes.
+
+A report counts for twice as long.
+"""
 
 
 class Health(IntEnum):
-    """What the echoes say about a node."""
+    """Whether a node answers ICMP echoes, in four steps from answering to dead."""
 
     ANSWERING = 0
     DOUBTED = 1
     FAILING = 2
-    """The failover time is almost over."""
+    """The node has missed ICMP echoes for almost the time after which its addresses move."""
     SILENT = 3
 
 
@@ -70,26 +75,26 @@ class Watch:
         self._reports: DueQueue[NodeName] = DueQueue()  # those of others, until they expire
         self._kernels: set[Target] = set()  # the watched that have answered an echo
         self.silent: set[NodeName] = set()
-        """The nodes whose health is SILENT."""
+        """The nodes that count as dead: they have answered no ICMP echo for the failover time."""
         self.changed: list[Target] = []
-        """The targets whose health has changed; the caller empties the list."""
+        """The pinged nodes whose health has changed; the caller empties the list."""
 
     def begin(self, target: Target, *, now: float) -> None:
-        """Start sending echoes to a target."""
+        """Start monitoring a node by ICMP echoes."""
         self._watched[target] = _Watched()
         self._due.set(target, now)
         if target.address is None and target.node in self._reports:
             self._believe(target, now)
 
     def end(self, target: Target) -> None:
-        """Stop sending echoes to a target."""
+        """Stop monitoring a node by ICMP echoes, and forget its health."""
         self._set_health(target, Health.ANSWERING)
         del self._watched[target]
         self._due.discard(target)
         self._kernels.discard(target)
 
     def health(self, target: Target) -> Health:
-        """Return the health of a node. Only own echoes make it worse than DOUBTED."""
+        """Return whether a node answers ICMP echoes; others' reports make it DOUBTED at worst."""
         if target in self._watched:
             return self._watched[target].health
         is_reported = target.address is None and target.node in self._reports
@@ -97,7 +102,7 @@ class Watch:
 
     @property
     def has_news(self) -> bool:
-        """Whether a node's health has changed, or a report about one may be due."""
+        """Whether a pinged node's health has changed, or its silence may need reporting."""
         return bool(self.changed) or any(watched.health for watched in self._watched.values())
 
     def __contains__(self, target: Target) -> bool:
@@ -108,16 +113,16 @@ class Watch:
         return self._watched[Target(node)].since
 
     def without_echo(self) -> list[NodeName]:
-        """Return the nodes that keep answering pings, and have never answered an echo."""
+        """Return the nodes that keep answering gossip pings, but never answered an ICMP echo."""
         pinged = (target for target, watched in self._watched.items() if watched.pongs >= MISSES)
         return sorted(target.node for target in pinged if target not in self._kernels)
 
     def proven_health(self, target: Target) -> Health:
-        """Like `health`, but ANSWERING if it never answered an echo: a firewall may drop them."""
+        """Return a node's health; ANSWERING if it never answered ICMP, which may be filtered."""
         return self.health(target) if target in self._kernels else Health.ANSWERING
 
     def on_reply(self, target: Target, *, by_kernel: bool, now: float) -> None:
-        """A node has answered an echo, or its speaker a ping."""
+        """Mark a node as alive: it has answered an ICMP echo, or its speaker a gossip ping."""
         if (watched := self._watched.get(target)) is None:
             return
         watched.since, watched.misses, watched.answered_at = inf, 0, now
@@ -131,7 +136,7 @@ class Watch:
             self._reports.discard(target.node)
 
     def on_report(self, node: NodeName, *, now: float) -> None:
-        """Another speaker's echoes to a node go unanswered."""
+        """Mark a node as possibly dead, because another speaker's ICMP echoes go unanswered."""
         target = Target(node)
         if node not in self._reports:
             self.changed.append(target)
@@ -140,7 +145,7 @@ class Watch:
             self._believe(target, now)
 
     def recount(self, node: NodeName, *, now: float) -> None:
-        """Reset a node's misses to `DOUBT_MISSES`, since this node may have been cut off."""
+        """Lower a node's missed echoes to `DOUBT_MISSES`, since this node may have been cut off."""
         for target, watched in self._watched.items():
             if target.node == node and watched.misses > DOUBT_MISSES:
                 watched.misses = DOUBT_MISSES
@@ -148,7 +153,7 @@ class Watch:
                 self._due.set(target, now + RETRY_S)
 
     def must_report(self, node: NodeName, *, now: float) -> bool:
-        """Return whether it is time to tell all speakers about a watched node."""
+        """Return whether it is time to tell all speakers that a node misses ICMP echoes."""
         watched = self._watched[Target(node)]
         if watched.health is Health.ANSWERING or now < watched.reported_at + REPORT_S:
             return False
@@ -156,12 +161,12 @@ class Watch:
         return True
 
     def next_deadline(self) -> float:
-        """Return when `echoes_to_send` has something to do."""
+        """Return when the next ICMP echo is due, or a report of a silent node expires."""
         due = earliest(self._due.next_due(), self._reports.next_due())
         return inf if due is None else due
 
     def echoes_to_send(self, *, now: float) -> list[Echo]:
-        """Judge the echoes sent so far, and return the next ones."""
+        """Update each node's health from its missed ICMP echoes; return the echoes to send now."""
         while (expired := self._reports.pop(now)) is not None:
             self.changed.append(Target(expired[0]))
         echoes = []
@@ -181,13 +186,13 @@ class Watch:
         return echoes
 
     def _join_beat(self, now: float) -> None:
-        """Send the echoes that are soon due with those of now: each wake-up costs CPU time."""
+        """Send nearly due ICMP echoes early, in one batch: each wake-up costs CPU time."""
         for target, watched in self._watched.items():
             if not watched.misses and now - watched.sent_at >= BEAT_S / 2:
                 self._due.set(target, now)
 
     def _believe(self, target: Target, now: float) -> None:
-        """Count a watcher's misses as this speaker's own, unless an answer contradicts them."""
+        """Count another speaker's missed echoes as this one's, unless the node just answered."""
         watched = self._watched[target]
         if watched.answered_at < now - DOUBT_S and watched.misses < DOUBT_MISSES:
             watched.since, watched.misses = min(watched.since, now - DOUBT_S), DOUBT_MISSES

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ferrolb.model import Endpoints, L2Advertisement, NodeName, PoolName, Service
 
 MAX_NAMES: Final = 10
-"""Names listed for one rule; a large cluster has more nodes than fit into an event."""
+"""The most names in each list of the event that explains why no node announces a Service."""
 
 _NO_ENDPOINT: Final = Unannounced(UnannouncedReason.NO_ENDPOINT, "no endpoint is usable")
 

@@ -171,7 +171,7 @@ def judge(
     now: float,
     first: tuple[NodeName, ...] = (),
 ) -> Judgement:
-    """Hold the election for a Service that has no `unfit_reason`."""
+    """Elect the node that announces a Service on layer 2; it must have no `unfit_reason`."""
     subject = Subject(service, addresses_of(service), endpoints, first)
     judged = _judge(subject, view)
     if view.former and endpoints.has_usable:
@@ -318,7 +318,7 @@ def _lost(node: NodeName, standing: Standing | None) -> WithholdReason:
 def unusable(
     addresses: tuple[IPAddress, ...], rule: InterfaceRule, existing: Collection[str]
 ) -> tuple[IPAddress, ...]:
-    """Return all the addresses if none of the rule's interfaces exists, otherwise none.
+    """Return all addresses if the node has none of their configured interfaces, otherwise none.
 
     They count as not announced: no responder, no `nodeAssigned`, no metric, no status.
     """
@@ -328,7 +328,7 @@ def unusable(
 
 
 def node_matters(old: Node | None, new: Node | None) -> bool:
-    """Return whether a change of a Node can change a decision; None stands for a node not there.
+    """Return whether a Node's change can affect what is announced; None is a missing Node.
 
     Nodes are updated every few seconds; heartbeats, taints and cordons are no matter.
     """

@@ -42,21 +42,21 @@ once, so only many different changes within `HOLD_S` reach the limit."""
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Former:
-    """One configuration that is not in force any more."""
+    """Pools and L2Advertisements that were just replaced, kept so that announcing has no gap."""
 
     index: PoolIndex
-    """Its pools."""
+    """The pools of this former configuration, indexed by address."""
     advertisements: AdvertisementConfig
-    """Its L2Advertisements, resolved against the nodes' current labels."""
+    """This former configuration's L2Advertisements, resolved against the current node labels."""
     lasted_s: float
-    """How long it was in force."""
+    """Seconds for which this configuration was in force before it was replaced."""
     replaced_at: float
     is_common: bool = True
     """All speakers know this configuration, because none has joined since it was replaced."""
     deleted: frozenset[str] = frozenset()
-    """Names of its L2Advertisements that are there no more."""
+    """The names of this former configuration's L2Advertisements that no longer exist."""
     gone: frozenset[str] = frozenset()
-    """Equal to `deleted` if all speakers know this configuration, otherwise empty."""
+    """The deleted L2Advertisements that still count; empty unless all speakers have seen them."""
 
     @property
     def ends_at(self) -> float:
@@ -80,7 +80,7 @@ class Former:
         return replace(self, is_common=False, gone=frozenset())
 
     def says(self, pools: PoolSet, advertisements: AdvertisementConfig) -> bool:
-        """Return whether it has exactly these pools and advertisements, ignoring the nodes."""
+        """Return whether this former configuration has exactly these pools and advertisements."""
         mine = self.advertisements
         return (
             self.index.pools == pools

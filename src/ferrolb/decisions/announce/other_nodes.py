@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from ferrolb.model import BgpPeer, Endpoints, NodeName, PoolName, Service
 
 Sessions: TypeAlias = "Mapping[NodeName, frozenset[str]]"
-"""Each node's working sessions, by `session_id`. Speakers that do not report them are absent."""
+"""Each node's working BGP sessions, by `session_id`; only for speakers that report them."""
 
 
 def session_id(peer: str, version: int) -> str:
@@ -30,7 +30,7 @@ def session_id(peer: str, version: int) -> str:
 
 
 def reluctance(view: View, node: NodeName) -> Hindrance:
-    """Return why a node leaves its routes to nodes that are hindered less, as on layer 2."""
+    """Return why a node would leave its BGP routes to others: it is starting, or in maintenance."""
     if node in view.fitness.starting:
         return Hindrance.STARTING
     is_in_maintenance = node in view.nodes and view.nodes[node].is_in_maintenance
@@ -50,7 +50,7 @@ class Outlet(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OtherNodes:
-    """The other nodes as `node` sees them, for one Service."""
+    """Tells whether nodes other than `node` announce one Service to a BGP router."""
 
     node: NodeName
     service: Service

@@ -27,7 +27,7 @@ class Outages:
         self._answered_at: dict[IPAddress, float] = {}
 
     def on_answer(self, ip: IPAddress, *, now: float) -> None:
-        """A probe was answered: the owner may work although the gossip does not reach it."""
+        """Record that an address has answered an ARP or NDP probe, so no outage began earlier."""
         if len(self._answered_at) >= MAX_ANSWERS:
             self._answered_at.clear()
         self._answered_at[ip] = now

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 _SEPARATOR: Final = "/"
-"""Separates name and address in a part's key; it cannot occur in a Service's name."""
+"""Joins a Service's name and an address into a key; it cannot occur in a Service's name."""
 
 _SHARED_FIELDS: Final = tuple(field.name for field in fields(Service) if field.name != "ingress")
 
@@ -22,7 +22,7 @@ class Part(Service):
     """A Service with only the k-th address of each family in its status."""
 
     siblings: tuple[IPAddress, ...]
-    """The first address of each part of the Service, this one included."""
+    """The first address of each separately elected address group of the Service, this one too."""
 
 
 def addresses_of(service: Service) -> tuple[IPAddress, ...]:
@@ -55,7 +55,7 @@ def parts_of(service: Service, view: View) -> tuple[Service, ...]:
 
 
 def keyed_parts(service: Service, view: View) -> dict[ServiceKey, Service]:
-    """Return a Service's parts, each under a unique key; the first has the Service's own key."""
+    """Split a Service into separately elected address groups, by key; the first has its own key."""
     parts, key = parts_of(service, view), service.key
     keyed = {key: parts[0]}
     for part in parts[1:]:
@@ -64,6 +64,6 @@ def keyed_parts(service: Service, view: View) -> dict[ServiceKey, Service]:
 
 
 def service_key(key: ServiceKey) -> ServiceKey:
-    """Return the Service that a key of `keyed_parts` belongs to."""
+    """Return a Service's own key, without the address suffix that `keyed_parts` may have added."""
     name, is_part, _ = key.name.partition(_SEPARATOR)
     return ServiceKey(key.namespace, name) if is_part else key

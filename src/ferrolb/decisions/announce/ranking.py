@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Subject(NamedTuple):
-    """What an election knows about one Service."""
+    """A Service's inputs for electing its announcing node: addresses, endpoints, current owner."""
 
     service: Service
     addresses: tuple[IPAddress, ...]
@@ -57,7 +57,7 @@ def rank(
     standing: Standing,
     view: View,
 ) -> NodeVerdicts:
-    """Return the candidates in their order, and what excludes each other node."""
+    """Rank the nodes that may announce a Service, and say why each other node is excluded."""
     service, addresses, _, first = subject
     candidates, excluded = _candidates(subject, standing, view)
     order = elect(addresses[0], candidates, scores=standing.scores)
@@ -132,7 +132,7 @@ def _unfit(
 def _fittest_first(
     order: tuple[NodeName, ...], subject: Subject, standing: Standing, view: View
 ) -> tuple[NodeName, ...]:
-    """Reorder the candidates if the first is hindered or has only terminating endpoints."""
+    """Reorder the nodes if the first is less fit to serve, or has only terminating endpoints."""
     service, addresses, endpoints, _ = subject
     hindered = standing.hindered
     failed = failed_interfaces(service, addresses, standing)
@@ -171,7 +171,7 @@ def _pass_over(
     attached: Collection[NodeName],
     foreign: Collection[NodeName],
 ) -> tuple[NodeName, ...]:
-    """Put the less hindered nodes in front; equal ones keep their order.
+    """Rank nodes that are starting, faulty or in maintenance last; equal ones keep their order.
 
     Where an interface has failed, the nodes that are `attached` to its segment come first: the
     others may be unreachable for its clients.

@@ -55,7 +55,7 @@ class Pods(Enum):
 
 
 class Awaited(StrEnum):
-    """What a starting speaker waits for."""
+    """What a starting speaker waits for: its Node, the service proxy, or the Pod network."""
 
     NODE = "node"
     PROXY = "proxy"
@@ -63,7 +63,10 @@ class Awaited(StrEnum):
 
 
 class Reporter:
-    """Builds this speaker's `Report`. `now` is monotonic seconds."""
+    """Builds what this speaker gossips about its node's readiness and failed interfaces.
+
+    `now` is monotonic seconds.
+    """
 
     def __init__(self, node: NodeName, reach: Reach) -> None:
         self._node = node
@@ -77,7 +80,7 @@ class Reporter:
         self.awaited: Awaited | None = Awaited.NODE
         """What the speaker is waiting for; None once it has started."""
         self.given_up: frozenset[Awaited] = frozenset()
-        """What the speaker has started without, and has not seen since."""
+        """The startup conditions, such as a healthy proxy, that timed out and are still unmet."""
 
     @property
     def expects_pod_routes(self) -> bool:
@@ -89,7 +92,7 @@ class Reporter:
         return bool(working) and all(report.has_pod_routes for report in working)
 
     def on_members(self, reports: Mapping[NodeName, Report]) -> None:
-        """Record the current members' reports, and remember what they would forget on restart."""
+        """Record the speakers' node health, and remember what they would forget on restart."""
         self._without_proxy |= {
             name: None for name, report in self._others.items() if report.forgoes_proxy
         }
@@ -138,7 +141,7 @@ class Reporter:
             self.given_up = frozenset(() if awaited else missing)
 
     def report(self, pools: PoolIndex | None) -> Report:
-        """Return what to tell the others; `pools` is None until they are known."""
+        """Return this node's readiness and failed interfaces; `pools` is None until known."""
         absent = (
             (name, failed)
             for name, failed in self._remembered.items()
@@ -165,6 +168,6 @@ class Reporter:
 
 
 def is_recovery(before: Report, after: Report) -> bool:
-    """Return whether a node may get addresses back by this change, and loses none."""
+    """Return whether a node has finished starting or regained an interface, with no new failure."""
     has_gained = before.is_starting > after.is_starting or len(before.failed) > len(after.failed)
     return has_gained and set(after.failed) <= set(before.failed)

@@ -82,7 +82,7 @@ class WarningDelays:
         return False
 
     def take_due(self, *, now: float) -> list[tuple[ServiceKey, str]]:
-        """Return the reports that are due, and mark them as sent."""
+        """Return the unannounced Services whose warning is due, with its text; mark it as sent."""
         due: list[tuple[ServiceKey, str]] = []
         for key, (since, why) in self._waiting.items():
             if since + DELAY_S > now or len(due) >= TOLD_AT_ONCE:
@@ -94,7 +94,7 @@ class WarningDelays:
         return due
 
     def clear(self) -> list[ServiceKey]:
-        """Forget everything; return the Services whose report can no longer be confirmed."""
+        """Forget all unannounced Services; return those whose warning was already sent."""
         told = list(self._reported)
         self._waiting.clear()
         self._reported.clear()

@@ -29,7 +29,7 @@ class NodeRule(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class NodeVerdict:
-    """One node that is out of the election, and the rule that put it there."""
+    """A node that may not announce a Service, with the reason, such as having no endpoint."""
 
     node: NodeName
     rule: NodeRule
@@ -56,7 +56,7 @@ class NodeVerdicts:
     """The ranking of an election, and why the other nodes are excluded; empty if none was held."""
 
     order: tuple[NodeName, ...] = ()
-    """The candidates; the first of them announces."""
+    """The nodes that may announce the Service, best first; the first one does."""
     excluded: tuple[NodeVerdict, ...] = ()
     """The nodes that are not candidates, each with the reason, sorted by name."""
     failback_s: float = 0.0

@@ -33,8 +33,11 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce.former import Former
 
 MAX_STANDINGS: Final = 1024
-"""Most cached `Standing` values. There is usually one per pool, with service selectors up to one
-per Service. Each costs a few hundred bytes per node."""
+"""The most sets of L2Advertisements whose eligible nodes are cached.
+
+There is usually one per pool, with service selectors up to one per Service. Each costs a few
+hundred bytes per node.
+"""
 
 _NO_POOLS: Final = PoolSet()
 
@@ -89,7 +92,7 @@ class Standing:
     """The nodes that only advertisements with `in-subnet` list."""
 
     def among(self, homes: Collection[NodeName]) -> tuple[NodeName, ...]:
-        """Return the candidates that are among these nodes, by name."""
+        """Return those of these nodes that the L2Advertisements let announce, sorted by name."""
         return tuple(sorted(self._eligible.intersection(homes)))
 
     def all_but(self, kept: Sequence[NodeName]) -> tuple[NodeVerdict, ...]:
@@ -101,7 +104,7 @@ class Standing:
 
     @cached_property
     def by_rule(self) -> Mapping[NodeRule, Sequence[NodeName]]:
-        """The nodes that each rule excludes, by name, if no candidate has an endpoint."""
+        """The nodes, grouped by why they may not announce, assuming that none has an endpoint."""
         found: dict[NodeRule, list[NodeName]] = {rule: [] for rule in NodeRule}
         for verdict in self._without_endpoints:
             found[verdict.rule].append(verdict.node)
@@ -180,7 +183,7 @@ class View:
 
     @cached_property
     def without_endpoints(self) -> NodeVerdicts:
-        """The verdict on a Service that has no usable endpoint."""
+        """The election result for a Service without a usable endpoint: every node is excluded."""
         verdicts = (NodeVerdict(node, NodeRule.NO_ENDPOINT) for node in self.everybody)
         return NodeVerdicts((), tuple(verdicts))
 

@@ -47,7 +47,7 @@ class AddressRequest:
     """The request is for several addresses of a family, or is unreadable and might be."""
 
     def fit(self, held: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
-        """Return those of `held` that are wanted: the named ones, and the oldest of the others."""
+        """Return the held addresses to keep: requested ones, then the oldest up to the count."""
         if (self.error and self.is_several) or (len(held) < 2 and not self.ips):
             return tuple(held)
         used = Counter(ip.version for ip in self.ips)
@@ -66,7 +66,7 @@ class AddressRequest:
 def address_request_of(
     service: Service, pools: PoolSet | None = None, *, is_patient: bool = False
 ) -> AddressRequest:
-    """Read a Service's request. Without `pools`, `spec.externalIPs` never count as one.
+    """Parse the addresses and pool that a Service requests; `externalIPs` count only with `pools`.
 
     With `is_patient`, assigned external IPs still count if their pool has just been deleted.
     """
@@ -121,7 +121,7 @@ def _external_ips(service: Service, pools: PoolSet, *, is_patient: bool) -> tupl
 
 
 def _is_rule_unknown(ips: Sequence[IPAddress], pools: PoolSet, *, is_patient: bool) -> bool:
-    """Return whether the external-IP rule of the addresses' pool is unreadable or just gone."""
+    """Return whether the pool's setting for `externalIPs` is unreadable, or the pool just gone."""
     for pool in pools.pools.values():
         if any(ip in prefix for prefix in pool.prefixes for ip in ips):
             return PoolRule.EXTERNAL_IPS in pool.rules.unreadable
@@ -153,7 +153,10 @@ def _metallb_request(service: Service) -> AddressRequest:
 
 
 def explain_address_request(service: Service, error: str) -> str:
-    """Return a request's error with the prefix that the user wrote, then cause and remedy."""
+    """Return why a Service's requested addresses are invalid, and the remedy.
+
+    The text names the annotation with the prefix that the user wrote.
+    """
     name = service.annotation_name(Annotation.LOAD_BALANCER_IPS)
     listed, single = service.annotation(Annotation.LOAD_BALANCER_IPS), service.load_balancer_ip
     if listed and single:
@@ -173,7 +176,7 @@ def explain_address_request(service: Service, error: str) -> str:
 
 
 def _read_count(service: Service) -> int | str | None:
-    """Return the count, or an error with its remedy; None without the annotation."""
+    """Parse the address-count annotation into a number or an error text; None if it is absent."""
     written = service.annotations.get(ADDRESS_COUNT_ANNOTATION)
     if written is None:
         return None

@@ -29,7 +29,7 @@ _CLOSE: Final = {
     Reason.RULE_UNREADABLE: "an annotation of the pool cannot be read",
     Reason.POOL_RETIRED: "the pool is retired",
 }
-"""Refusals by a pool that is meant for the Service."""
+"""Condition messages for the reasons why a pool that suits a Service still gives no address."""
 
 _UNSUITABLE: Final = {
     Reason.POOL_INVALID: "the requested address pool is invalid",
@@ -39,7 +39,7 @@ _UNSUITABLE: Final = {
     Reason.NOT_AUTO_ASSIGN: "the pool is only for Services that name it",
     Reason.FAMILY_MISMATCH: "the IP families of the request and of the Service do not match",
 }
-"""Refusals by a pool that may be meant for other Services."""
+"""Condition messages for the reasons why a pool does not suit a Service, such as its IP family."""
 
 POOL_REASONS: Final = (*_CLOSE, *_UNSUITABLE)
 """The reasons that rule out a pool; those that suggest it was the intended pool come first."""
@@ -58,7 +58,7 @@ _MESSAGES: Final = {
 
 
 def reason_of(verdict: Verdict) -> Reason:
-    """Return the reason to show; after a failed search, that of the likely intended pool."""
+    """Return why a Service has no address; if all pools refused, the likeliest pool's reason."""
     if verdict.reason is not Reason.NO_SUITABLE_POOL:
         return verdict.reason
     reasons = {pool.reason for pool in verdict.pools}
@@ -73,7 +73,7 @@ def refusal_text(reason: str) -> str:
 def decide_condition(
     service: Service, outcome: Outcome, shown: AddressCondition | None, *, was_waiting: bool
 ) -> AddressCondition | None:
-    """Return the condition that the Service shall have after this pass; `shown` if it stays.
+    """Return the status condition that says whether the Service has an address; `shown` if same.
 
     `was_waiting` says that this controller refused the Service in the previous pass.
     """

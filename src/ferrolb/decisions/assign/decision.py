@@ -1,4 +1,4 @@
-"""The decision sequence: one pass over one Service.
+"""Reconciles one Service: decides which addresses it keeps, loses and gets.
 
 The order of the steps is MetalLB's. First comes which of its addresses the Service may keep; then
 it gets those that it lacks.
@@ -39,11 +39,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Decision:
-    """What a pass decided; the allocator says which addresses the Service holds now."""
+    """The result of reconciling a Service's addresses: the verdict, events and what it awaits."""
 
     verdict: Verdict
     new_events: tuple[EventNote, ...] = ()
-    """Events about changes made in this pass."""
+    """Kubernetes events about what this reconciliation changed in the Service's addresses."""
     standing_events: tuple[EventNote, ...] = ()
     """Events about lasting problems; every pass repeats them until something changes."""
     waits: Waits = NOTHING
@@ -64,7 +64,10 @@ class Decision:
 
 
 class Pass:
-    """One pass over one Service. Call one of `adopt`, `adopt_provisionally` and `decide`, once."""
+    """One reconciliation of one Service's addresses against the pools and the allocator.
+
+    Call one of `adopt`, `adopt_provisionally` and `decide`, once.
+    """
 
     def __init__(
         self,
@@ -184,7 +187,7 @@ class Pass:
     # steps 6 and 7: may it keep what it has
 
     def _keep(self) -> bool:
-        """Let the Service keep all that it has and still wants; False: it may not."""
+        """Let the Service keep all addresses that it has and still wants; False if it may not."""
         for ips in self._candidates():
             validated = self._validator.validate(ips)
             if isinstance(validated, Legal):

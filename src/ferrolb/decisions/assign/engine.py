@@ -1,4 +1,4 @@
-"""The engine: passes over Services, adoption at start, which Services a change wakes."""
+"""Assigns addresses to all Services, and says which ones to reconcile again after a change."""
 
 from __future__ import annotations
 
@@ -48,12 +48,12 @@ if TYPE_CHECKING:
     )
 
 SPEAKERS_AGAIN_S: Final = 10.0
-"""Seconds between passes over a Service that waits for older speakers; Pods are not watched."""
+"""Seconds between rechecks of a Service that awaits a speaker upgrade; Pods are not watched."""
 
 
 @with_old_methods
 class Engine:
-    """Decides for all Services; owns the allocator.
+    """Decides the addresses and events of all Services, and owns the allocator.
 
     Order of use: `set_pools` with the first complete configuration, `adopt` with all Services,
     then `converge` for each. Until both have happened `converge` decides nothing. Deterministic:
@@ -132,7 +132,7 @@ class Engine:
         return frozenset(concerned)
 
     def adopt(self, services: Iterable[Service]) -> frozenset[ServiceKey]:
-        """Adopt every legal assignment there is, before anything is assigned or cleared.
+        """Load the legal addresses in all statuses into the allocator, before any is assigned.
 
         `services` are all that exist. An address that stands in a status and is not adopted is not
         assigned until it has gone from there. Call it again whenever the statuses may have changed
@@ -144,7 +144,7 @@ class Engine:
         return self.adopt_some(by_key.values()).union(*woken)
 
     def adopt_some(self, services: Iterable[Service]) -> frozenset[ServiceKey]:
-        """Adopt what these Services show, and leave all others as they are."""
+        """Load the addresses in these Services' statuses; return the Services to reconcile."""
         if self._pools is None:
             return frozenset()
         allocator = self._allocator
@@ -166,7 +166,7 @@ class Engine:
         return self._woken().union(woken, (service.key for service in unsettled))
 
     def adopt_if_legal(self, service: Service) -> bool:
-        """Adopt one Service ahead of `adopt_some`; False if that has to decide about it."""
+        """Load the addresses in one Service's status; False if illegal, so `adopt_some` decides."""
         if self._pools is None:
             return False
         self.set_uses(service)
@@ -230,7 +230,7 @@ class Engine:
         return concerned | self._woken()
 
     def converge(self, service: Service, *, now: float = 0.0) -> Outcome:
-        """Make one pass: decide what the Service holds, and which events it gets.
+        """Reconcile one Service: decide which addresses it holds, and which events it gets.
 
         `now` is in monotonic seconds, and matters only with a `takeaway_delay_s` or `reuse-after`.
         """
@@ -302,7 +302,7 @@ class Engine:
         return self._woken() - {key}
 
     def forget(self, key: ServiceKey, *, now: float = 0.0) -> frozenset[ServiceKey]:
-        """Drop a deleted Service; return the Services to wake."""
+        """Release a deleted Service's addresses; return the Services to reconcile again."""
         self._now = max(self._now, now)
         held, had = self._allocator.allocations.get(key), self._in_use(key)
         if held is not None:
@@ -342,11 +342,11 @@ class Engine:
         return self._former.get(key)
 
     def usage(self) -> Mapping[PoolName, PoolUsage]:
-        """Return the counters of every pool."""
+        """Return each pool's counts of assigned and available addresses."""
         return self._allocator.usage()
 
     def breaches(self) -> tuple[Breach, ...]:
-        """Return the rules of pools that Services break with addresses they already hold."""
+        """Return the pool restrictions, such as exclusions or quotas, that held addresses break."""
         return self._allocator.breaches()
 
     def pools_touched(self) -> frozenset[PoolName]:

@@ -29,7 +29,7 @@ _REQUESTS: Final = (
     Annotation.LOAD_BALANCER_IPS,
     Annotation.ALLOW_SHARED_IP,
 )
-"""The annotations that users write."""
+"""MetalLB's annotations by which a Service requests a pool, addresses or address sharing."""
 
 _BY_LETTERS: Final = {annotation.lower().replace("-", ""): annotation for annotation in _REQUESTS}
 

@@ -1,4 +1,4 @@
-"""What the engine remembers of a Service's last pass."""
+"""The state kept between reconciliations of a Service, such as the warnings already reported."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Known:
-    """What is remembered of a Service between passes."""
+    """A Service's requested pool, warnings and unmet needs, as of its last reconciliation."""
 
     wanted_pool: PoolName | None = None
     depends_on_config: bool = False
@@ -23,12 +23,12 @@ class Known:
     duplicates: frozenset[IPAddress] = frozenset()
     """Duplicate addresses that the metric has counted and that are still in the status."""
     refused_version: str = ""
-    """Resource version that was refused: after an edit the refusal is reported again."""
+    """The Service's resourceVersion when it got no address; an edit repeats the warning."""
     waits_for_speakers: bool = False
     """The Service gets further addresses once all speakers can announce several."""
 
     def reported_of(self, service: Service) -> tuple[EventNote, ...]:
-        """Return the standing events of the last pass, unless the Service was edited since."""
+        """Return the lasting warnings already reported; none if a refused Service was edited."""
         is_edited = self.refused_version not in ("", service.resource_version)
         return () if is_edited else self.standing_events
 
@@ -40,7 +40,7 @@ AS_MARKED: Final = frozenset({Reason.FROZEN, Reason.KEPT_FOR_NOW})
 
 
 def known_after(service: Service, decision: Decision) -> Known:
-    """Return what to remember of a pass."""
+    """Return the requested pool, warnings and unmet needs to keep until the next reconciliation."""
     verdict, lack = decision.verdict, decision.verdict.shortfall
     if verdict.reason in (Reason.NOT_LOAD_BALANCER, Reason.NO_CLUSTER_IP):
         return NOTHING_KNOWN

@@ -55,7 +55,7 @@ class Unconfirmed:
         return self._ips.get(key, frozenset())
 
     def put(self, service: Service, addresses: tuple[IPAddress, ...]) -> frozenset[IPAddress]:
-        """Record a pass's addresses; return unconfirmed earlier ones that it has withdrawn.
+        """Record addresses that await a status write; return earlier ones no longer assigned.
 
         The status may show those, since a write can succeed while its response is lost. Only
         another write settles this: it fails if the Service has changed since it was read.
@@ -95,7 +95,7 @@ class Written:
             self._versions[key] = dict.fromkeys(self._versions[key], 0)
 
     def drop(self, key: ServiceKey) -> None:
-        """Forget a Service."""
+        """Forget at which resource versions a Service's addresses were written to its status."""
         self._versions.pop(key, None)
 
 
@@ -122,5 +122,5 @@ class MissingPools:
         return left_s if left_s > 0 else None
 
     def drop(self, key: ServiceKey) -> None:
-        """Forget a Service."""
+        """Forget since when the pool that this Service requests has been missing."""
         self._since.pop(key, None)

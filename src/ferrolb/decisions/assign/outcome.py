@@ -1,4 +1,4 @@
-"""The result of one pass over one Service."""
+"""The result of reconciling a Service: the status to write, its events, and Services to requeue."""
 
 from __future__ import annotations
 
@@ -37,9 +37,9 @@ class Outcome:
     wake: frozenset[ServiceKey]
     """Pending Services that may get an address that this pass has freed."""
     reported: tuple[EventNote, ...] = ()
-    """Events of the last pass; they are not counted again when another event changes."""
+    """The events already reported for the Service; not counted again when another one changes."""
     look_again_s: float | None = None
-    """Ask for another pass in so many seconds, whether anything changes or not."""
+    """Seconds after which to reconcile the Service again, even if nothing changes."""
 
 
 def untouched(

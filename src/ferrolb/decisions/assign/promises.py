@@ -31,7 +31,7 @@ class Promises:
         self._passed_over: dict[ServiceKey, dict[IPAddress, set[ServiceKey]]] = {}
 
     def note(self, key: ServiceKey, service: Service | None) -> frozenset[ServiceKey]:
-        """Update a Service's request; None removes it.
+        """Record which specific addresses a Service requests; None removes its reservation.
 
         Returns the Services that skipped an address for its sake and may now take it.
         """
@@ -57,7 +57,7 @@ class Promises:
         return key in self._open and bool(address_request_of(self._open[key][0], self.pools).ips)
 
     def withholds(self, chooser: ServiceKey, ip: IPAddress) -> bool:
-        """Return whether the chooser must leave the address to another Service; remember if so."""
+        """Return whether another Service's request keeps `chooser` from an address; note that."""
         for key in sorted(self._by_address.get(ip, ())):
             if key != chooser and self._would_get(key, ip):
                 self._passed_over.setdefault(key, {}).setdefault(ip, set()).add(chooser)

@@ -1,4 +1,4 @@
-"""The last step of a pass: warnings that change nothing about the Service's addresses."""
+"""Warnings about a Service's likely mistakes; they change nothing about its addresses."""
 
 from __future__ import annotations
 

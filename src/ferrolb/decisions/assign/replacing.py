@@ -39,7 +39,7 @@ class Replacer:
         self._avoided: dict[IPAddress, None] = {}
 
     def on_used(self, ip: IPAddress, mac: MacAddress) -> frozenset[ServiceKey]:
-        """A host uses the address; return the Services that need a pass."""
+        """Record that an outside host uses an address; return the Services to reconcile."""
         holders = self._allocator.holders(ip)
         keys = frozenset(key for key in holders if ip in self._chosen.get(key, ()))
         for key in keys:
@@ -54,13 +54,13 @@ class Replacer:
             hosts.pop(ip, None)
 
     def forget(self, key: ServiceKey) -> None:
-        """Drop a deleted Service."""
+        """Stop tracking a Service's automatically chosen addresses and their conflicts."""
         self._chosen.pop(key, None)
         self._reported.pop(key, None)
         self._replaced.pop(key, None)
 
     def review(self, service: Service, decision: Decision, pools: PoolSet) -> Decision:
-        """Return the decision of a pass, with reported addresses replaced where possible."""
+        """Return the decision with addresses that outside hosts use replaced, where possible."""
         key, shown = service.key, service.addresses_in_status
         if decision.is_requested or not decision.verdict.addresses:
             self.forget(key)

@@ -1,4 +1,4 @@
-"""The inputs of a pass that follow from the Service alone, parsed once."""
+"""Parses the fields of a Service that address assignment needs, once per reconciliation."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Request:
-    """A Service, what follows from its fields, and the addresses in its status."""
+    """A Service with its parsed IP families, requested addresses and status addresses."""
 
     service: Service
     claim: Claim
@@ -64,7 +64,7 @@ class Request:
 def request_of(
     service: Service, pools: PoolSet | None = None, *, is_patient: bool = False
 ) -> Request:
-    """Parse the fields of a Service that a pass needs."""
+    """Parse a Service's IP families, requested addresses and status for address assignment."""
     claim, requested = claim_of(service), address_request_of(service, pools, is_patient=is_patient)
     return Request(
         service=service,

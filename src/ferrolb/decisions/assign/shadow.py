@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Shadow(Engine):
-    """An engine that mirrors the Services' statuses, and tries out passes without keeping them."""
+    """Mirrors another controller's assignments, and dry-runs what FerroLB would assign instead."""
 
     def __init__(self, *, lb_class: str = "", former: Former | None = None) -> None:
         super().__init__(lb_class=lb_class)
@@ -39,7 +39,7 @@ class Shadow(Engine):
         self.adopt_some([service])
 
     def trial(self, service: Service, *, without: Iterable[IPAddress] = ()) -> Verdict:
-        """Return what a pass would leave in the status if the addresses `without` were taken."""
+        """Dry-run a Service's address assignment, as if the addresses `without` were taken."""
         owner = NodeName("")
         taken = [ForeignUse(ip=ip, owner=owner, kind=UseKind.CLUSTER_IP) for ip in without]
         self._allocator.set_foreign(owner, taken)

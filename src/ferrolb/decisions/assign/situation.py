@@ -1,4 +1,4 @@
-"""The inputs of a pass that come from earlier passes and from the engine's settings."""
+"""The history and settings that affect a Service's address assignment, beside its own fields."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Situation:
-    """What the engine remembers about one Service, and how it is to treat it in this pass."""
+    """The history and settings for reconciling one Service, such as its former addresses."""
 
     is_patient: bool = False
     """The Service keeps, for now, addresses that the configuration or other Services have made

@@ -16,7 +16,7 @@ class Urgency(IntEnum):
 
     @classmethod
     def of(cls, *, address: str | None, pool: str | None, has_address: bool = False) -> Urgency:
-        """Return the urgency of a Service with these requests.
+        """Return a Service's queue priority, by whether it has or requests addresses or a pool.
 
         A Service that accepts any address could otherwise take the address that another needs.
         One that has its address can wait: a new leader has to pass over all of those.

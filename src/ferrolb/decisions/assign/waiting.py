@@ -1,4 +1,4 @@
-"""Waiting Services: a change wakes only those that it may help."""
+"""Tracks Services that wait for an address, to requeue only those that a freed one may help."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class WaitingRoom:
         self._by_pool: dict[PoolName, set[ServiceKey]] = {}
 
     def put(self, key: ServiceKey, waits: Waits) -> None:
-        """Replace what the Service waits for; with `NOTHING` it stops waiting."""
+        """Set the addresses and pools that the Service waits for; `NOTHING` ends its wait."""
         before = self._waits.pop(key, NOTHING)
         if before == waits:
             if waits != NOTHING:
@@ -83,7 +83,7 @@ class WaitingRoom:
             self._waits[key] = waits
 
     def woken_by(self, changes: Iterable[AddressChange]) -> set[ServiceKey]:
-        """Return the Services that the changes may help."""
+        """Return the waiting Services that could use these freed or newly shareable addresses."""
         woken: set[ServiceKey] = set()
         for change in changes:
             keys = set(self._by_address.get(change.address, ()))

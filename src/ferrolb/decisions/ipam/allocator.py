@@ -64,7 +64,7 @@ class Allocator:
         return self._allocations
 
     def usage(self) -> dict[PoolName, PoolUsage]:
-        """Return the counters of every pool."""
+        """Return each pool's counts of assigned and available addresses."""
         return {name: state.usage() for name, state in self._table.states.items()}
 
     def touched(self) -> frozenset[PoolName]:
@@ -116,7 +116,7 @@ class Allocator:
         return None if state is None else state.pool
 
     def breaches(self) -> tuple[Breach, ...]:
-        """Return the rules that allocations break, by pool."""
+        """Return the pool restrictions, such as exclusions or quotas, that held addresses break."""
         states = self._table.states
         held: dict[PoolName, dict[ServiceKey, Allocation]] = {
             name: {} for name, state in states.items() if state.pool.rules.written
@@ -190,7 +190,7 @@ class Allocator:
         return None
 
     def rule_conflict(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
-        """Return a refusal if a rule of their pool forbids newly assigning the addresses."""
+        """Return a refusal if the pool's exclusions, quota, classes or retirement bar the IPs."""
         state = self._table.pool_of(ips)
         return None if state is None else rule_against(state, claim, ips)
 
@@ -203,7 +203,7 @@ class Allocator:
         return self._occupancy.foreign(key, ip)
 
     def set_foreign(self, owner: Owner, uses: Collection[ForeignUse]) -> frozenset[ServiceKey]:
-        """Replace an owner's foreign uses; return the Services that hold an affected address."""
+        """Set the IPs that `owner` uses without our assignment; return the affected Services."""
         changed = self._occupancy.set_foreign(owner, uses)
         pools = filter(None, map(self.pool_covering, changed))
         self._touched.update(pool.name for pool in pools if pool.rules.announced_classes)
@@ -320,7 +320,7 @@ class Allocator:
         return none_available(verdict, single.family)
 
     def has_other_family(self, claim: Claim, ip: IPAddress) -> bool:
-        """Return whether the pool of this address has one of the other family for the claim."""
+        """Return whether this address's pool can give the Service one of the other IP family."""
         state = self._table.covering(ip)
         return bool(state and state.first(claim, other_family(ip.version), at_last=True))
 
@@ -418,7 +418,7 @@ class Allocator:
         return held + self._invalid()
 
     def _ruled_out(self, claim: Claim) -> list[PoolVerdict]:
-        """Return a verdict for each pool that an automatic search skips."""
+        """Return each pool that automatic assignment skips for the Service, with the reason."""
         verdicts = (why_skipped(state.pool, claim) for state in self._table.states.values())
         return [*filter(None, verdicts), *self._invalid()]
 

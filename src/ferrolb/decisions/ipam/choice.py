@@ -29,7 +29,7 @@ class Choice:
 
 
 def pick(claim: Claim, found: Candidates) -> tuple[IPAddress, ...]:
-    """Return the candidates that fit the Service's family policy; empty if it cannot be met."""
+    """Return the found addresses that fit the Service's IP family policy; empty if it is unmet."""
     has_both = found.ipv4 is not None and found.ipv6 is not None
     match claim.family:
         case Family.IPV4:
@@ -52,7 +52,7 @@ def choose(
     *,
     at_last: bool = False,
 ) -> Choice | None:
-    """Return the first pool, in the order given, that serves the claim best.
+    """Return the first pool that best covers the Service's IP families, with its addresses.
 
     A pool with every family asked for wins at once. Else, where one family will do, the first
     pool with the primary family, then the first with the other. One verdict a pool looked at is
@@ -83,7 +83,7 @@ def choose(
 
 
 def why_not(claim: Claim, state: PoolState, found: Candidates) -> PoolVerdict:
-    """Return why a pool cannot serve the claim; the text has no counts, so events repeat."""
+    """Return why a pool has no address for the Service, without counts so that events repeat."""
     have = {Family.IPV4: found.ipv4, Family.IPV6: found.ipv6}
     wanted = [claim.family] if claim.family in have else list(have)
     absent = [family for family in wanted if _VERSIONS[family] not in state.spaces]

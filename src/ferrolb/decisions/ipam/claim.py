@@ -36,7 +36,7 @@ class Terms:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Claim:
-    """Which Service asks for an address, of which families, on what terms."""
+    """A Service as the allocator sees it: labels, class, IP families, sharing key and ports."""
 
     key: ServiceKey
     labels: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
@@ -52,7 +52,7 @@ class Claim:
 
     @property
     def versions(self) -> tuple[int, ...]:
-        """The IP versions of its families."""
+        """The IP versions (4, 6 or both) of which the Service wants an address."""
         return {Family.IPV4: (4,), Family.IPV6: (6,)}.get(self.family, (4, 6))
 
 

@@ -1,4 +1,4 @@
-"""Which Service holds which address, on what terms, and what has changed about it."""
+"""Tracks which Services hold or share each address, and which addresses have become available."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class AddressChange:
 
 
 class _Place(NamedTuple):
-    """Where an address lies in the pools in force."""
+    """The pool that contains an address, and the address's position in it."""
 
     state: PoolState
     space: AddressSpace
@@ -42,7 +42,7 @@ class _Place(NamedTuple):
 
 
 class _Snapshot(NamedTuple):
-    """What decides whether another Service may have an address."""
+    """An address's state before a change, to detect whether more Services may have it now."""
 
     group: tuple[str, str]
     ports: frozenset[Port]
@@ -87,7 +87,7 @@ class _Holder:
 
     @property
     def is_joinable(self) -> bool:
-        """Whether a Service with matching terms may share this address without requesting it."""
+        """Whether a Service with a matching sharing key may get this address without naming it."""
         return (
             bool(self.users)
             and bool(self.group[0])
@@ -152,7 +152,7 @@ class Occupancy:
         return frozenset() if holder is None else holder.provisional
 
     def is_contested(self, claim: Claim, ip: IPAddress) -> bool:
-        """Return whether a Service holds the address without a sharing key equal to the claim's."""
+        """Return whether a Service holds the address without the requester's sharing key."""
         holder = self._holders.get(ip)
         if holder is None:
             return False
@@ -167,7 +167,7 @@ class Occupancy:
         return tuple(use for use in holder.foreign if use.owner != key)
 
     def conflict(self, claim: Claim, ip: IPAddress) -> Refused | None:
-        """Return why the claim may not have the address because of other Services of ours."""
+        """Return why the Service cannot share the address with its holders; None if it can."""
         holder = self._holders.get(ip)
         if holder is None:
             return None
@@ -195,7 +195,7 @@ class Occupancy:
         return None
 
     def add_user(self, key: ServiceKey, ip: IPAddress, terms: Terms) -> None:
-        """Make the Service, which does not hold the address, a user on these terms."""
+        """Add the Service to an address's holders, with its sharing key and ports."""
         holder = self._unindex(ip)
         holder.users[key] = terms
         holder.group = terms.group
@@ -238,7 +238,7 @@ class Occupancy:
         self._index(ip, holder)
 
     def set_foreign(self, owner: Owner, uses: Collection[ForeignUse]) -> tuple[IPAddress, ...]:
-        """Replace an owner's foreign uses; return the addresses whose uses have changed."""
+        """Set the IPs that `owner` uses without our assignment; return those that changed."""
         before = self._foreign.pop(owner, ())
         # a use that goes on keeps the version at which it was first seen
         kept = tuple(use for use in before if use in uses)
@@ -362,7 +362,7 @@ def _offer(holder: _Holder) -> None:
 
 
 def _cause(claim: Claim, holder: _Holder, others: Collection[ServiceKey]) -> str:
-    """Explain why the claim cannot share the address, naming the first Service in its way."""
+    """Explain why a Service cannot share the address, naming the first Service in its way."""
     # a Service that stays is named first: waiting for a deleted one would not help then
     for other in sorted(others, key=lambda other: (holder.users[other].is_being_deleted, other)):
         if cause := why_apart(claim.terms, other, holder.users[other]):

@@ -53,7 +53,7 @@ class PoolUsage:
 
 
 class Candidates(NamedTuple):
-    """The first address of each family that a claim could have in one pool."""
+    """The first IPv4 and the first IPv6 address that a Service could get from one pool."""
 
     ipv4: IPAddress | None
     ipv6: IPAddress | None
@@ -115,7 +115,7 @@ class PoolState:
                 del self._by_namespace[namespace, ip.version]
 
     def at_limit(self, claim: Claim, version: int) -> Collection[IPAddress] | None:
-        """Return the addresses of the claim's namespace if it may have no more; else None."""
+        """Return the addresses of the Service's namespace if its quota is used up; else None."""
         return (
             None
             if self._quota(claim.key.namespace, version) > 0
@@ -127,7 +127,7 @@ class PoolState:
         return any(self._quota(namespace, ip.version) < 0 for ip in ips)
 
     def has_room(self, claim: Claim, count: int) -> bool:
-        """Return whether so many addresses of each of the claim's families are free for it."""
+        """Return whether the Service could get `count` addresses of each of its IP families."""
         usage = self.usage()
         free = {4: usage.available_ipv4, 6: usage.available_ipv6}
         return all(
@@ -136,7 +136,7 @@ class PoolState:
         )
 
     def find(self, claim: Claim, *, at_last: bool = False) -> Candidates:
-        """Return the first IPv4 and the first IPv6 address that the claim could be assigned."""
+        """Return the first IPv4 and the first IPv6 address that the Service could be assigned."""
         return Candidates(
             self.first(claim, 4, at_last=at_last), self.first(claim, 6, at_last=at_last)
         )
@@ -149,7 +149,7 @@ class PoolState:
         at_last: bool = False,
         avoids: Avoids | None = None,
     ) -> IPAddress | None:
-        """Return the first address of a family that the claim may be given and is not avoided.
+        """Return the pool's first address of a family that the Service may get and does not avoid.
 
         With `at_last` a reserved address, where no other is free.
         """
@@ -175,7 +175,7 @@ class PoolState:
         return SATURATED if limit is None else limit - len(self._held(namespace, version))
 
     def usage(self) -> PoolUsage:
-        """Return the counters."""
+        """Return the pool's capacity and its number of assigned addresses, per IP family."""
         ipv4, ipv6 = (
             min(self.spaces[version].capacity + self.assigned_excluded[version], SATURATED)
             if version in self.spaces

@@ -1,4 +1,7 @@
-"""What a pool's rules forbid. They apply when an address is given, never to one that is held."""
+"""Enforces a pool's exclusions, namespace quota, allowed classes and retirement.
+
+They apply when an address is given, never to one that is held.
+"""
 
 from __future__ import annotations
 
@@ -19,16 +22,16 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Breach:
-    """Services that keep addresses which a rule would not give them today."""
+    """Services that keep addresses against a pool restriction, such as an exclusion or a quota."""
 
     pool: PoolName
     rule: PoolRule
     services: tuple[ServiceKey, ...]
-    """The Services that break the rule, sorted."""
+    """The Services that keep addresses which the pool would no longer give them, sorted."""
 
     @property
     def text(self) -> str:
-        """A message that describes the broken rule and names some of the Services."""
+        """A message that names the broken pool restriction and some of the Services."""
         kept = {
             PoolRule.EXCLUDE: "excluded addresses",
             PoolRule.RETIRED: "addresses of this retired pool",
@@ -42,7 +45,10 @@ class Breach:
 
 
 def rule_against(state: PoolState, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
-    """Return which rule forbids giving these addresses of the pool, at most one of each family."""
+    """Return a refusal if the pool's exclusions, quota, classes or retirement forbid the IPs.
+
+    `ips` has at most one address of each family.
+    """
     if ips and (closed := closed_to(state.pool, claim.load_balancer_class)) is not None:
         return closed
     for ip in ips:
@@ -67,7 +73,7 @@ def limit_reached(pool: Pool, claim: Claim) -> Refused:
 
 
 def breaches_of(state: PoolState, held: Mapping[ServiceKey, Allocation]) -> Iterator[Breach]:
-    """Yield the broken rules of a pool; `held` are its allocations."""
+    """Yield each pool restriction, such as a quota, with the Services in `held` that break it."""
     rules = state.pool.rules
     broken = {
         PoolRule.EXCLUDE: [

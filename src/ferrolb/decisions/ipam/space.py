@@ -84,7 +84,7 @@ class AddressSpace:
     def find(
         self, terms: Terms, *, at_last: bool = False, avoids: Avoids | None = None
     ) -> IPAddress | None:
-        """Return the first address that is free, or that is shared on the same terms.
+        """Return the first address that is free, or shareable given the sharing key and ports.
 
         With `at_last` a reserved one where there is none. What it `avoids` is skipped.
         """
@@ -121,7 +121,7 @@ class AddressSpace:
                 )
 
     def find_shared(self, terms: Terms, among: Collection[int]) -> IPAddress | None:
-        """Return the first of these positions that is shared on the same terms."""
+        """Return the first address at these positions that the Service may share with others."""
         found = (
             position
             for positions in self._joinable(terms)
@@ -137,16 +137,16 @@ class AddressSpace:
                 yield positions
 
     def take(self, position: int) -> None:
-        """Mark a position as taken."""
+        """Mark the address at this position of the pool as taken."""
         self._taken.add(position)
 
     def free(self, position: int) -> None:
-        """Mark a position as free."""
+        """Mark the address at this position of the pool as free."""
         if position not in self._excluded:
             self._taken.remove(position)
 
     def reserve(self, position: int, rank: float = inf) -> None:
-        """Mark a taken position as a last resort; of those, the lowest rank is assigned first."""
+        """Let a taken address be assigned when no other is free; the lowest rank goes first."""
         if position not in self._excluded:
             insort(self._reserved, (rank, position))
 
@@ -156,12 +156,12 @@ class AddressSpace:
             del self._reserved[bisect_left(self._reserved, (rank, position))]
 
     def offer(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
-        """Make a taken position available to Services of the same group with other ports."""
+        """Make a taken address shareable by Services with its sharing key, Pods and other ports."""
         if position not in self._excluded:
             insort(self._shared.setdefault(group, {}).setdefault(ports, []), position)
 
     def withdraw(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
-        """Stop offering a position for sharing."""
+        """Stop offering the address at this position to Services that could share it."""
         if position in self._excluded:
             return
         groups = self._shared[group]

@@ -1,4 +1,4 @@
-"""What a speaker that keeps connections tells the others, as words of its mark in the gossip.
+"""Encodes, as gossip metadata, the addresses that a node has connections to, and its interfaces.
 
 The word is `>BUCKETS;MAC,ADDRESS,ADDRESS;…`, with an entry for each of the first ports. Each
 further port is a word `<MAC,ADDRESS,ADDRESS`. It is `>starting` until the speaker has read its
@@ -24,8 +24,10 @@ if TYPE_CHECKING:
 STARTING: Final = "starting"
 
 _FIRST_PORTS: Final = 3
-"""Ports in an offer's first word. Speakers up to 0.5 read only these, and only if the word fits
-into the gossip's 512 bytes."""
+"""How many interfaces are listed in the first word of the gossip metadata on kept connections.
+
+Speakers up to 0.5 read only these, and only if the word fits into the gossip's 512 bytes.
+"""
 
 _SIGN: Final = b">"
 _FURTHER: Final = "<"
@@ -35,7 +37,7 @@ _CACHED: Final = 1024
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Port:
-    """An interface through which a node sends and receives passed packets."""
+    """An interface through which nodes forward packets of open connections to each other."""
 
     mac: MacAddress
     ips: tuple[IPAddress, ...]
@@ -50,8 +52,11 @@ class Offer:
     """The addresses that a node may have connections to, and its interfaces for their packets."""
 
     buckets: int
-    """A bit for each value of an address's last byte. A list would not fit into the mark, and a
-    node that gets a packet by mistake only passes it on."""
+    """A bitmap of the last bytes of the addresses that the node may have connections to.
+
+    A list would not fit into the gossip metadata, and a node that gets a packet by mistake only
+    passes it on.
+    """
     ports: tuple[Port, ...]
 
 
@@ -66,7 +71,10 @@ def buckets_of(ips: Iterable[IPAddress]) -> int:
 
 
 def own_ports(ports: Iterable[Port], *, main: IPAddress | None) -> tuple[Port, ...]:
-    """Return the ports to offer; the first is in the subnet of `main`, the gossip's address."""
+    """Return the interfaces to publish for forwarded packets, that in `main`'s subnet first.
+
+    `main` is the gossip's address.
+    """
 
     def is_other(port: Port) -> bool:
         return main is None or not any(main in subnet for subnet in port.subnets)
@@ -75,25 +83,25 @@ def own_ports(ports: Iterable[Port], *, main: IPAddress | None) -> tuple[Port, .
 
 
 def offer_word(offer: Offer) -> str:
-    """Return an offer as text for `with_offer`."""
+    """Encode a node's address bitmap and forwarding interfaces as text for its gossip metadata."""
     buckets = b64encode(offer.buckets.to_bytes(_BUCKET_BYTES)).decode()
     ports = [",".join([port.mac.hex(), *map(str, port.ips)]) for port in offer.ports]
     return f" {_FURTHER}".join([";".join([buckets, *ports[:_FIRST_PORTS]]), *ports[_FIRST_PORTS:]])
 
 
 def with_offer(mark: bytes, word: str) -> bytes:
-    """Append an encoded offer to a speaker's gossip metadata; an empty one adds nothing."""
+    """Append a node's encoded address bitmap and interfaces, if any, to its gossip metadata."""
     return with_words(mark, _SIGN, [word] if word else [])
 
 
 def is_starting(mark: bytes) -> bool:
-    """Return whether a speaker keeps connections, and has no offer yet."""
+    """Return whether gossip metadata says that its speaker has yet to read its open connections."""
     return STARTING in words(mark, _SIGN)
 
 
 @lru_cache(maxsize=_CACHED)
 def read_offer(mark: bytes) -> Offer | None:
-    """Return the offer in a mark; None if there is none, or it is malformed."""
+    """Parse a node's address bitmap and interfaces from gossip metadata; None if absent or bad."""
     buckets, *ports = min(words(mark, _SIGN), default="").split(";")
     ports += sorted(words(mark, _FURTHER.encode()))
     try:

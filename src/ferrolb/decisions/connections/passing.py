@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress, NodeName
 
 LEASE_S: Final = 300
-"""The kernel forgets a `Passing` after this time, unless the speaker writes it again."""
+"""Seconds until the kernel's rules for forwarding to other nodes expire, unless renewed."""
 
 
 class Hop(NamedTuple):
@@ -40,7 +40,7 @@ class Passing:
     """The next hops to which a node's kernel forwards packets of unknown connections."""
 
     addresses: frozenset[IPAddress] = frozenset()
-    """The destination addresses that the rules apply to."""
+    """The Service addresses whose packets of unknown connections go on to other nodes."""
     senders: frozenset[MacAddress] = frozenset()
     """The other nodes' MAC addresses; a packet from one of them was already forwarded."""
     first: Mapping[IPAddress, Hop] = field(default_factory=dict)
@@ -59,7 +59,7 @@ def passing_for(
     ports: Sequence[Port],
     offers: Mapping[NodeName, Offer],
 ) -> Passing:
-    """Return the next hops of `node` for the Services' addresses, from the others' `offers`."""
+    """Return where `node` forwards packets of unknown connections, for each Service address."""
     own = tuple(ports)
     neighbours = [(name, offers[name], _hops(own, offers[name].ports)) for name in sorted(offers)]
 

@@ -1,4 +1,7 @@
-"""The offers of the other nodes. Each outlives its speaker, because the kernel does the work."""
+"""Tracks which other nodes accept forwarded packets of their open connections.
+
+A node does so even without its speaker, because the kernel does the work.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,10 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 ABSENCE_S: Final = 180.0
-"""How long an offer outlives its speaker. It must end before that node's own rules expire."""
+"""How long packets are still forwarded to a node whose speaker is absent.
+
+It must end before that node's own kernel rules expire.
+"""
 
 SILENCE_S: Final = 10.0
 """A node that answers no probe for so long is dead. Until then it swallows what it is sent, so its
@@ -40,11 +46,11 @@ class Peers:
 
     @property
     def absent(self) -> list[NodeName]:
-        """The nodes that have an offer but no running speaker; the caller probes them."""
+        """The nodes that get forwarded packets but have no speaker; the caller probes them."""
         return list(self._absences)
 
     def on_members(self, marks: Mapping[NodeName, bytes], *, now: float) -> None:
-        """Update the offers from the gossip metadata of the other running speakers."""
+        """Update which nodes accept forwarded packets, from the other speakers' gossip metadata."""
         current = {name: read_offer(mark) for name, mark in marks.items() if not is_starting(mark)}
         self.lacking = frozenset(name for name, offer in current.items() if offer is None)
         for name, offer in current.items():
@@ -56,7 +62,7 @@ class Peers:
                 self._forget(name)
 
     def on_probe(self, name: NodeName, *, is_answered: bool, now: float) -> None:
-        """Record a probe's result; drop the offer of a node that is silent for `SILENCE_S`."""
+        """Record whether a node answered a probe; stop forwarding to one that stays silent."""
         if (absence := self._absences.get(name)) is not None:
             if is_answered:
                 absence.answered_at = now

@@ -23,8 +23,10 @@ MARK_WATCHING: Final = b"ferrolb/2"
 """The start of the metadata of speakers up to 0.5 that ping each other many times a second."""
 
 DRAINS: Final = b" +drain"
-"""Follows the mark of a speaker that passes over nodes with terminating endpoints, and that lists
-its BGP sessions. Earlier releases ignore words that they do not know."""
+"""The gossip metadata flag of a speaker that avoids nodes with terminating endpoints.
+
+Such a speaker also lists its BGP sessions. Earlier releases ignore words that they do not know.
+"""
 
 PROTOCOL: Final = 1
 """What a speaker can do, as one number. Its word in the mark is `#1`.
@@ -59,7 +61,7 @@ def is_watching(mark: bytes) -> bool:
 
 
 def without_interfaces(mark: bytes, names: Iterable[str]) -> bytes:
-    """Return the mark of a speaker that cannot send through these interfaces: `ferrolb/1 -eth1`.
+    """Return gossip metadata that lists a speaker's unusable interfaces: `ferrolb/1 -eth1`.
 
     No interface has a space in its name. Those that find no room are left out.
     """
@@ -72,17 +74,17 @@ def with_lost(mark: bytes, names: Iterable[str]) -> bytes:
 
 
 def lost_interfaces(mark: bytes) -> frozenset[str]:
-    """Return the interfaces that the speaker with this mark cannot send through."""
+    """Return the interfaces that a speaker's gossip metadata lists as unable to send."""
     return words(mark, b"-")
 
 
 def with_sessions(mark: bytes, sessions: Iterable[str]) -> bytes:
-    """Return the mark with the working BGP sessions added."""
+    """Return a speaker's gossip metadata with its working BGP sessions added."""
     return with_words(mark, b"=", sessions)
 
 
 def working_sessions(mark: bytes) -> frozenset[str]:
-    """Return the BGP sessions that the speaker with this mark can announce through."""
+    """Return the BGP sessions that a speaker's gossip metadata lists as working."""
     return words(mark, b"=")
 
 
@@ -93,26 +95,26 @@ def knows_draining(mark: bytes) -> bool:
 
 @lru_cache(maxsize=8192)  # more than a speaker knows members
 def protocol_of(mark: bytes) -> int:
-    """Return the `PROTOCOL` of the speaker with this mark."""
+    """Return the failover protocol version in a speaker's gossip metadata; see `PROTOCOL`."""
     return max(
         (int(word) for word in words(mark, b"#") if word.isdecimal() and len(word) < 10), default=0
     )
 
 
 def keeps_lifelines(mark: bytes) -> bool:
-    """Return whether the speaker with this mark keeps idle connections to detect crashes."""
+    """Return whether a speaker, by its metadata, keeps idle TCP connections to detect crashes."""
     return protocol_of(mark) > 0
 
 
 def shortened(mark: bytes) -> bytes:
-    """Return as many words of a mark as the gossip has room for, then `+more` if others remain."""
+    """Cut a speaker's metadata to the words that fit the gossip, adding `+more` if any are lost."""
     if len(mark) <= MAX_BYTES:
         return mark
     return mark[: MAX_BYTES - len(_MORE) + 1].rpartition(b" ")[0] + _MORE
 
 
 def is_shortened(mark: bytes) -> bool:
-    """Return whether `shortened` has left out words of this mark."""
+    """Return whether a speaker's metadata was truncated to fit the gossip's size limit."""
     return mark.endswith(_MORE)
 
 
@@ -133,7 +135,7 @@ def with_words(mark: bytes, sign: bytes, added: Iterable[str]) -> bytes:
 
 
 def words(mark: bytes, sign: bytes) -> frozenset[str]:
-    """Return the words of a mark that begin with the sign, without it."""
+    """Return the words of a speaker's gossip metadata that begin with `sign`, without it."""
     found = mark.split(b" " + sign)[1:]
     if not found or not knows_preferences(mark):
         return frozenset()

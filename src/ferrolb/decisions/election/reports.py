@@ -1,4 +1,4 @@
-"""What a speaker reports about its node's ability to serve, as words of its mark in the gossip.
+"""Encodes and parses a node's readiness and failed interfaces in its speaker's gossip metadata.
 
 | word | meaning |
 |---|---|
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 _CACHED: Final = 8192
-"""Size of the cache of parsed reports; it exceeds the limit on gossip members."""
+"""How many speakers' parsed gossip metadata is cached; it exceeds the limit on members."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,16 +57,16 @@ class Report:
     has_pod_routes: bool = False
     forgoes_proxy: bool = False
     without_proxy: frozenset[str] = frozenset()
-    """The `node_id` of other nodes whose last speaker has said `forgoes_proxy`."""
+    """The `node_id` of other nodes whose last speaker gave up waiting for a service proxy."""
 
 
 def node_id(name: NodeName) -> str:
-    """Return the short name of a node in `Report.remembered`."""
+    """Return the CRC-32 of a node's name in hex, which stands for it in gossip metadata."""
     return f"{zlib.crc32(name.encode(errors='replace')):08x}"
 
 
 def with_report(mark: bytes, report: Report, *, sessions: Iterable[str] = ()) -> bytes:
-    """Return the mark with a report and BGP sessions; what matters most comes first."""
+    """Add node health and BGP sessions to a speaker's gossip metadata, the most important first."""
     flags = {"report": True, "starting": report.is_starting, "proxy": report.has_proxy}
     flags |= {"place": True, "kubelet": report.has_kubelet}
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
@@ -82,7 +82,7 @@ def with_report(mark: bytes, report: Report, *, sessions: Iterable[str] = ()) ->
 
 @lru_cache(maxsize=_CACHED)
 def read_report(mark: bytes) -> Report | None:
-    """Parse a speaker's metadata, skipping malformed words; None if it has no report."""
+    """Parse node health from gossip metadata, skipping malformed words; None if it has none."""
     flags = words(mark, b"+")
     if "report" not in flags:
         return None
@@ -104,7 +104,7 @@ def read_report(mark: bytes) -> Report | None:
 
 
 def reports_of(marks: Mapping[NodeName, bytes]) -> dict[NodeName, Report]:
-    """Return the reports of those members that have one."""
+    """Return the node health that each speaker publishes in its gossip metadata, if it does."""
     return {
         name: report for name, mark in marks.items() if (report := read_report(mark)) is not None
     }

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
 
 SLOT_S: Final = 0.005
-"""Seconds between two rounds of probes."""
+"""Seconds between two rounds of ARP or NDP probes for a silent speaker's addresses."""
 
 SLOTS: Final = 12
 """Unanswered rounds, 60 ms in all, before an address counts as free. Each has a probe and a
@@ -45,7 +45,7 @@ RETRY_MAX_S: Final = 4.0
 partition of the gossip would flood the segment."""
 
 FREE_S: Final = 0.5
-"""How long an address counts as free after that was found."""
+"""How long an address counts as free to take over after its probes went unanswered."""
 
 
 class Round(NamedTuple):
@@ -90,7 +90,7 @@ class _Search:
 
 
 class AddressProbe:
-    """Times the probes of one speaker, and counts the unanswered ones."""
+    """Schedules ARP or NDP probes for silent speakers' addresses, and finds the unanswered ones."""
 
     def __init__(self, *, chance: Callable[[], float]) -> None:
         """Start without probes; `chance` returns a random number from 0 to 1."""
@@ -147,13 +147,13 @@ class AddressProbe:
             self._searches[owner].restart()
 
     def on_crashed(self, owner: NodeName, *, now: float) -> None:
-        """The speaker's process has ended: ask only briefly, unless there is a sign of life."""
+        """Shorten the probing of a crashed speaker's addresses, unless there is a sign of life."""
         self._crashed = {name: until for name, until in self._crashed.items() if now < until}
         self._crashed[owner] = now + CRASH_S
         self._not_before.pop(owner, None)
 
     def hasten(self, owner: NodeName) -> None:
-        """End a pause between two series for an owner's addresses, because there is news of it."""
+        """Resume the paused probing of a speaker's addresses now, and reset its backoff."""
         search = self._searches.get(owner)
         if search is not None and search.is_paused:
             search.next_at, search.retry_s, search.is_paused = 0.0, RETRY_S, False
@@ -169,7 +169,7 @@ class AddressProbe:
             self.hasten(owner)
 
     def restart(self, ip: IPAddress) -> None:
-        """The rounds so far prove nothing about this address: count its silence from now."""
+        """Reset the count of unanswered probes for an address, so its silence counts from now."""
         if ip in self._owners:
             search = self._searches[self._owners[ip]]
             search.since[ip] = search.rounds
@@ -191,7 +191,7 @@ class AddressProbe:
         return ip in self._free and now < self._free[ip][1]
 
     def on_answer(self, ip: IPAddress, *, now: float) -> None:
-        """A host has the address; the others of that owner are probed again."""
+        """Record that an address answered a probe; restart the probes for its owner's others."""
         if ip in self._free:
             self._heard.add(self._free.pop(ip)[0])
         owner = self._owners.get(ip)
@@ -230,7 +230,7 @@ class AddressProbe:
         return due
 
     def next_deadline(self) -> float | None:
-        """Return when `on_deadline` has something to do."""
+        """Return when the next round of ARP or NDP probes is due."""
         return min((search.next_at for search in self._searches.values()), default=None)
 
     def _ask(self, owner: NodeName, search: _Search, due: Round, now: float) -> None:
@@ -267,6 +267,9 @@ class AddressProbe:
         search.pause(self._later(now, search.retry_s))
 
     def _later(self, now: float, retry_s: float) -> float:
-        """Return the end of a pause. The longer series is part of it, and delays no takeover."""
+        """Return when probing resumes after a randomly stretched backoff.
+
+        The extra rounds for an owner that was heard are deducted, so they delay no takeover.
+        """
         pause_s = retry_s * (1 + self._chance()) - (HEARD_SLOTS - SLOTS) * SLOT_S
         return now + max(pause_s, SLOT_S)

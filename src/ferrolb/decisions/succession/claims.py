@@ -1,4 +1,4 @@
-"""The hosts that have just claimed an address that is announced here."""
+"""Remembers which of this node's addresses another host has just announced by ARP or NDP."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ five times, 1.1 s apart."""
 
 
 class LateClaims:
-    """Remembers recent claims to this node's addresses. `now` is monotonic seconds."""
+    """Remembers when other hosts last announced this node's addresses. `now` is monotonic."""
 
     def __init__(self) -> None:
         self._claims: dict[IPAddress, float] = {}
@@ -29,5 +29,5 @@ class LateClaims:
             del self._claims[oldest]
 
     def has_any(self, ips: Iterable[IPAddress], *, now: float) -> bool:
-        """Return whether one of these was claimed lately."""
+        """Return whether another host has lately announced one of these addresses by ARP or NDP."""
         return any(now - self._claims.get(ip, float("-inf")) < CLAIMED_S for ip in ips)

@@ -26,7 +26,7 @@ class Rival(NamedTuple):
 
     name: NodeName
     gives_way: bool = True
-    """False for speakers that do not listen for claims, as MetalLB's."""
+    """Whether the rival speaker yields when it hears another announcer; MetalLB's do not."""
 
 
 @dataclass(slots=True)
@@ -44,7 +44,7 @@ class Rivals:
         self._contests: dict[ServiceKey, _Contest] = {}
 
     def on_claim(self, keys: Iterable[ServiceKey], rival: Rival) -> None:
-        """Take note of a claim to an address that is announced here for these Services."""
+        """Record that a speaker outside the gossip also announces these Services' address."""
         for key in keys:
             contest = self._contests.get(key)
             if contest is None or contest.rival.name != rival.name:
@@ -62,7 +62,7 @@ class Rivals:
         return None if contest is None else contest.rival.name
 
     def is_lost(self, key: ServiceKey) -> bool:
-        """Tell whether a Service has been left to its rival."""
+        """Return whether this node has yielded a Service to a speaker outside the gossip."""
         contest = self._contests.get(key)
         return contest is not None and contest.is_lost
 

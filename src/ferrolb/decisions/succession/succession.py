@@ -68,7 +68,7 @@ class Succession:
 
     @property
     def sought(self) -> dict[IPAddress, InterfaceRule]:
-        """The addresses to ask for, and the interfaces to ask through; one object until it changes.
+        """The addresses to probe by ARP or NDP, with their interfaces; cached until they change.
 
         It is looked at in each round of questions.
         """
@@ -135,7 +135,7 @@ class Succession:
         return found
 
     def on_rival(self, keys: Collection[ServiceKey], rival: Rival) -> bool:
-        """Record another speaker's claim to these Services; return whether it is no member.
+        """Record that a speaker outside the gossip announces these Services; False for a member.
 
         What follows, `decide` says. A speaker that is heard by gossip knows of this one too, and
         will withdraw.
@@ -163,7 +163,7 @@ class Succession:
         return found
 
     def trusts_any(self, names: Iterable[NodeName]) -> bool:
-        """Tell whether any of these is a member that nobody suspects."""
+        """Return whether any of these speakers is an unsuspected member of the gossip."""
         trusted = None if self._views is None else self._views[1].members
         return not (trusted or frozenset()).isdisjoint(names)
 
@@ -181,7 +181,7 @@ class Succession:
         held: Collection[IPAddress],
         now: float,
     ) -> Announce | Withhold:
-        """Return what this node does about a Service; `held` is what it announces already."""
+        """Return whether this node announces a Service; `held` is what it announces already."""
         trusted, everybody = self._views_of(view, now)
         decision = decide(service, endpoints, trusted, node=self._node, now=now)
         if not isinstance(decision, Announce):
@@ -238,7 +238,7 @@ class Succession:
         held: Collection[IPAddress],
         now: float,
     ) -> Announce | Withhold | None:
-        """Return the decision while a newly joined owner has yet to claim; otherwise None.
+        """Keep announcing until a newly joined owner does; return None if that does not apply.
 
         Probing continues for a speaker that has rejoined, because it may have restarted.
         """

@@ -1,4 +1,4 @@
-"""The machine that answers for the addresses of one node and announces them."""
+"""Answers ARP and NDP requests for this node's Service addresses, and sends gratuitous frames."""
 
 from __future__ import annotations
 
@@ -36,11 +36,16 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp.twins import Twins
 
 CLAIM_INTERVAL_S: Final = 1.0
-"""Shortest time between two reported claims to one address, so that a fast sender cannot cause
-unlimited work. The rounds of a burst are further apart."""
+"""Seconds before another host's ARP or NDP claim to one of our addresses is reported again.
+
+So a fast sender cannot cause unlimited work. Repeated announcements are further apart.
+"""
 
 RETURN_S: Final = 0.03
-"""Wait before an announcement that follows a stall. News of a successor is read meanwhile."""
+"""Seconds to wait before announcing an address again after this process was paused.
+
+Meanwhile, queued frames may show that another node has taken the address over.
+"""
 
 _OWN_FRAME: Final = DROPS[DropReason.OWN_FRAME]
 _NOT_ANNOUNCED: Final = DROPS[DropReason.NOT_ANNOUNCED]
@@ -62,16 +67,20 @@ class Listener(Protocol):
     def on_frame(
         self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
     ) -> None:
-        """A host says that it has an address. `is_answer` is as for `Claimed`."""
+        """Handle an ARP or NDP frame in which another host says that it has an address.
+
+        `is_answer` is as for `Claimed`.
+        """
 
 
 @with_old_methods
 class Announcer:
-    """All addresses that this node answers for, on all interfaces. `now` is monotonic seconds.
+    """Answers ARP and NDP for this node's Service addresses, and announces them.
 
-    Apart from probes and the listener's answers, no frame leaves for an address that is not held,
-    or through an interface that no rule of its holders admits. Of twins only one answers: one that
-    an advertisement names, else one in the address's subnet, else the first.
+    `now` is monotonic seconds. Apart from probes and the listener's answers, no frame leaves for an
+    address that is not held, or through an interface that its advertisements exclude. Of several
+    interfaces on one segment only one answers: one that an advertisement names, else one in the
+    address's subnet, else the first.
     """
 
     def __init__(self, *, refresh_s: float, budget: ArpBudget | None = None) -> None:
@@ -81,7 +90,7 @@ class Announcer:
         """
         self._budget = budget
         self.reach: Final = Reach()
-        """Records which addresses clients request through which interface."""
+        """Records through which interface clients send ARP or NDP requests for each address."""
         self._listener: Listener | None = None
         self._with_client: set[int] = set()  # interfaces whose first request the listener has had
         self._muted: Set[str] = frozenset()
@@ -126,7 +135,7 @@ class Announcer:
         return self._groups
 
     def set_listener(self, listener: Listener) -> None:
-        """Set the listener that receives other hosts' requests and replies."""
+        """Set the listener that receives other hosts' ARP and NDP requests and replies."""
         self._listener = listener
 
     def mute(self, interfaces: Set[str], *, now: float) -> None:
@@ -195,7 +204,7 @@ class Announcer:
     def announce(
         self, key: ServiceKey, holdings: Mapping[IPAddress, InterfaceRule], *, now: float
     ) -> bool:
-        """Hold exactly these addresses for a Service, and return whether that changed anything."""
+        """Set the addresses that this node announces for a Service; return whether any changed."""
         touched = self._holdings.put(key, holdings)
         # the caller's order decides which is first, not that of a set
         for ip in [*holdings, *(touched - holdings.keys())]:
@@ -204,11 +213,11 @@ class Announcer:
         return bool(touched)
 
     def withdraw(self, key: ServiceKey, *, now: float) -> bool:
-        """Hold nothing for a Service any more, and return whether that changed anything."""
+        """Stop announcing a Service's addresses, and return whether it had any."""
         return self.announce(key, {}, now=now)
 
     def stand_in(self, key: ServiceKey, ips: Iterable[IPAddress], names: Iterable[str]) -> bool:
-        """Receive the requests for another node's addresses through the interfaces of these names.
+        """Join the NDP multicast groups of another node's addresses, to answer on its behalf.
 
         Return whether `groups` has changed.
         """
@@ -232,7 +241,7 @@ class Announcer:
         return self._holdings.holders(ip)
 
     def insist(self, ip: IPAddress, *, now: float) -> None:
-        """Start a new burst of announcements for an address, so that another claimant hears it."""
+        """Repeat an address's gratuitous frames, so that another host that uses it hears them."""
         for index, responder in self._responders.items():
             if ip.packed in responder.addresses:
                 self._schedule.start((index, ip.packed), now=now)
@@ -247,13 +256,13 @@ class Announcer:
             self._schedule.postpone((index, ip.packed), now=now)
 
     def reassert(self, *, now: float) -> None:
-        """Announce all that is held once more, as if it had just been acquired."""
+        """Send gratuitous ARP or NDP for all of this node's addresses, as if they were new."""
         for index, responder in self._responders.items():
             for packed in responder.addresses:
                 self._schedule.start((index, packed), now=now)
 
     def on_frame(self, index: int, frame: bytes, *, now: float, is_stale: bool = False) -> Outcome:
-        """Handle a received frame, even a malformed one: return a reply, claim or drop reason."""
+        """Return the reply, address claim or drop reason for any received ARP or NDP frame."""
         responder = self._responders.get(index)
         if responder is None:
             return DROPS[DropReason.UNKNOWN_INTERFACE]
@@ -274,10 +283,10 @@ class Announcer:
         return outcome
 
     def on_stale_frame(self, index: int, frame: bytes, *, now: float) -> Outcome:
-        """Handle a frame that was queued while this process was stalled.
+        """Handle an ARP or NDP frame that was queued while this process was paused.
 
-        A request gets no reply, as a later frame may show that a successor has the address. If none
-        does, one announcement answers all requests.
+        A request gets no reply, as a later frame may show that another node has taken the address
+        over. If none does, one announcement answers all requests.
         """
         outcome = self.on_frame(index, frame, now=now, is_stale=True)
         if isinstance(outcome, Reply):
@@ -314,10 +323,11 @@ class Announcer:
     def probes_through(
         self, name: str, ip: IPAddress, mac: MacAddress | None, *, is_ordinary: bool
     ) -> list[Gratuitous]:
-        """Return the frame that asks one host, or all, for an address; none if it cannot be sent.
+        """Return the ARP or NDP request for an address on one interface, if it can be sent.
 
-        An ordinary one bears this node's address. The others are a host's check for duplicates,
-        except for an IPv6 address that is held: the answer to that check goes to all clients.
+        It goes to one host, or to all. An ordinary one bears this node's address. The others are a
+        host's check for duplicates, except for an IPv6 address that is held: the answer to that
+        check goes to all clients.
         """
         responder = self._responders.get(self._indexes.get(name, 0))
         if responder is None or not responder.speaks_protocol_of(ip):
@@ -337,11 +347,11 @@ class Announcer:
         ]
 
     def seek(self, rules: Mapping[IPAddress, InterfaceRule]) -> None:
-        """From now on, report frames of others that have one of these addresses, not held here."""
+        """Set the addresses, not announced here, whose owners' frames are reported as `Found`."""
         self._sought = {ip.packed: (ip, rule) for ip, rule in rules.items()}
 
     def probes_unheld(self, ip: IPAddress) -> list[Gratuitous]:
-        """Return frames that probe for an address of `seek`, where it would be announced."""
+        """Return ARP or NDP probes that find the owner of an address passed to `seek`."""
         _, rule = self._sought.get(ip.packed, (ip, None))
         return [responder.question(ip) for responder in self._speaking(ip, rule)]
 
@@ -368,11 +378,11 @@ class Announcer:
         return [responder.probe(ip) for responder in self._speaking(ip, rule)]
 
     def report_anew(self) -> None:
-        """Report the next claim to each address, however short a time ago the last one was."""
+        """Reset the rate limit on reporting other hosts that claim this node's addresses."""
         self._claims.clear()
 
     def claimed_through(self, ip: IPAddress) -> str:
-        """Return the interface that the last claim to an address came through, "" without one."""
+        """Return the interface on which another host last claimed this address of ours, or ""."""
         return self._claims[ip][1] if ip in self._claims else ""
 
     def _find(self, responder: InterfaceResponder, frame: bytes) -> Found | None:
@@ -385,7 +395,10 @@ class Announcer:
         return None if found is None else Found(found[0], MacAddress(owned.mac), owned.is_answer)
 
     def _delay(self, target: Target, now: float) -> float | None:
-        """Return when a round may be sent, if not now. For ARP it is a request and a reply."""
+        """Return until when an address's gratuitous frames must wait; None to send them now.
+
+        For ARP they are a request and a reply.
+        """
         responder, ip = self._responders[target[0]], self._held[target[1]]
         if self._wake_greeter and self._may_be_silenced(responder, ip, now):
             return now + ECHO_S
@@ -397,7 +410,7 @@ class Announcer:
         return self._budget.take(responder.interface.name, frames=frames, is_probe=False, now=now)
 
     def _may_be_silenced(self, responder: InterfaceResponder, ip: IPAddress, now: float) -> bool:
-        """Return whether a pending check may find a better interface on the same segment."""
+        """Return whether test broadcasts may yet find a preferred interface on this segment."""
         return any(
             self.twins.is_open(responder.interface.index, index, now=now)
             and self._rank(other, ip) > self._rank(responder, ip)
@@ -426,7 +439,7 @@ class Announcer:
     def _on_dropped(
         self, responder: InterfaceResponder, frame: bytes, drop: Drop, *, is_stale: bool, now: float
     ) -> Outcome:
-        """Handle a frame that is not about the held addresses."""
+        """Pass an unanswered frame to the listener, or to the detection of shared segments."""
         if drop is _OWN_FRAME and frame[6:12] in self._own_macs:
             self._on_own_frame(responder, frame, now)
         elif drop is _NOT_HERE and responder.interface.name in self._muted and not is_stale:
@@ -454,7 +467,7 @@ class Announcer:
     def _report_request(
         self, responder: InterfaceResponder, frame: bytes, now: float
     ) -> Reply | None:
-        """Return the listener's answer to a client, if it has one."""
+        """Pass a client's ARP or NDP request to the listener; return the reply that it wants."""
         request = read_request(frame)
         if self._listener is None or request is None or request.target not in self.reach.watched:
             return None
@@ -468,9 +481,9 @@ class Announcer:
         return None if mac is None else answer_for(mac, request, responder.interface)
 
     def _must_wait(self, outcome: Outcome, *, is_stale: bool, now: float) -> bool:
-        """Return whether a frame is ignored because its address is being taken back.
+        """Return whether to ignore a frame, as its address is just returning from another node.
 
-        If a stall has outlasted the wait, a claim is news: it may be that of a better node. It is
+        If this process was paused beyond `RETURN_S`, a claim may be that of a better node. It is
         reported, and the wait begins again, so that the address can be withdrawn in time.
         """
         if not isinstance(outcome, Reply | Claimed) or outcome.ip not in self._returning:
@@ -510,7 +523,7 @@ class Announcer:
             self._follow(ip, now=now)
 
     def _follow(self, ip: IPAddress, *, now: float) -> None:
-        """Make responders, schedule and groups agree with the holdings of one address."""
+        """Start or stop announcing an address on each interface, as its Services now require."""
         packed = ip.packed
         is_held = ip in self._holdings.counts
         if is_held and packed not in self._held:
@@ -562,7 +575,7 @@ class Announcer:
         return self._is_allowed(responder, ip) and not any(self._better_twins(responder, ip))
 
     def _is_used(self, responder: InterfaceResponder) -> bool:
-        """Return whether an interface answers, or would but for a detected twin on its segment."""
+        """Return whether an interface answers ARP or NDP, or would if alone on its segment."""
         stack, group = (
             responder.interface.stack,
             self.twins.groups.get(responder.interface.index, ()),
@@ -580,7 +593,7 @@ class Announcer:
     def _better_twins(
         self, responder: InterfaceResponder, ip: IPAddress
     ) -> Iterator[InterfaceResponder]:
-        """Yield the twins of an interface that may answer for an address, and rank before it."""
+        """Yield the interfaces on this one's segment that take priority for an address."""
         for index in self.twins.groups.get(responder.interface.index, ()):
             twin = self._responders.get(index, responder)
             if self._is_allowed(twin, ip) and self._rank(twin, ip) > self._rank(responder, ip):
@@ -597,7 +610,7 @@ class Announcer:
         return self._holdings.is_named(ip, interface.name), is_inside, -place
 
     def _forget_overheard(self, responder: InterfaceResponder) -> None:
-        """Forget the requests on an interface that a better interface has received too."""
+        """Forget that clients asked for an address here, if a preferred interface heard it too."""
         for other in self._responders.values():
             if other is not responder and not is_virtual_router(other.interface.mac):
                 for ip in map(ip_address, responder.requested & other.requested):

@@ -10,8 +10,10 @@ from typing import Final
 
 FRAMES: Final = 11
 FEW: Final = 3
-"""A speaker with up to `FEW` addresses sends at most `FRAMES` of its own accord. That leaves one of
-twelve for the answer to another speaker's probe, which cannot wait."""
+"""Up to this many addresses, a speaker's limit is `FRAMES` ARP frames a second per interface.
+
+That leaves one of twelve for the answer to another speaker's probe, which cannot wait.
+"""
 
 FRAMES_PER_ADDRESS: Final = 6
 """ARP frames per second and address, above `FEW` addresses: three probes, an announcement, and a
@@ -21,7 +23,10 @@ WINDOW_S: Final = 1.05
 """The window of the rate limit: a little over a second, since frames' delays vary."""
 
 KEPT_FOR_PROBES: Final = 3
-"""Announcements leave room for the probes of a takeover. Probes use about half of the budget."""
+"""Frames of the ARP rate limit that announcements leave free for the probes of a takeover.
+
+Probes may use about half of the limit.
+"""
 
 
 class ArpBudget:
@@ -34,7 +39,7 @@ class ArpBudget:
         self._sent: dict[str, dict[bool, deque[float]]] = {}
 
     def take(self, interface: str, *, frames: int, is_probe: bool, now: float) -> float | None:
-        """Count frames that are about to leave; without room, return when to try again instead."""
+        """Count ARP frames against the rate limit; if they exceed it, return when to try again."""
         sent = self._recent(interface, now)
         total = self._total
         share = (total + 1) // 2 if is_probe else total - KEPT_FOR_PROBES
@@ -44,11 +49,14 @@ class ArpBudget:
         return None
 
     def has_room(self, interface: str, *, now: float) -> bool:
-        """Return whether one more frame may leave."""
+        """Return whether the interface's rate limit allows one more ARP frame now."""
         return sum(map(len, self._recent(interface, now).values())) < self._total
 
     def on_answered(self, interface: str, *, now: float) -> None:
-        """Count the answer to a probe or a claim. Any host can send those, so only a few count."""
+        """Count our ARP reply to another host's probe or announcement against the rate limit.
+
+        Any host can cause such replies, so only a few count.
+        """
         sent = self._recent(interface, now)[True]
         if len(sent) < KEPT_FOR_PROBES:
             sent.append(now)

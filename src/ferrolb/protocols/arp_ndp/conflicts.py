@@ -22,7 +22,7 @@ CONFIRM_S: Final = ROUND_INTERVAL_S * ROUNDS
 announcements of a handover have ended by then."""
 
 ANSWER_S: Final = 2.0
-"""Seconds that a host gets to answer; hosts need milliseconds."""
+"""Seconds for a host to answer the probe that confirms an address conflict; it needs far less."""
 
 ASK_S: Final = 30.0
 """Seconds between two probes of a host that is known to have one of our addresses."""
@@ -60,7 +60,7 @@ class ConflictEnded:
 
 
 class ConflictWatch:
-    """Follows the claims to the addresses that are held here. `now` is monotonic seconds."""
+    """Detects other hosts that keep using this node's addresses. `now` is monotonic seconds."""
 
     def __init__(self) -> None:
         # both only of addresses that are held
@@ -73,12 +73,12 @@ class ConflictWatch:
             self._due.set(ip, now + CONFIRM_S)
 
     def release(self, ip: IPAddress) -> None:
-        """Stop watching an address, and forget its claimant."""
+        """Stop watching an address for conflicts, and forget any other host that uses it."""
         self._claimants.pop(ip, None)
         self._due.discard(ip)
 
     def on_claim(self, ip: IPAddress, mac: MacAddress, *, now: float) -> ConflictBegun | None:
-        """Record a host's claim; return a conflict once it has lasted for `CONFIRM_S`."""
+        """Record that another host claims our address; return a conflict after `CONFIRM_S`."""
         claimant = self._claimants.get(ip)
         if claimant is None:
             if len(self._claimants) < MAX_CLAIMANTS:
@@ -121,11 +121,11 @@ class ConflictWatch:
         return questions, ended
 
     def confirmed(self) -> dict[IPAddress, MacAddress]:
-        """Return the other host of each current conflict."""
+        """Return the other host's MAC address for each address that is in conflict."""
         return {
             ip: claimant.mac for ip, claimant in self._claimants.items() if claimant.is_confirmed
         }
 
     def next_deadline(self) -> float | None:
-        """Return when `on_deadline` has something to do."""
+        """Return when the next probe for an address conflict, or a conflict's end, is due."""
         return self._due.next_due()

@@ -10,24 +10,33 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 ROUNDS: Final = 5
-"""Rounds of a burst. Four repeats let three frames in a row be lost; more is noise."""
+"""How often the gratuitous frames for a newly announced address are sent.
+
+Four repeats let three frames in a row be lost; more is noise.
+"""
 
 ROUND_INTERVAL_S: Final = 1.1
-"""Between two rounds: Linux ignores a changed neighbour for 1 s after the last change."""
+"""Seconds between the repeats of an address's gratuitous ARP or NDP announcement.
+
+Linux ignores a changed neighbour for 1 s after the last change.
+"""
 
 ROUNDS_PER_TICK: Final = 64
-"""At most 128 frames go out at once. That many of the shortest fit the usual send buffer of a
-packet socket (208 KiB, below 1 KiB each), and hold the loop up for about a millisecond."""
+"""Most gratuitous announcements, of up to two frames each, that are sent at once.
+
+128 of the shortest frames fit the usual send buffer of a packet socket (208 KiB, below 1 KiB each),
+and hold the loop up for about a millisecond.
+"""
 
 TICK_S: Final = 0.01
-"""Seconds per batch of `ROUNDS_PER_TICK` rounds: 700 addresses are announced within 0.11 s."""
+"""Seconds between batches of gratuitous frames: 700 addresses are announced within 0.11 s."""
 
 _GOLDEN: Final = 0.6180339887498949
 """The golden ratio's fraction, which staggers the refreshes. Its multiples modulo 1 are spread
 evenly for any count, and a new address does not move the others' times."""
 
 Target: TypeAlias = tuple[int, bytes]
-"""Interface index and packed address."""
+"""Where and what to announce: an interface's index and a packed IP address."""
 
 
 class GratuitousSchedule:
@@ -60,26 +69,29 @@ class GratuitousSchedule:
         self._room = ROUNDS_PER_TICK
 
     def start(self, target: Target, *, now: float) -> None:
-        """Begin a burst; a running burst restarts, unless its first round is still to come."""
+        """Schedule `ROUNDS` announcements of an address on an interface, the first one now.
+
+        A running series restarts, unless its first announcement is still to come.
+        """
         if target not in self._first:
             self._later.discard(target)
             self._first.set(target, now)
             self._rounds_left[target] = ROUNDS
 
     def once(self, target: Target, *, now: float) -> None:
-        """Send one round, unless a burst does it already."""
+        """Schedule one announcement of an address on an interface, unless one is pending."""
         if target not in self._rounds_left:
             self._later.set(target, now)
             self._rounds_left[target] = 1
 
     def hasten(self, target: Target, *, now: float) -> None:
-        """Send one round now: the next one of a running burst, or else a single one."""
+        """Make an address's next repeated announcement due now, or else schedule a single one."""
         if target not in self._first:
             self._later.set(target, now)
             self._rounds_left.setdefault(target, 1)
 
     def postpone(self, target: Target, *, now: float) -> None:
-        """Let a whole interval pass before the next round of a burst, unless it is the first."""
+        """Delay an address's next announcement by a whole interval, unless it is the first."""
         if target in self._later:
             self._later.set(target, now + ROUND_INTERVAL_S)
 
@@ -100,7 +112,7 @@ class GratuitousSchedule:
         self._refreshes.discard(ip)
 
     def refreshes(self, *, now: float) -> list[bytes]:
-        """Return the addresses whose refresh is due; missed refreshes count as one."""
+        """Return the addresses whose periodic announcement is due; missed ones count as one."""
         found: list[bytes] = []
         while (popped := self._refreshes.pop(now)) is not None:
             ip, due = popped
@@ -110,7 +122,7 @@ class GratuitousSchedule:
         return found
 
     def rounds(self, *, now: float) -> list[Target]:
-        """Return the targets to announce now, as many as the rate limit allows."""
+        """Return the interface and address of each due announcement, up to the rate limit."""
         is_new_tick = now >= self._tick_end
         if is_new_tick:
             self._room = ROUNDS_PER_TICK
@@ -123,7 +135,7 @@ class GratuitousSchedule:
         return found
 
     def next_deadline(self) -> float | None:
-        """Return when the next round or refresh may be sent; None if none is scheduled."""
+        """Return when the next gratuitous announcement may be sent; None if none is scheduled."""
         next_round = earliest(self._first.next_due(), self._later.next_due())
         if next_round is not None and not self._room:
             next_round = max(next_round, self._tick_end)

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class Holdings:
-    """The addresses of each Service; several may hold one address, each with its own rule."""
+    """Each Service's announced addresses and their allowed interfaces; addresses may be shared."""
 
     def __init__(self) -> None:
         self._by_key: dict[ServiceKey, dict[IPAddress, InterfaceRule]] = {}
@@ -27,9 +27,9 @@ class Holdings:
         return MappingProxyType(self._counts)
 
     def put(self, key: ServiceKey, holdings: Mapping[IPAddress, InterfaceRule]) -> Set[IPAddress]:
-        """Replace what a Service holds, and return the addresses for which that changes anything.
+        """Set a Service's addresses and their allowed interfaces; return the changed addresses.
 
-        Empty holdings are those of a Service that holds nothing.
+        Empty `holdings` remove the Service.
         """
         before = self._by_key.get(key, {})
         touched = {ip for ip in before.keys() | holdings if before.get(ip) != holdings.get(ip)}
@@ -46,11 +46,11 @@ class Holdings:
         return tuple(self._by_ip.get(ip, ()))
 
     def admits(self, ip: IPAddress, name: str) -> bool:
-        """Return whether the rule of any Service that holds the address admits the interface."""
+        """Return whether any Service with this address may be announced on the interface."""
         return any(rule.admits(name) for rule in self._by_ip.get(ip, {}).values())
 
     def is_named(self, ip: IPAddress, name: str) -> bool:
-        """Return whether the rule of any Service that holds the address names the interface."""
+        """Return whether an advertisement of any Service with this address names the interface."""
         return any(rule.is_named(name) for rule in self._by_ip.get(ip, {}).values())
 
     def _put_one(self, key: ServiceKey, ip: IPAddress, rule: InterfaceRule | None) -> None:

@@ -1,4 +1,4 @@
-"""Interfaces, as far as frames depend on them."""
+"""The properties of a network interface that are needed to answer ARP and NDP on it."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ class Interface:
     link_local: IPv6Address | None
     """A link-local address that is neither tentative nor failed; None disables NDP here."""
     has_arp: bool
-    """ARP is wanted here."""
+    """Whether ARP requests are to be answered on this interface."""
     has_ndp: bool
-    """Neighbor Discovery is wanted here."""
+    """Whether IPv6 Neighbor Solicitations are to be answered on this interface."""
     subnets: frozenset[IPNetwork] = frozenset()
     ipv4: IPv4Address | None = None
-    """One of the node's own addresses here."""
+    """One of the node's own IPv4 addresses on this interface."""
     base: tuple[int | None, int] | None = None
     """The parent link, as of a macvlan, whose segment this interface shares: the id of its
     network namespace (None for this one) and its index."""

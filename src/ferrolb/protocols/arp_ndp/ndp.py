@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ferrolb.model import MacAddress
 
 _FRAME: Final = Struct("!6s6s2sB3xHBB16s16sBBHB3x16s")
-"""Ethernet, IPv6 and the fixed part of both messages, up to the options."""
+"""The layout of a Neighbor Solicitation or Advertisement frame, up to the options."""
 _TARGET_END: Final = _FRAME.size
 _ICMP_START: Final = 54
 _ADDRESSES_START: Final = 22
@@ -66,7 +66,7 @@ class NdMessage(NamedTuple):
 
 
 def decode_nd(frame: bytes) -> NdMessage:
-    """Read a frame whose type is IPv6.
+    """Decode a Neighbor Solicitation or Advertisement from an Ethernet frame of type IPv6.
 
     Raises:
         FrameError: RFC 4861 section 7.1 wants it discarded, or it is no message of the two.
@@ -120,7 +120,7 @@ def decode_nd(frame: bytes) -> NdMessage:
 
 
 def encode_nd(message: NdMessage) -> bytes:
-    """Write the frame, with its checksum."""
+    """Encode a Neighbor Solicitation or Advertisement as an Ethernet frame, with its checksum."""
     option = b""
     if message.link_layer is not None:
         kind = OPTION_SOURCE_LINK_LAYER if message.is_solicitation else OPTION_TARGET_LINK_LAYER

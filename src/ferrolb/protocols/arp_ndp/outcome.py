@@ -51,16 +51,18 @@ class DropReason(StrEnum):
     ETHERNET_DESTINATION = "ethernetDestination"
     """Meant for another host."""
     NOT_ANNOUNCED = "notAnnounced"
-    """The address is not held here."""
+    """The ARP or NDP request is for an address that this node does not announce."""
     NOT_MATCHING_INTERFACE = "notMatchingInterface"
-    """The address is held, but no rule admits this interface."""
+    """This node announces the requested address, but not on the interface that was asked."""
     NOT_A_QUESTION = "notAQuestion"
-    """A reply or an advertisement that claims nothing of ours."""
+    """An ARP reply or Neighbor Advertisement that is not about an address announced here."""
     STALE = "stale"
-    """It waited while this program stood still, or the address was taken over meanwhile: something
-    else may have answered."""
+    """The frame was queued while this process was paused, or another node had the address.
+
+    Something else may have answered it.
+    """
     REPEATED_CLAIM = "repeatedClaim"
-    """A claim, but one for that address has just been reported."""
+    """Another host claims an address of ours, but such a claim has just been reported."""
 
 
 class Reply(NamedTuple):
@@ -95,7 +97,7 @@ class Claimed:
     ip: IPAddress
     mac: MacAddress
     reply: Reply | None = None
-    """The reply to send, if the claiming frame was also a request."""
+    """The ARP reply to send, if the frame that claims our address was also an ARP request."""
     is_answer: bool = False
     """The frame is only a reply to a request. A switch may send one even for a dead host (ARP
     suppression, RFC 9161), but it neither announces nor defends that host's address."""
@@ -114,7 +116,7 @@ class Found:
 Outcome: TypeAlias = Reply | Drop | Claimed | Found
 
 Group: TypeAlias = tuple[int, IPv6Address]
-"""Interface index and multicast group."""
+"""An NDP multicast membership: the interface's index and the solicited-node group."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,15 +22,20 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp.interface import Interface
 
 MAX_NETWORKS: Final = 4
-"""Prefixes that describe an interface's requested addresses of one family. More addresses get
-shorter prefixes."""
+"""Most prefixes per IP family that summarize the addresses that a failed interface served.
+
+More addresses get shorter prefixes.
+"""
 
 MAX_FAILED: Final = 64
 """Failed interfaces that are remembered; the oldest is forgotten first."""
 
 
 class Reach:
-    """Remembers requests and failures by the interface's name, which outlives its index."""
+    """Tracks which addresses clients resolve on each interface, and which interfaces failed.
+
+    It knows an interface by its name, which outlives its index.
+    """
 
     def __init__(self) -> None:
         self.watched: dict[bytes, int] = {}
@@ -48,7 +53,7 @@ class Reach:
         self._inherited: dict[str, tuple[IPNetwork, ...]] = {}
 
     def watch(self, key: ServiceKey, addresses: Iterable[IPAddress]) -> None:
-        """Record requests for these addresses of a Service, whichever node announces them."""
+        """Record ARP and NDP requests for a Service's addresses, whichever node announces them."""
         before, now = (
             self._by_service.pop(key, frozenset()),
             frozenset(ip.packed for ip in addresses),
@@ -65,7 +70,7 @@ class Reach:
                     requested.discard(packed)
 
     def requested(self, name: str) -> set[bytes]:
-        """Return the addresses that were asked for through an interface; the caller adds to it."""
+        """Return the addresses that clients have resolved on an interface; the caller adds more."""
         return self._requested.setdefault(name, set())
 
     def follow(
@@ -122,9 +127,10 @@ class Reach:
         return frozenset(found)
 
     def failed(self, is_pooled: Callable[[IPNetwork], bool]) -> tuple[FailedInterface, ...]:
-        """Return the failed interfaces that matter; `is_pooled` says if a pool overlaps a subnet.
+        """Return the failed interfaces that served Service addresses or a pool's subnet.
 
-        One does not matter while another interface works in its subnet, or has replaced it.
+        `is_pooled` says if a pool overlaps a subnet. An interface is left out while another one
+        works in its subnet, or has replaced it.
         """
         found = []
         attached = {
@@ -138,7 +144,7 @@ class Reach:
         return tuple(found)
 
     def _is_replaced(self, name: str) -> bool:
-        """Return whether the requests for a failed interface arrive through a working one.
+        """Return whether a working interface now gets a failed one's ARP and NDP requests.
 
         A spare port does not replace a card with an address: `rp_filter` may drop what it receives.
         """
@@ -178,7 +184,7 @@ def _segments(name: str, subnets: Collection[IPNetwork]) -> list[str]:
 
 
 def segment_of(subnet: IPNetwork | str) -> str:
-    """Return the short name of a subnet, or of an interface that has none."""
+    """Return a segment's identifier: the CRC-32 of its subnet, or else of an interface's name."""
     return f"{zlib.crc32(str(subnet).encode(errors='replace')):08x}"
 
 

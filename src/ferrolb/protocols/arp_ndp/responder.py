@@ -1,4 +1,4 @@
-"""One interface: what is answered through it, and how a frame that came in is judged.
+"""Answers ARP and NDP requests on one interface, and builds its probes and announcements.
 
 A probe for duplicate addresses (RFC 4862 section 5.4.3) is answered to ff02::1 with Solicited=0 and
 Override=1; one that was sent to this node's MAC address is answered to its sender's. Neighbor
@@ -51,7 +51,10 @@ DROPS: Final = {reason: Drop(reason) for reason in DropReason}
 
 
 DUMMY: Final = IPv4Address("192.0.0.8")
-"""No host has this address (RFC 7600 section 6), so a probe for it gets no answer."""
+"""The target IP of the ARP test broadcasts that detect this node's interfaces on one segment.
+
+No host has this address (RFC 7600 section 6), so they get no answer.
+"""
 
 _FLOW_LABEL: Final = slice(15, 18)
 _OWN_FLOW: Final = b"\x0f\xe7\x70"
@@ -291,7 +294,7 @@ def is_client_solicitation(message: NdMessage, frame: bytes) -> bool:
 
 
 def greeter_of(frame: bytes) -> int:
-    """Return the index of the interface that sent a greeting; 0 for another frame of this node."""
+    """Return which interface sent this ARP test broadcast, by index; 0 for another own frame."""
     if frame[12:14] != ETHERTYPE_ARP or (packet := decode_arp(frame)).target_ip != DUMMY.packed:
         return 0
     return int.from_bytes(packet.target_mac)
@@ -303,7 +306,7 @@ def _is_arp_answer(packet: ArpPacket) -> bool:
 
 
 def _is_nd_answer(message: NdMessage) -> bool:
-    """Return whether a switch may have sent it in the owner's place.
+    """Return whether a switch may have sent a Neighbor Advertisement in the owner's place.
 
     Linux bridges also answer probes from `::`, which takes the Solicited flag away. They send from
     the address itself; speakers send from the interface's link-local one.

@@ -1,4 +1,4 @@
-"""Clients' requests for the addresses of other nodes, and answers in those nodes' name.
+"""Answers clients' ARP and NDP requests on behalf of a node whose speaker is absent.
 
 Such an answer leaves with this node's MAC address as its Ethernet source, so switches learn nothing
 wrong. Only the ARP sender or the NDP link-layer option has the other node's.
@@ -37,7 +37,7 @@ class Request(NamedTuple):
 
 
 def read_request(frame: bytes) -> Request | None:
-    """Return what a well-formed request asks for; None if it is a probe or an announcement."""
+    """Decode a client's valid ARP or NDP request; None if it is a probe or an announcement."""
     is_broadcast = bool(frame[0] & 1)
     if frame[12:14] == ETHERTYPE_ARP:
         packet = decode_arp(frame)
@@ -51,7 +51,7 @@ def read_request(frame: bytes) -> Request | None:
 
 
 def answer_for(mac: MacAddress, request: Request, own: Interface) -> Reply:
-    """Return the answer that sends a client to the node with this MAC address."""
+    """Return the ARP or NDP reply that sends a client to the node with this MAC address."""
     target, client, client_mac, _ = request
     if len(target) == 4:
         packet = ArpPacket(client_mac, own.mac, ARP_REPLY, mac, target, client_mac, client)

@@ -22,31 +22,37 @@ if TYPE_CHECKING:
 
 ROUNDS: Final = 3
 ROUND_S: Final = 1.0
-"""Seconds between test broadcasts. Twins that miss `ROUNDS` of them both answer again."""
+"""Seconds between the test broadcasts that detect two of this node's interfaces on one segment.
+
+Two that miss `ROUNDS` of each other's broadcasts both answer again.
+"""
 
 ECHO_S: Final = 0.05
 """Time for a broadcast to reach all cards on a segment."""
 
 RECHECK_S: Final = 5.0
-"""Shortest time between two checks that received frames trigger; any host can send frames."""
+"""Least seconds between two frame-triggered tests of which interfaces share a segment.
+
+Any host can send such frames.
+"""
 
 MAX_COMPARED: Final = 32
 """Most interfaces that are checked for a shared segment; the pairs grow quadratically."""
 
 _REQUEST_BYTES: Final = 42
-"""Leading bytes that are compared to recognize one request on two interfaces."""
+"""Leading bytes that are compared to recognize one ARP or NDP request on two interfaces."""
 
 
 class Twins(NamedTuple):
     """Two interfaces that may be on one segment."""
 
     first: Interface
-    """The one that answers where neither an advertisement nor the address's subnet decides."""
+    """The pair's preferred interface: it answers unless an advertisement or a subnet decides."""
     second: Interface
 
     @property
     def share_subnet(self) -> bool:
-        """Whether both have an address in one subnet."""
+        """Whether both interfaces have an address in the same subnet."""
         return not self.first.subnets.isdisjoint(self.second.subnets)
 
 
@@ -71,7 +77,7 @@ class TwinWatch:
 
     @property
     def pairs(self) -> dict[Twins, bool]:
-        """The compared pairs that share a subnet, and whether they share a segment."""
+        """For each tested pair of interfaces with a common subnet, whether it shares a segment."""
         compared = (
             Twins(*map(self._interfaces.__getitem__, self._sorted(pair)))
             for pair in self._judged_at
@@ -83,7 +89,10 @@ class TwinWatch:
         }
 
     def set_interfaces(self, interfaces: Iterable[Interface], preferred: Container[int]) -> None:
-        """Rank the `preferred` ones first, then those with an address: `rp_filter` may need it."""
+        """Set the node's interfaces, and rank them for answering on a shared segment.
+
+        The `preferred` ones come first, then those with an address: `rp_filter` may need it.
+        """
         ranked = sorted(
             interfaces,
             key=lambda interface: (
@@ -107,7 +116,10 @@ class TwinWatch:
         return now < judged_at and self._are_compared(first, second)
 
     def on_greeting(self, sender: int, receiver: int) -> bool:
-        """Record a test broadcast between two interfaces; return whether `groups` has changed."""
+        """Record that one interface heard another's test broadcast, to detect a shared segment.
+
+        Return whether `groups` has changed.
+        """
         if sender not in self._due or not self._are_compared(sender, receiver):
             return False
         self._heard.add((sender, receiver))
@@ -117,16 +129,20 @@ class TwinWatch:
         return self._regroup()
 
     def on_own_frame(self, mac: bytes, receiver: int, *, now: float) -> bool:
-        """Another frame of this node has come back; return whether a check is due."""
+        """Handle this node's own frame on an interface; return whether to retest the segments.
+
+        It suggests that the sending and the receiving interface share one.
+        """
         twins = self.groups.get(receiver, (receiver,))
         return all(self._interfaces[index].mac != mac for index in twins) and self._request_check(
             now
         )
 
     def on_request(self, index: int, frame: bytes, *, is_answered: bool, now: float) -> bool:
-        """A broadcast has asked for an address of this node; return whether a check is due.
+        """Note a broadcast ARP or NDP request; return whether to retest for shared segments.
 
-        It is if two interfaces answer one request, or if a silent twin alone got its last one.
+        A test is due if two interfaces answer one request, or if an interface that leaves the
+        answers to another was the only one to get its last request.
         """
         before, self._asked_at[index] = self._asked_at.get(index, inf), now
         if is_answered:
@@ -140,9 +156,10 @@ class TwinWatch:
     def greeters(
         self, used: Set[int], *, delay: Callable[[int], float | None], now: float
     ) -> list[int]:
-        """Return the `used` interfaces that send a test broadcast now; `groups` may change.
+        """Return the `used` interfaces that now send a broadcast to detect shared segments.
 
-        `delay` is asked before each greeting, and returns a later time for it or None.
+        `groups` may change. `delay` is asked before each broadcast, and returns a later time for it
+        or None.
         """
         pairs = set(self._pairs_of(used))
         new = pairs - self._judged_at.keys()
@@ -167,7 +184,7 @@ class TwinWatch:
         return greeters
 
     def next_deadline(self) -> float:
-        """Return when the next test broadcast or the end of a check is due; infinite for never."""
+        """Return when the test for interfaces on one segment next sends or ends; or infinity."""
         return min(self._due.values(), default=inf)
 
     def _end_check(self) -> None:
@@ -194,7 +211,10 @@ class TwinWatch:
         return second in self.groups.get(first, ())
 
     def _are_compared(self, *indexes: int) -> bool:
-        """Return whether two interfaces need a check: both do ARP, are unstacked, differ in MAC."""
+        """Return whether two interfaces need the test for a shared segment.
+
+        They do if both use ARP, differ in MAC address, and are not stacked on one link.
+        """
         if any(self.places.get(index, inf) >= MAX_COMPARED for index in indexes):
             return False
         first, second = (self._interfaces[index] for index in indexes)

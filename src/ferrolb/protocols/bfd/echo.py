@@ -30,14 +30,14 @@ class Echo:
         self._unanswered = 0
 
     def set_interval(self, interval_us: int, *, now: float) -> None:
-        """Start, change the rate, or stop with 0."""
+        """Set the interval between BFD echo packets; 0 stops them."""
         if interval_us != self.interval_us:
             self.interval_us = interval_us
             self.due_at = now if interval_us else inf
             self.is_answered, self._unanswered = False, 0
 
     def on_sent(self, *, jitter: float, now: float) -> None:
-        """Count a packet, and schedule the next."""
+        """Count a sent echo packet as unanswered, and schedule the next."""
         self._unanswered += 1
         self.due_at = now + self.interval_us / 1e6 * jitter
 

@@ -1,4 +1,4 @@
-"""A higher multiplier while a path keeps losing packets.
+"""Raises BFD's detect multiplier while a path keeps losing packets.
 
 With 5 % loss, three packets in a row are lost once in 8,000: a session with a multiplier of 3 and
 300 ms would fail every 18 minutes. Five in a row are 400 times rarer. RFC 5880 forbids sending
@@ -22,7 +22,7 @@ _PACKETS: Final = 200
 
 
 class LossMeter:
-    """Judges a path by the gaps between the peer's periodic packets."""
+    """Detects a lossy path by the gaps between the peer's periodic BFD packets."""
 
     def __init__(self) -> None:
         self.extra_mult = 0

@@ -45,7 +45,7 @@ class ControlPacket(NamedTuple):
 
 
 def encode_control(packet: ControlPacket) -> bytes:
-    """Return the UDP payload."""
+    """Encode a BFD control packet as a UDP payload."""
     flags = _POLL * packet.is_poll | _FINAL * packet.is_final | _DEMAND * packet.is_demand
     return _LAYOUT.pack(
         _VERSION << 5 | packet.diagnostic,

@@ -17,7 +17,7 @@ PortT = TypeVar("PortT")
 
 
 class PortHistory(Generic[PortT]):
-    """The ports that were recently found in use."""
+    """Remembers which BFD UDP ports another program held recently, to leave them free for it."""
 
     def __init__(self) -> None:
         self.frr_removed_at = -inf
@@ -29,7 +29,7 @@ class PortHistory(Generic[PortT]):
         self._held_at[port] = now
 
     def reserved(self, *, now: float) -> set[PortT]:
-        """Return the ports that must not be taken even if they are free, and forget the others."""
+        """Return the BFD ports to leave free for their recent holder, and forget the others."""
         since = max(now - RESERVED_S, self.frr_removed_at + REMOVAL_S)
         self._held_at = {port: at for port, at in self._held_at.items() if at > since}
         return set(self._held_at)

@@ -50,7 +50,7 @@ class Session:
         self.state = State.DOWN
         self.diagnostic = Diagnostic.NO_DIAGNOSTIC
         self.remote = _UNKNOWN_PEER
-        """The peer's last packet, for one detection time."""
+        """The peer's last control packet; it is forgotten after one detection time."""
         self.echo = Echo()
         self.up_events = self.down_events = 0
         self.failed_after: float | None = None
@@ -59,7 +59,7 @@ class Session:
         self.peer_lost_echo_at: float | None = None
         """When the peer last ended the session because its echo packets did not return."""
         self.is_finished = False
-        """Nothing is left to send after `shut_down`."""
+        """Whether the session was shut down and has finished sending AdminDown."""
         self._jitter = jitter
         self._loss = LossMeter()
         self._advertised = self._wanted_intervals()
@@ -91,7 +91,7 @@ class Session:
         return (self.remote.detect_mult + self._loss.extra_mult) * self.rx_interval_us
 
     def may_switch(self, *, to_multihop: bool) -> bool:
-        """Return whether to follow a peer whose packet came to the port of the other kind.
+        """Return whether the session may change between single hop and multihop to suit a peer.
 
         A session that is up never switches. Single hop has priority, because its TTL check keeps
         out packets from other links (RFC 5881 section 5).
@@ -100,7 +100,7 @@ class Session:
         return is_open and not (to_multihop and self.remote.my_discriminator)
 
     def configure(self, settings: Settings) -> None:
-        """Change the values. A session that is up stays up, and polls after the next packet."""
+        """Apply new settings. A session that is up stays up, and polls after the next packet."""
         self.settings = settings
         if self.state in (State.DOWN, State.INIT):
             self._advertise()
@@ -147,7 +147,10 @@ class Session:
         self._detect_at = now + self.detection_time_us / 1e6
 
     def on_deadline(self, *, now: float) -> None:
-        """Judge the timers. All packets that arrived before `now` must have been handed in."""
+        """Take the session down if the detection time has expired or echo packets are lost.
+
+        All packets that arrived before `now` must have been handed in.
+        """
         if now >= self._detect_at:
             if self.state is State.ADMIN_DOWN:
                 self.is_finished = True
@@ -177,13 +180,16 @@ class Session:
         return True
 
     def next_deadline(self) -> float:
-        """Return when there is something to judge or send; it may be past, or infinite."""
+        """Return when a packet is due or the detection time ends; it may be past, or infinite."""
         if self._owes_final:
             return -inf
         return min(self._transmit_at(self._shortening), self._detect_at, self.echo.due_at)
 
     def _transmit_at(self, shortening: float) -> float:
-        """Section 6.8.7. Computed anew, so that a shorter interval applies at once."""
+        """Return when the next periodic control packet is due (section 6.8.7).
+
+        It is computed anew, so that a shorter interval applies at once.
+        """
         remote = self.remote
         if self.settings.is_passive and not remote.my_discriminator:
             return inf

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Settings:
-    """The configured values of a session."""
+    """The configured intervals, detect multiplier, modes and minimum TTL of a BFD session."""
 
     desired_min_tx_us: int
     required_min_rx_us: int

@@ -91,7 +91,7 @@ class AdjRibOut:
 
     @property
     def is_settled(self) -> bool:
-        """Return whether there is nothing to send."""
+        """Return whether no route change waits to be sent to the peer."""
         return not self._changed
 
     def announce(self, prefix: Prefix, attributes: PathAttributes) -> None:
@@ -113,12 +113,12 @@ class AdjRibOut:
         self._changed = dict.fromkeys(self._wanted)
 
     def repeat(self) -> None:
-        """Send the peer's routes again."""
+        """Queue all routes of this family to be advertised to the peer again."""
         self._sent.update(dict.fromkeys(self._sent))
         self._changed |= dict.fromkeys(self._wanted)
 
     def take_updates(self, outbound: Outbound) -> Iterator[bytes]:
-        """Yield messages with the changes so far; they count as sent at once.
+        """Yield the UPDATEs for the pending route changes; they count as sent at once.
 
         New routes come first, so that a client is never without one.
         """

@@ -83,7 +83,10 @@ _RULES: Final[dict[int, _Rule]] = {
     _T.IPV6_EXTENDED_COMMUNITIES: _Rule(_BOTH, multiple=20),
     _T.LARGE_COMMUNITIES: _Rule(_BOTH, multiple=12),
 }
-"""RFC 7606 section 7; RFC 6793 section 6 for AS4_*, RFC 8092 section 5 for large communities."""
+"""The valid flags and lengths of each path attribute, and how its errors are handled.
+
+RFC 7606 section 7; RFC 6793 section 6 for AS4_*, RFC 8092 section 5 for large communities.
+"""
 
 
 @dataclass(slots=True)
@@ -122,7 +125,7 @@ class AttributeReader:
             start = after
 
     def attributes(self) -> PathAttributes:
-        """Return what has been read; what was flawed or absent has its default."""
+        """Return the decoded path attributes; a malformed or absent one has its default."""
         values = self._values
         path = self._paths.get(_T.AS_PATH, ())
         if _T.AS4_PATH in self._paths:
@@ -145,7 +148,7 @@ class AttributeReader:
         )
 
     def require(self, *kinds: AttributeType) -> None:
-        """Note which attributes are missing (RFC 7606 section 3 d)."""
+        """Record an error for each missing mandatory path attribute (RFC 7606 section 3 d)."""
         for kind in kinds:
             if kind not in self.seen:
                 detail = f"{kind.name} is missing"

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SessionTerms:
-    """What both sides of a session have agreed on, as far as UPDATEs depend on it."""
+    """The session properties that affect an UPDATE's encoding: iBGP, and 4-octet AS numbers."""
 
     is_internal: bool
     """Both sides are of one AS (iBGP)."""
@@ -43,7 +43,7 @@ class PathAttributes:
 
 
 def encode_attributes(attributes: PathAttributes, terms: SessionTerms) -> bytes:
-    """Write all but MP_REACH_NLRI, in ascending order of their types.
+    """Encode the path attributes except MP_REACH_NLRI, in ascending order of their types.
 
     An IPv6 next hop belongs there, and is left out here.
     """

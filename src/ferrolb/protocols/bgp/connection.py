@@ -1,4 +1,4 @@
-"""One connection to a peer, from the first attempt to its end: the machine around `fsm`."""
+"""Runs BGP's state machine for one TCP connection to a peer: its messages and timers."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ class Connection:
     _hold_at: float | None
     _keepalive_at: float | None
     _blocked_since: float | None
-    """Since when the peer takes no more bytes."""
+    """Since when writing to the peer's TCP connection is blocked, as it does not read."""
 
     def __init__(self, context: Context, *, is_dialed: bool) -> None:
         self.state = State.IDLE
@@ -132,7 +132,7 @@ class Connection:
         self._blocked_since = now if is_blocked else None
 
     def read(self, data: bytes, rival: Connection, *, now: float) -> None:
-        """Act on each message that is complete; `rival` is the peer's other connection."""
+        """Handle the BGP messages in received bytes; `rival` is the peer's other connection."""
         connection_id = self.id
         try:
             for kind, body in self._framer.feed(data):
@@ -351,7 +351,7 @@ class Connection:
                 self._set_keepalive_timer(now)
 
     def _set_keepalive_timer(self, now: float) -> None:
-        """Restart the interval, as every KEEPALIVE and UPDATE does."""
+        """Restart the KeepaliveTimer, as every sent KEEPALIVE and UPDATE does."""
         if self.session is not None and self.session.keepalive_time_s:
             self._keepalive_at = now + self.session.keepalive_time_s * self._context.jitter()
 

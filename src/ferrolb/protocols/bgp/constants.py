@@ -124,7 +124,7 @@ OPTIONAL: Final = 0x80
 TRANSITIVE: Final = 0x40
 PARTIAL: Final = 0x20
 EXTENDED_LENGTH: Final = 0x10
-"""Flags of path attributes (RFC 4271 section 4.3)."""
+"""The path attribute flag for a length field of two octets (RFC 4271 section 4.3)."""
 
 
 class Origin(IntEnum):

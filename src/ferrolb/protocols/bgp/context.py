@@ -1,4 +1,4 @@
-"""What both connections of a peer share."""
+"""The state that the outgoing and the incoming connection of one BGP peer share."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Context:
     events: list[Event] = field(default_factory=list)
     is_started: bool = False
     failures: int = 0
-    """Attempts and short sessions since the last session that lasted."""
+    """Failed attempts and short sessions since the last stable one; it sets the backoff."""
     is_plain: bool = False
     """The next OPEN has no capabilities, as the peer has rejected them."""
     has_had_session: bool = False

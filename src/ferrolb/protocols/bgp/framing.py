@@ -1,4 +1,4 @@
-"""A stream of bytes to messages, and back."""
+"""Splits a TCP stream into BGP messages, and adds the header to outgoing ones."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ class Framer:
             del self._buffer[:start]
 
     def _header(self, start: int) -> tuple[MessageType, int]:
-        """Return the type of the message that begins there, and where it ends."""
+        """Check the BGP header at an offset; return the message's type and where it ends."""
         header = self._buffer[start : start + HEADER_BYTES]
         if header[:16] != MARKER:
             raise _error(HeaderError.NOT_SYNCHRONIZED, "the marker is not all ones")

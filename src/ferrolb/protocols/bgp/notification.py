@@ -130,5 +130,5 @@ def decode_notification(body: bytes) -> Notification:
 
 
 def encode_notification(notification: Notification) -> bytes:
-    """Return the message's body."""
+    """Encode a NOTIFICATION's body: error code, subcode and data."""
     return bytes((notification.code, notification.subcode)) + notification.data

@@ -29,7 +29,7 @@ _MAX_16: Final = 2**16 - 1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OpenMessage:
-    """One OPEN."""
+    """A BGP OPEN message: the sender's AS number, hold time, identifier and capabilities."""
 
     asn: int
     """The sender's AS number, from the 4-octet AS capability if there is one."""

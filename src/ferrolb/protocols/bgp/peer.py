@@ -1,4 +1,4 @@
-"""The machine of one peer: it dials, and may be connected to at the same time."""
+"""The BGP state machine of one peer, over an outgoing and an incoming TCP connection."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class Peer:
-    """One peer. Connections, bytes and time come in as arguments; events and bytes go out.
+    """One BGP peer's state machine: connections, bytes and time in; events and bytes out.
 
     After each input, and after `routes` has changed, `data_to_send` may have more.
     """
@@ -47,7 +47,7 @@ class Peer:
 
     @property
     def counters(self) -> Counters:
-        """What has been sent and received."""
+        """The counts of BGP messages and routes exchanged with this peer."""
         return self._context.counters
 
     @property
@@ -114,13 +114,13 @@ class Peer:
     def on_next_hops(
         self, connection: ConnectionId, next_hops: Mapping[AddressFamily, IPAddress]
     ) -> list[Event]:
-        """Use these own addresses from now on. The session stays, and UPDATEs tell the peer."""
+        """Change the next hops of our routes. The session stays, and UPDATEs tell the peer."""
         if (found := self._find(connection)) is not None:
             found.set_next_hops(next_hops)
         return self._take_events()
 
     def set_node_id(self, node_id: IPv4Address) -> None:
-        """Change `PeerSettings.node_id` for later connections."""
+        """Change the fallback router ID, used without an IPv4 address, for later connections."""
         self._context.settings = replace(self._context.settings, node_id=node_id)
 
     def on_closed(self, connection: ConnectionId, *, now: float) -> list[Event]:
@@ -147,7 +147,7 @@ class Peer:
         return self._take_events()
 
     def next_deadline(self) -> float | None:
-        """Return when `on_deadline` has something to do."""
+        """Return when the next BGP timer of either connection expires; None without one."""
         return earliest(self._dialed.next_deadline(), self._accepted.next_deadline())
 
     def data_to_send(self, connection: ConnectionId, *, now: float) -> bytes:
@@ -159,7 +159,7 @@ class Peer:
         return b"" if found is None else found.write(now=now)
 
     def _find(self, connection_id: ConnectionId) -> Connection | None:
-        """Return the connection of that name; None: it was dropped, and no longer matters."""
+        """Return the connection with this id; None if it was dropped."""
         for connection in (self._dialed, self._accepted):
             if connection.id == connection_id:
                 return connection

@@ -28,7 +28,7 @@ _NEXT_HOP_BYTES: Final = {AddressFamily.IPV4: (4, 16, 32), AddressFamily.IPV6: (
 
 @dataclass(frozen=True, slots=True)
 class Reachable:
-    """One MP_REACH_NLRI."""
+    """A decoded MP_REACH_NLRI attribute: announced prefixes with their family and next hop."""
 
     family: AddressFamily
     next_hop: IPAddress

@@ -1,4 +1,4 @@
-"""What goes out of a peer's machine, and what it counts."""
+"""The events that a BGP peer's state machine returns, and its message and route counters."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class Drop:
 
 @dataclass(frozen=True, slots=True)
 class SessionUp:
-    """Routes are exchanged from now on."""
+    """The event that a BGP session has reached Established, so routes are exchanged."""
 
     session: Session
 
@@ -48,7 +48,7 @@ class NextHopsChanged:
 
 @dataclass(frozen=True, slots=True)
 class Unanswered:
-    """The peer has been silent for another `ANSWER_S`; attempts go on."""
+    """The event that a peer has ignored connection attempts for another `ANSWER_S`; they go on."""
 
     is_connected: bool
     """The peer accepted the TCP connection before it went silent."""

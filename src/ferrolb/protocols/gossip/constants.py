@@ -27,7 +27,7 @@ class MessageType(IntEnum):
 
 
 class DropReason(StrEnum):
-    """Why something that came in had no effect; the values are metric labels."""
+    """Why a received gossip message or connection was discarded; the values are metric labels."""
 
     EMPTY = "empty"
     UNKNOWN_TYPE = "unknown_type"
@@ -35,7 +35,7 @@ class DropReason(StrEnum):
     """Not what the message of that type looks like, or cut short."""
     BAD_CHECKSUM = "bad_checksum"
     LABEL = "label"
-    """For another cluster: labels are not used here."""
+    """The message has a memberlist label, so it is for another cluster: this one uses none."""
     PLAINTEXT = "plaintext"
     """Not encrypted, though this cluster is."""
     UNDECRYPTABLE = "undecryptable"
@@ -43,7 +43,7 @@ class DropReason(StrEnum):
     TOO_LARGE = "too_large"
     """More bytes, messages or entries than the limits below allow."""
     TOO_DEEP = "too_deep"
-    """More layers around a message than a member ever makes."""
+    """The message is nested in more compound, checksum or compression layers than allowed."""
     BAD_ADDRESS = "bad_address"
     """An address at which no member can be reached."""
     BAD_VERSION = "bad_version"
@@ -65,7 +65,7 @@ class DropReason(StrEnum):
     REMOTE_ERROR = "remote_error"
     """The peer answered that it could not read the request."""
     UNEXPECTED = "unexpected"
-    """An answer that is no longer awaited."""
+    """An ack, nack or other reply that no pending ping or push/pull awaits."""
 
 
 PROTOCOL_VERSION_MIN: Final = 1
@@ -141,8 +141,10 @@ RELAYS_PER_S: Final = 100
 """Indirect pings a second, so that a stranger cannot make a member ping others at any rate."""
 
 COMPRESS_MAX_BYTES: Final = 65_536
-"""Longer messages on a connection are sent as they are, and every member reads that. To compress
-all that is known of 5,000 members takes 50 ms."""
+"""Longest TCP message that is compressed; every member also reads uncompressed ones.
+
+To compress all that is known of 5,000 members takes 50 ms.
+"""
 
 COMPRESS_MIN_BYTES: Final = 128
-"""Shorter datagrams are sent as they are: they do not get smaller, and a ping must be quick."""
+"""Shortest datagram that is compressed: shorter ones do not shrink, and a ping must be quick."""

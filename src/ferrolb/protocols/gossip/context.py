@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Context:
-    """This member's identity, and what its parts share: settings, chance, timers, counters."""
+    """This member's identity, and its components' shared settings, timers, queues and counters."""
 
     def __init__(
         self,
@@ -60,7 +60,7 @@ class Context:
         return self._sequence
 
     def add_health(self, delta: int) -> None:
-        """Make the score worse (positive) or better, within its bounds."""
+        """Change memberlist's awareness score within its bounds; a higher one slows the probes."""
         top = max(0, self.settings.awareness_max_multiplier - 1)
         self.health_score = max(0, min(top, self.health_score + delta))
 
@@ -69,6 +69,6 @@ class Context:
         self._events.append(event)
 
     def take_events(self) -> list[Event]:
-        """Return the events, and forget them."""
+        """Return the queued membership events, and clear the queue."""
         events, self._events = self._events, []
         return events

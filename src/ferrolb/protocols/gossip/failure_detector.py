@@ -41,7 +41,7 @@ class FailureDetector:
         *,
         is_watcher: Callable[[bytes], bool],
     ) -> None:
-        """`is_watcher` decides by its metadata whether a member watches others too."""
+        """`is_watcher` decides by a member's metadata whether it runs this detector too."""
         self._context = context
         self._roster = roster
         self._urgent = urgent
@@ -49,10 +49,10 @@ class FailureDetector:
         self._pings = Pings(context)
         self._misses: dict[Node, int] = {}
         self.attended: tuple[NodeName, ...] = ()
-        """Members that are watched besides the neighbours."""
+        """Names of the members that are pinged in addition to the ring neighbours."""
 
     def on_beat(self, *, now: float) -> None:
-        """Suspect the silent members, and ping all again."""
+        """Suspect the members that missed `MISSES` pings, and ping all monitored ones again."""
         self._context.set_timer(BEAT, now + PING_S)
         before, self._misses = self._misses, {}
         for node in self._watched():
@@ -65,7 +65,7 @@ class FailureDetector:
             self._pings.send(node)
 
     def on_ack(self, sequence: int) -> bool:
-        """Handle an answer; return False if no ping awaits it."""
+        """Reset a member's count of missed pings on its ack; False if no ping awaits the ack."""
         node = self._pings.on_ack(sequence)
         if node is None:
             return False

@@ -42,7 +42,7 @@ def reason_of(error: WireError) -> DropReason:
 
 
 def compound(messages: Sequence[bytes]) -> bytes:
-    """Join at least one and at most 255 encoded messages."""
+    """Pack 1 to 255 encoded messages into one memberlist compound message."""
     lengths = [len(message).to_bytes(2, "big") for message in messages]
     return b"".join([bytes([MessageType.COMPOUND, len(messages)]), *lengths, *messages])
 

@@ -1,4 +1,4 @@
-"""The messages on a lifeline: hello, a proof from each side, and goodbye.
+"""The hello, proofs and goodbye on a lifeline, the idle TCP connection that reveals a crash.
 
 The hello is a user message, which every member can read. Each proof is encrypted like the gossip
 and repeats a random challenge of the other side, so a recorded one is useless.
@@ -20,36 +20,39 @@ TOKEN_BYTES: Final = 16
 """Length of a challenge, and of the random identity of a process."""
 
 GOODBYE: Final = b"\0"
-"""Any byte after the proof is a goodbye. It needs no key: a forged reset has the same effect."""
+"""The byte sent before closing a crash-detection connection, so that the FIN means no crash.
+
+Any byte after the handshake counts. It needs no key: a forged reset has the same effect.
+"""
 
 _TAG: Final = b"ferrolb lifeline 1 "
 _PROOF: Final = struct.Struct(f"!{TOKEN_BYTES}s{TOKEN_BYTES}s{TOKEN_BYTES}sI")
 
 
 class Hello(NamedTuple):
-    """The first message, from the member that has connected."""
+    """The first message on a crash-detection connection: the opener's name and random challenge."""
 
     challenge: bytes
     sender: NodeName
 
 
 class Proof(NamedTuple):
-    """Says which process holds this end of the connection."""
+    """The answer to a challenge on a crash-detection connection; it names the sender's process."""
 
     response: bytes
-    """The receiver's challenge."""
+    """The random challenge that the receiver sent, repeated to show that this is no replay."""
     challenge: bytes
     process: bytes
     incarnation: int
 
 
 def encode_hello(hello: Hello) -> bytes:
-    """Encode a lifeline's hello as the payload of a user message."""
+    """Encode the first message of a crash-detection connection as a user message's payload."""
     return _TAG + hello.challenge + hello.sender.encode()
 
 
 def decode_hello(data: bytes) -> Hello | None:
-    """Return the hello in a user message; None if it is another message."""
+    """Decode the first message of a crash-detection connection; None for another user message."""
     if not data.startswith(_TAG):
         return None
     body = data.removeprefix(_TAG)
@@ -57,12 +60,15 @@ def decode_hello(data: bytes) -> Hello | None:
 
 
 def proof_bytes(keyring: Keyring | None) -> int:
-    """Return the length of every proof."""
+    """Return the fixed size of the answer to a handshake's challenge, with any encryption."""
     return _PROOF.size + (0 if keyring is None else OVERHEAD_BYTES)
 
 
 def encode_proof(proof: Proof, keyring: Keyring | None, *, sender: str, receiver: str) -> bytes:
-    """Return the proof; with a key it is valid between these members only, in this direction."""
+    """Encode the answer to a challenge on a crash-detection connection.
+
+    With a key it is valid between these members only, in this direction.
+    """
     data = _PROOF.pack(*proof)
     return data if keyring is None else keyring.seal(data, _direction(sender, receiver))
 
@@ -70,7 +76,7 @@ def encode_proof(proof: Proof, keyring: Keyring | None, *, sender: str, receiver
 def decode_proof(
     data: bytes, keyring: Keyring | None, *, sender: str, receiver: str
 ) -> Proof | None:
-    """Decrypt and decode a lifeline's proof; None if it is invalid."""
+    """Decode the answer to a challenge on a crash-detection connection; None if it is invalid."""
     try:
         plain = data if keyring is None else keyring.open(data, _direction(sender, receiver))
     except MalformedError:

@@ -25,7 +25,7 @@ BLOCK_BYTES: Final = 16
 """What the plain text of version 0 is padded to (PKCS #7)."""
 
 OVERHEAD_BYTES: Final = 1 + NONCE_BYTES + TAG_BYTES
-"""What sealing adds in version 1: version, nonce, tag."""
+"""Bytes that memberlist's encryption version 1 adds to a message: version, nonce and tag."""
 
 _PADDED: Final = 0
 _UNPADDED: Final = 1

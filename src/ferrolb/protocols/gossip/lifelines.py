@@ -46,22 +46,30 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.urgent_broadcasts import UrgentBroadcasts
 
 REVIEW_S: Final = 0.2
-"""From a change of the members until the lifelines follow it. A review reads the whole member
-list, so changes are collected. At rest there is none."""
+"""Seconds from a membership change until the crash-detection connections are adjusted to it.
+
+That reads the whole member list, so changes are collected. At rest it does not happen.
+"""
 
 RETRY_S: Final = 0.25
 RETRY_MAX_S: Final = 30.0
 """Upper limit of the reconnection delay, which starts at `RETRY_S` and doubles."""
 
 LIFELINES_MAX: Final = 64
-"""No lifeline is accepted beyond this number. A member needs four."""
+"""Limit on crash-detection connections, beyond which none is accepted. A member needs four."""
 
 SAME_FAILURE_S: Final = 0.1
-"""A suspicion that is at most this much older than the FIN came from another neighbour's FIN."""
+"""Most seconds by which a member's suspicion may precede its FIN and count as the same crash.
+
+Such a suspicion came from another neighbour, which got its FIN first.
+"""
 
 _REVIEW: Final = Timer(TimerKind.LIFELINE)
 _RETRY: Final = Timer(TimerKind.LIFELINE, -1)
-"""The timer for reconnecting. Lifeline timers with a stream as subject end a handshake."""
+"""The timer for reopening crash-detection connections.
+
+Lifeline timers with a stream as subject end a handshake.
+"""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -70,10 +78,10 @@ class _Line:
     is_outgoing: bool
     challenge: bytes
     incarnation: int
-    """The peer's incarnation: from the member list at first, then from its proof."""
+    """The peer's incarnation number: from the member list at first, then from the handshake."""
     received: bytes = b""
     peer: Proof | None = None
-    """The peer's proof; None until the handshake is complete."""
+    """The peer's handshake message, which identifies its process; None until it has arrived."""
 
     @property
     def is_outdated(self) -> bool:
@@ -91,7 +99,7 @@ class _Attempt:
 
 @dataclass(slots=True)
 class _Crash:
-    """The last FIN without goodbye from a member."""
+    """A member's last detected crash: its idle TCP connection ended without a goodbye."""
 
     peer: Proof
     at: float
@@ -99,9 +107,10 @@ class _Crash:
 
 
 class Lifelines:
-    """The lifelines of one member. Of two neighbours, the one with the smaller name connects.
+    """Keeps idle TCP connections to neighbouring members, whose end reveals a crash at once.
 
-    Calls about other streams are ignored.
+    Of two neighbours, the one with the smaller name connects. Calls about other streams are
+    ignored.
     """
 
     def __init__(
@@ -113,7 +122,7 @@ class Lifelines:
         streams: Streams,
         is_supported: Callable[[bytes], bool],
     ) -> None:
-        """`is_supported` decides by its metadata whether a member keeps lifelines."""
+        """`is_supported` says by a member's metadata if it keeps crash-detection connections."""
         self._context = context
         self._roster = roster
         self._urgent = urgent
@@ -138,7 +147,7 @@ class Lifelines:
         return node.suspected_at if crash.at - node.suspected_at <= SAME_FAILURE_S else None
 
     def follow_members(self, *, now: float) -> None:
-        """If the members have changed, replace outdated lifelines and schedule a review."""
+        """On a membership change, replace outdated crash-detection connections; plan new ones."""
         if self._roster.revision == self._revision:
             return
         self._revision = self._roster.revision
@@ -148,12 +157,12 @@ class Lifelines:
                 self._replace(stream, now)
 
     def stop(self, *, now: float) -> None:
-        """Say goodbye on all lifelines, because this member leaves."""
+        """Close all crash-detection connections with a goodbye, because this member leaves."""
         for stream in tuple(self._lines):
             self._close(stream, now)
 
     def adopt(self, stream: StreamId, data: bytes, now: float) -> bool:
-        """Take over an incoming connection if its user message is a hello; return whether it is."""
+        """Take over an incoming connection if it is for crash detection; return whether it is."""
         hello = decode_hello(data)
         if hello is None:
             return False
@@ -172,14 +181,14 @@ class Lifelines:
         return True
 
     def on_opened(self, stream: StreamId) -> None:
-        """Send the hello."""
+        """Begin the handshake on a crash-detection connection that this member has opened."""
         line = self._lines.get(stream)
         if line is not None:
             hello = Hello(line.challenge, self._context.name)
             self._streams.write_message(stream, User(data=encode_hello(hello)))
 
     def on_bytes(self, stream: StreamId, data: bytes, *, now: float) -> None:
-        """Read the peer's proof; anything else is a goodbye."""
+        """Read the peer's handshake on a crash-detection connection; other bytes are a goodbye."""
         line, context = self._lines.get(stream), self._context
         if line is None:
             return
@@ -195,7 +204,7 @@ class Lifelines:
             self._replace(stream, now)
 
     def on_ended(self, stream: StreamId, *, now: float) -> None:
-        """Handle a FIN."""
+        """Handle a FIN on a crash-detection connection: report the peer as crashed and suspect."""
         line = self._lines.get(stream)
         if line is None:
             return
@@ -205,19 +214,19 @@ class Lifelines:
             self._report(line.node, line.peer, now)
 
     def on_failed(self, stream: StreamId, *, now: float) -> None:
-        """Handle a reset, a time-out or a refusal."""
+        """Forget a crash-detection connection after a reset, time-out or refusal; no suspicion."""
         if stream in self._lines:
             self._forget(stream, now)
 
     def on_timer(self, timer: Timer, *, now: float) -> None:
-        """Review the lifelines, or end a handshake that takes too long."""
+        """Adjust the crash-detection connections to the members, or end an overdue handshake."""
         if timer in (_REVIEW, _RETRY):
             self._review(now)
         else:
             self._close(StreamId(timer.subject), now)
 
     def _is_trusted(self, line: _Line) -> bool:
-        """Return whether a FIN would mean a crash; not if the process has survived one."""
+        """Return whether a FIN would mean that the peer crashed; not after a false alarm."""
         if line.peer is None:
             return False
         crash = self._crashes.get(line.node)
@@ -263,7 +272,7 @@ class Lifelines:
             self._context.set_timer(_RETRY, min(retries))
 
     def _wanted(self) -> list[Node]:
-        """Return the members that this one connects to."""
+        """Return the ring neighbours to which this member opens crash-detection connections."""
         me = self._roster.find(self._context.name)
         if me is None or self._context.is_leaving:
             return []
@@ -272,7 +281,7 @@ class Lifelines:
         return [node for node in found if me.name < node.name]
 
     def _connect(self, node: Node, now: float) -> float:
-        """Connect unless the last attempt is too recent; return when the next one is allowed."""
+        """Connect to a neighbour unless it is in backoff; return when the next attempt may be."""
         incarnations, pause_s = (self._roster.incarnation, node.incarnation), RETRY_S
         last = self._attempts.get(node)
         if last is not None and last.incarnations == incarnations:
@@ -300,7 +309,7 @@ class Lifelines:
         self._streams.write_raw(StreamWrite(stream, data, close=False))
 
     def _replace(self, stream: StreamId, now: float) -> None:
-        """Close a lifeline, and connect again without waiting for the review."""
+        """Close a crash-detection connection; if it was opened here, reconnect to a live peer."""
         line = self._lines[stream]
         self._close(stream, now)
         is_wanted = line.node.state is MemberState.ALIVE and self._is_supported(line.node.meta)
@@ -308,7 +317,10 @@ class Lifelines:
             self._connect(line.node, now)
 
     def _close(self, stream: StreamId, now: float) -> None:
-        """Say goodbye, also during the handshake: the peer may have completed it."""
+        """Close a crash-detection connection with a goodbye, so that the peer sees no crash.
+
+        That holds during the handshake too: the peer may have completed it.
+        """
         self._streams.write_raw(StreamWrite(stream, GOODBYE, close=True))
         self._forget(stream, now)
 

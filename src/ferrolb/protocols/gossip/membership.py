@@ -1,4 +1,4 @@
-"""The machine: one member of a cluster that speaks memberlist's protocol."""
+"""The state machine of one member of a cluster that speaks memberlist's protocol."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def _check_meta(meta: bytes) -> None:
 
 
 class Membership:
-    """One member. Bytes and time come in as arguments; bytes and events go out.
+    """The state machine of one memberlist member: bytes and time in; bytes and events out.
 
     After each call that takes something in, do what `datagrams_to_send`, `streams_to_open` and
     `stream_writes` return, in that order, and set one timer to `next_deadline`. Read the sockets
@@ -122,12 +122,12 @@ class Membership:
         return self._context.address
 
     def move(self, address: SocketAddress) -> None:
-        """Advertise this address instead. The others accept it once the former one is dead."""
+        """Advertise a new gossip address. Other members accept it once the former one is dead."""
         self._context.address = address
         self._roster.describe_self()
 
     def describe(self, meta: bytes, *, now: float, is_urgent: bool = False) -> None:
-        """Advertise this as `Member.meta` from now on; if urgent, tell all members at once.
+        """Set the metadata that this member gossips; if urgent, send it to all members at once.
 
         Raises:
             SettingsError: it is longer than memberlist lets it be.
@@ -208,7 +208,10 @@ class Membership:
             context.set_timer(BEAT, now + context.random.random() * PING_S)
 
     def attend(self, names: Iterable[NodeName]) -> None:
-        """Watch these members as well, dead or alive; without effect if watching is off."""
+        """Set the members, dead or alive, that are pinged rapidly besides the ring neighbours.
+
+        It has no effect without `watch`.
+        """
         if self._detector is not None:
             self._detector.attended = tuple(names)
 
@@ -218,7 +221,7 @@ class Membership:
             self._pings.send(node)
 
     def join(self, peers: Iterable[SocketAddress], *, now: float) -> None:
-        """Exchange state with each of the peers, several at a time.
+        """Join the cluster by exchanging member lists with these peers, several at a time.
 
         One `JoinSucceeded` or `JoinFailed` each, except for peers that need not be asked: the
         own address, one being asked already, a peer that another peer's answer has made known.
@@ -226,7 +229,7 @@ class Membership:
         self._streams.join(peers, now=now)
 
     def leave(self, *, now: float) -> None:
-        """Notify the others, and stop probing; `LeaveDone` comes from a later call."""
+        """Tell the members that this one leaves, and stop probing; `LeaveDone` comes later."""
         context = self._context
         if context.is_leaving:
             return
@@ -472,7 +475,7 @@ class Membership:
         return context.take_events()
 
     def _report_suspects(self, *, now: float) -> None:
-        """Send a denial to all members at once, and report suspicions to the caller."""
+        """Refute a suspicion of this member to all at once, and report changes of the suspects."""
         context = self._context
         if context.has_denied and not context.is_leaving:
             self._urgent.tell(context.name, self._roster.denial, now=now)

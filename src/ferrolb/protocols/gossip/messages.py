@@ -1,4 +1,4 @@
-"""The messages: a value each, and their form on the wire (type byte and a map of fields)."""
+"""The types of memberlist's messages, and their encoding as a type byte and a msgpack map."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ class Nack:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Suspect:
-    """`sender` suspects `node`."""
+    """The message that the member `sender` suspects the member `node` of having failed."""
 
     incarnation: int
     node: NodeName
@@ -288,7 +288,7 @@ def _encode_entry(entry: Entry) -> bytes:
 
 
 def decode_message(reader: Reader) -> Message:
-    """Read a message of a datagram; what follows it is left, as memberlist does.
+    """Decode one message of a UDP datagram; trailing bytes are ignored, as by memberlist.
 
     Raises:
         WireError: it is none.
@@ -470,7 +470,7 @@ def _decode_push_pull(fields: _Fields, reader: Reader) -> Parts[PushPull]:
 
 
 def sizes_that_follow(kind: int, fields: _Fields) -> tuple[int, int]:
-    """Return how many maps, and then bytes, follow the first map of a message on a connection.
+    """Return how many msgpack maps, and then raw bytes, follow a TCP message's header map.
 
     Raises:
         MalformedError: more of either than a member ever sends.

@@ -149,7 +149,10 @@ def _skip(reader: Reader, head: int, depth: int) -> None:
 
 
 def _container_size(reader: Reader, head: int) -> int:
-    """Return how many values follow; each takes a byte at least, so that the data bound them."""
+    """Return how many values follow the header of a msgpack array or map.
+
+    Each takes at least a byte, so the data's length bounds them.
+    """
     if head <= 0x8F:
         return 2 * (head & 0x0F)
     if head <= 0x9F:

@@ -41,7 +41,7 @@ class Outbox:
 
     @property
     def room_bytes(self) -> int:
-        """What one datagram has room for, lengths of the parts included."""
+        """The bytes of a datagram that are available for messages and their length fields."""
         return self._room_bytes
 
     def send(self, to: SocketAddress, message: bytes, *, limit: int) -> None:
@@ -53,7 +53,7 @@ class Outbox:
             self.send_uncompressed(to, message)
 
     def gossip(self, to: SocketAddress, *, limit: int, has_checksum: bool) -> bool:
-        """Send gossip alone; return whether there was any."""
+        """Send a datagram of only queued membership broadcasts; return whether there were any."""
         messages = self._gossip(self._room_bytes, limit)
         if messages:
             self.send_bare(to, messages, has_checksum=has_checksum)
@@ -62,7 +62,7 @@ class Outbox:
     def send_bare(
         self, to: SocketAddress, messages: Sequence[bytes], *, has_checksum: bool = False
     ) -> None:
-        """Send messages in one datagram, and nothing else with them."""
+        """Send messages in one datagram, without piggybacked gossip."""
         content = messages[0] if len(messages) == 1 else compound(messages)
         if self._settings.has_compression and len(content) >= COMPRESS_MIN_BYTES:
             content = min(compressed(content), content, key=len)
@@ -77,7 +77,7 @@ class Outbox:
         self._datagrams.append(Datagram(to, content))
 
     def drain(self) -> list[Datagram]:
-        """Return the datagrams, and forget them."""
+        """Return the queued outgoing datagrams, and clear the queue."""
         datagrams, self._datagrams = self._datagrams, []
         return datagrams
 

@@ -54,7 +54,7 @@ class StreamParser:
         return len(self._buffer)
 
     def feed(self, data: bytes) -> StreamMessage | None:
-        """Take the next slice; return the message once it is read, and ignore what follows it.
+        """Add received TCP bytes; return the message once it is parsed, and ignore the rest.
 
         A long one takes several calls: see `is_busy`.
 

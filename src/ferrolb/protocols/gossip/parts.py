@@ -1,4 +1,4 @@
-"""Long work in parts, so that pings are answered between two of them.
+"""Splits the processing of large member lists into steps, so pings are answered in between.
 
 Five thousand members take a tenth of a second to be read, and as long to be entered. A member that
 is silent for a quarter of a second is suspected.
@@ -12,7 +12,7 @@ from typing import Final, TypeAlias, TypeVar
 T = TypeVar("T")
 
 Parts: TypeAlias = Generator[None, None, T]
-"""Work that yields after each part, and returns its result at the end."""
+"""A generator that yields between the steps of a long computation, and returns its result."""
 
 ENTRIES_A_PART: Final = 100
 """Members decoded, encoded or merged before yielding, which takes about 5 ms."""

@@ -55,13 +55,13 @@ class Prober:
             self._context.set_timer(_PROBE, self._phase)
 
     def stop(self) -> None:
-        """Probe no more."""
+        """Stop probing other members, and abandon the probe under way."""
         self._probe = None
         for timer in (_PROBE, _TIMEOUT, _VERDICT):
             self._context.timers.discard(timer)
 
     def on_tick(self, *, now: float) -> None:
-        """Probe the next one, or do so once the probe under way is over."""
+        """Probe the next member, now or as soon as the probe under way is over."""
         interval = self._context.settings.probe_interval_s
         self._context.set_timer(_PROBE, next_in_phase(self._phase, interval, now))
         if self._probe is None:
@@ -70,7 +70,7 @@ class Prober:
             self._is_overdue = True
 
     def on_timeout(self) -> None:
-        """Without an ack so far, ask others to try, and try TCP."""
+        """Handle an unanswered ping: ask other members for indirect pings, and ping by TCP."""
         probe, settings = self._probe, self._context.settings
         if probe is None:
             return
@@ -103,7 +103,7 @@ class Prober:
         return True
 
     def on_nack(self, sequence: int) -> bool:
-        """Count a helper's nack; return False if no probe awaits it."""
+        """Count a member's report that its indirect ping failed; False if no probe awaits it."""
         probe = self._probe
         if probe is None or probe.sequence != sequence:
             return False
@@ -111,7 +111,7 @@ class Prober:
         return True
 
     def on_verdict(self, *, now: float, due: float) -> None:
-        """Suspect a member that has not answered at all."""
+        """End a probe at its deadline; suspect the member if it answered no ping of any kind."""
         probe = self._probe
         if probe is None:
             return

@@ -37,7 +37,7 @@ class Relays:
         return len(self._relays)
 
     def on_request(self, request: IndirectPing, source: SocketAddress, *, now: float) -> None:
-        """Ping the target."""
+        """Ping a member on behalf of another that asked for an indirect ping, within the limits."""
         is_fast = len(self._begun) == RELAYS_PER_S and now - self._begun[0] < 1.0
         if is_fast or len(self._relays) >= RELAYS_MAX:
             self._context.drops[DropReason.RELAYS_FULL] += 1
@@ -62,7 +62,7 @@ class Relays:
         send(context, self._roster, SocketAddress(request.target.ip, port), encode_message(ping))
 
     def on_ack(self, sequence: int) -> bool:
-        """Pass an ack on; return False if no relay awaits it."""
+        """Forward an ack to the member that asked for the indirect ping; False if none did."""
         relay = self._relays.pop(sequence, None)
         if relay is None:
             return False

@@ -1,4 +1,4 @@
-"""Members stand on a ring, so that each has a few neighbours in a cluster of any size."""
+"""Orders members on a hash ring, so that each monitors a few neighbours in any cluster size."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.roster import Node
 
 REACH: Final = 2
-"""Neighbours on either side: adjacent members may fail together."""
+"""How many ring neighbours a member monitors on either side; adjacent ones may fail together."""
 
 NEIGHBOURS_MAX: Final = 16
 """Most neighbours of one member; it matters while many are suspect or do not take part."""

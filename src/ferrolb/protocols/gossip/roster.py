@@ -56,7 +56,7 @@ class Node:
     has_answered: bool = False
     """Whether it has ever answered a ping at this address; gossip alone can be forged."""
     told_at: float = float("-inf")
-    """When one of its pings was last answered with gossip on board."""
+    """When this member was last sent an ack with piggybacked gossip, to limit their rate."""
     _member: Member | None = None
 
     @property
@@ -90,7 +90,7 @@ class Roster:
         self._numbers = 0
         self._members: tuple[Member, ...] | None = None
         self.revision = 0
-        """Grows with each change of a member."""
+        """A counter that grows with each change of a member, so that callers can detect changes."""
 
     def __len__(self) -> int:
         return len(self._nodes)
@@ -148,7 +148,7 @@ class Roster:
         return self._nodes.get(name)
 
     def choose(self, count: int, is_wanted: Callable[[Node], bool]) -> list[Node]:
-        """Return up to `count` others, chosen by chance.
+        """Return up to `count` other members that match a filter, chosen at random.
 
         More than half of them have answered a probe, if there are as many: thousands of fake
         members must not keep the others from hearing of one another, or of a denial. Where
@@ -201,7 +201,7 @@ class Roster:
             self._broadcast_self(node)
 
     def reap(self, *, now: float) -> None:
-        """Forget members that are long gone, and bring the others into a new order."""
+        """Forget members that are long gone, and shuffle the probe order of the others."""
         kept = self._context.settings.gossip_to_the_dead_time_s
         for node in list(self._order):
             is_own = node.name == self._context.name
@@ -295,7 +295,7 @@ class Roster:
         )
 
     def merge(self, entry: Entry, *, now: float) -> None:
-        """Merge what another member knows of a node, if `are_compatible`."""
+        """Merge one member's state from a received push/pull that has passed `are_compatible`."""
         is_own = entry.name == self._context.name
         match entry.state:
             case MemberState.ALIVE:
@@ -321,7 +321,7 @@ class Roster:
                 self._drop(DropReason.MALFORMED)
 
     def are_compatible(self, entries: Sequence[Entry]) -> bool:
-        """Return whether our members and these entries have compatible protocol versions."""
+        """Return whether our members and those of a push/pull have compatible protocol versions."""
         everybody: tuple[Node | Entry, ...] = (*self._order, *entries)
         alive = {node.versions for node in everybody if node.state == MemberState.ALIVE}
         if are_compatible({node.versions for node in everybody}, alive):

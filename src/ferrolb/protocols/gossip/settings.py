@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GossipSettings:
-    """How the protocol runs; the values are those of memberlist's LAN profile."""
+    """The gossip's intervals, timeouts and limits; the defaults are memberlist's LAN profile."""
 
     probe_interval_s: float = 1.0
     probe_timeout_s: float = 0.5
@@ -56,13 +56,13 @@ WAN: Final = GossipSettings(
     push_pull_interval_s=60.0,
     tcp_timeout_s=30.0,
 )
-"""MetalLB's `--ml-wan-config`."""
+"""The settings of memberlist's WAN profile, which MetalLB's `--ml-wan-config` selects."""
 
 _INTEGER_MAX: Final = 65_535
-"""Largest integer taken from the file: none of them means anything beyond."""
+"""Largest integer accepted in the gossip's tuning file; no setting needs more."""
 
 _UDP_BUFFER_MIN: Final = 512
-"""A datagram must hold one message with the longest name and its framing."""
+"""The smallest allowed UDP buffer size: one message with the longest name and its framing."""
 
 _UNITS_S: Final = {
     "ns": 1e-9,
@@ -78,7 +78,7 @@ _PART: Final = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)", re.ASCII
 _DURATION: Final = re.compile(rf"\+?(?:(?:{_PART.pattern})+|0)", re.ASCII)
 
 _DURATION_MAX_CHARS: Final = 64
-"""Longer text is no plausible duration."""
+"""Most characters of a duration in the gossip's tuning file; longer text is implausible."""
 
 
 def parse_settings(document: Json) -> GossipSettings:

@@ -1,4 +1,7 @@
-"""Connections: each carries one request and at most one answer, and lives for a limited time."""
+"""The gossip's short TCP connections: each carries one push/pull, ping or user message.
+
+Each has at most one answer, and lives for a limited time.
+"""
 
 from __future__ import annotations
 
@@ -70,7 +73,7 @@ class _Stream:
 
 
 class Streams:
-    """All connections, and the peers that are to be joined."""
+    """Runs the gossip's TCP connections for joins, push/pulls and pings, and queues joins."""
 
     def __init__(self, context: Context, roster: Roster) -> None:
         self._context = context
@@ -91,17 +94,20 @@ class Streams:
         return len(self._streams)
 
     def take_requests(self) -> list[StreamRequest]:
-        """Return the connections to be opened, and forget them."""
+        """Return the TCP connections that the caller must open, and clear their queue."""
         requests, self._requests = self._requests, []
         return requests
 
     def take_writes(self) -> list[StreamWrite]:
-        """Return what is to be written, and forget it."""
+        """Return the pending writes to TCP connections, and clear their queue."""
         writes, self._writes = self._writes, []
         return writes
 
     def offer_user_streams(self, adopt: Callable[[StreamId, bytes, float], bool]) -> None:
-        """Offer each connection that brings a user message; `adopt` returns whether it takes it."""
+        """Set the callback that may take over an incoming TCP connection with a user message.
+
+        `adopt` returns whether it does.
+        """
         self._adopt = adopt
 
     def open_raw(self, peer: SocketAddress) -> StreamId:
@@ -119,7 +125,7 @@ class Streams:
         self._write(stream_id, encode_stream_message(message), close=False)
 
     def join(self, peers: Iterable[SocketAddress], *, now: float) -> None:
-        """Exchange state with peers, `JOIN_CONCURRENCY` at a time.
+        """Join peers by exchanging member lists over TCP, `JOIN_CONCURRENCY` at a time.
 
         Side by side, as a dead peer takes `tcp_timeout_s`, and no speaker announces before it
         has joined. All of them, as stopping at the first would leave out a part of a cluster
@@ -135,7 +141,7 @@ class Streams:
                 self._waiting[peer] = None
 
     def sync(self, peer: SocketAddress, *, now: float) -> None:
-        """Exchange state with a member."""
+        """Exchange complete member lists with one member over TCP (a push/pull)."""
         deadline = now + self._context.settings.tcp_timeout_s
         self._open(_Purpose.SYNC, peer, None, deadline=deadline)
 
@@ -155,7 +161,7 @@ class Streams:
         self._turns.on_turn(now=now)
 
     def on_accepted(self, source: SocketAddress, *, now: float) -> StreamId | None:
-        """Serve a connection, if there are not too many."""
+        """Register an incoming TCP connection and return its id; None if there are too many."""
         served = sum(stream.purpose is _Purpose.SERVE for stream in self._streams.values())
         if served + len(self._turns) >= INCOMING_STREAMS_MAX:
             self._drop(DropReason.STREAMS_FULL)
@@ -166,7 +172,7 @@ class Streams:
         return self._register(stream)
 
     def on_opened(self, stream_id: StreamId, *, now: float) -> None:
-        """Write the request."""
+        """Send the ping or member list for which an outgoing TCP connection was opened."""
         stream = self._streams.get(stream_id)
         if stream is None or stream.purpose is _Purpose.SERVE:
             return
@@ -177,7 +183,7 @@ class Streams:
             self._turns.begin(self._send_state(stream_id, is_join=is_join, close=False), now=now)
 
     def on_bytes(self, stream_id: StreamId, data: bytes, *, now: float) -> None:
-        """Read on; act on the message once it is whole."""
+        """Parse bytes from a TCP connection, and handle its message once that is complete."""
         stream = self._streams.get(stream_id)
         if stream is None:
             return
@@ -307,7 +313,7 @@ class Streams:
             self._write(stream_id, content, close=close)
 
     def _merge(self, state: PushPull) -> Parts[bool]:
-        """Merge what another member knows; return False if it speaks another protocol."""
+        """Merge a received member list into ours; False if the protocol versions do not match."""
         if not self._roster.are_compatible(state.entries):
             return False
         for number, entry in enumerate(state.entries):

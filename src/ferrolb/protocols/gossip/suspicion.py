@@ -30,10 +30,10 @@ def timeout_s(confirmations: int, expected: int, shortest_s: float, longest_s: f
 
 
 class Suspicion:
-    """One running suspicion."""
+    """The timeout of one member that is suspected dead; others' confirmations shorten it."""
 
     def __init__(self, sender: str, *, expected: int, shortest_s: float, max_mult: int) -> None:
-        """Begin; `sender`, the first accuser, cannot confirm."""
+        """Start the timeout of a suspected member; `sender`, the first accuser, cannot confirm."""
         self._expected = expected
         self._shortest_s = shortest_s
         self._longest_s = max_mult * shortest_s
@@ -47,7 +47,7 @@ class Suspicion:
         return timeout_s(confirmations, self._expected, self._shortest_s, self._longest_s)
 
     def confirm(self, sender: str) -> bool:
-        """Take another member's suspicion; return whether it is new and still needed."""
+        """Count another member's confirmation; return whether it is new and still needed."""
         if len(self._senders) > self._expected or sender in self._senders:
             return False
         self._senders.add(sender)

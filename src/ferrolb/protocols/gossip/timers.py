@@ -10,7 +10,7 @@ _ROUNDING_S: Final = 1e-6
 
 
 class TimerKind(IntEnum):
-    """What is due. Of two that are due at one moment the smaller goes first."""
+    """What a gossip timer is for. Of two that are due at one moment the smaller goes first."""
 
     STREAM = 0
     RELAY = 1

@@ -1,4 +1,4 @@
-"""Schedules long work one part at a time; `parts` explains why."""
+"""Processes large member lists one step per timer tick, so that pings are answered in between."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.parts import Parts
 
 PAUSE_S: Final = 0.001
-"""Pause between two steps of long work, in which the sockets are read."""
+"""Seconds between two steps of processing a large member list; the sockets are read meanwhile."""
 
 _TURN: Final = Timer(TimerKind.TURN)
 
@@ -24,13 +24,13 @@ class Turns:
         self._context = context
         self._unfinished: deque[Parts[None]] = deque()
         self.now = 0.0
-        """The time at which the current step began."""
+        """The time at which the current step of a long task, such as a list merge, began."""
 
     def __len__(self) -> int:
         return len(self._unfinished)
 
     def begin(self, work: Parts[None], *, now: float) -> None:
-        """Run a task's first step now, and queue the rest."""
+        """Run the first step of a long task, such as a member list's merge, and queue the rest."""
         self.now = now
         if _has_more(work):
             self._unfinished.append(work)

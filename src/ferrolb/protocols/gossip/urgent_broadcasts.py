@@ -1,4 +1,4 @@
-"""News that every member must hear at once: a suspicion, its denial, a goodbye."""
+"""Sends suspicions, refutations and leave messages directly to all members, ahead of gossip."""
 
 from __future__ import annotations
 
@@ -41,18 +41,18 @@ class UrgentBroadcasts:
         return about in self._news
 
     def tell(self, about: NodeName, message: bytes, *, now: float) -> None:
-        """Send the news to all members, including its subject."""
+        """Send a message about a member directly to all members, that one included; repeat it."""
         self._news[about] = _News(message, TIMES)
         self.on_timeout(now=now)
 
     def suspect(self, name: NodeName, incarnation: int, *, now: float) -> None:
-        """Suspect a member, and tell all."""
+        """Mark a member as suspected dead, and send that directly to all members."""
         suspect = Suspect(incarnation=incarnation, node=name, sender=self._context.name)
         self.tell(name, encode_message(suspect), now=now)
         self._roster.on_suspect(suspect, now=now)
 
     def on_timeout(self, *, now: float) -> None:
-        """Resend what has not been sent often enough."""
+        """Send each pending urgent message to the members again, up to `TIMES` times in all."""
         messages = [news.message for news in self._news.values()]
         listeners = self._roster.choose(LISTENERS_MAX, lambda node: not node.state.is_gone)
         for node in listeners:

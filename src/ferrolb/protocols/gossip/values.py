@@ -1,4 +1,4 @@
-"""What goes in and out of the machine: members, addresses, datagrams, stream requests, events."""
+"""The inputs and outputs of `Membership`: members, addresses, datagrams, TCP actions, events."""
 
 from __future__ import annotations
 
@@ -40,13 +40,13 @@ class MemberState(IntEnum):
 
     @property
     def is_gone(self) -> bool:
-        """Whether it is no member any more."""
+        """Whether the member is dead or has left."""
         return self >= MemberState.DEAD
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Member:
-    """One member, as it is known here."""
+    """A snapshot of one gossip member, with its name, address, state and metadata."""
 
     name: NodeName
     address: SocketAddress
@@ -134,7 +134,7 @@ class DeathDenied:
 
 @dataclass(frozen=True, slots=True)
 class JoinSucceeded:
-    """State has been exchanged with a peer that `join` named."""
+    """The event that a peer passed to `Membership.join` has been joined."""
 
     peer: SocketAddress
 
@@ -157,12 +157,12 @@ class UserMessage:
 
 @dataclass(frozen=True, slots=True)
 class LeaveDone:
-    """The others have been notified, or a second has passed: the sockets can be closed."""
+    """This member's leave message was sent, or a second has passed: the sockets can be closed."""
 
 
 @dataclass(frozen=True, slots=True)
 class SuspectsChanged:
-    """The set of suspect members has changed; reported only with lifelines or watching."""
+    """The set of members suspected dead has changed; only with `keep_lifelines` or `watch`."""
 
     names: frozenset[NodeName]
 
@@ -181,7 +181,7 @@ class MemberHeard:
 
 @dataclass(frozen=True, slots=True)
 class MemberCrashed:
-    """A member's lifeline has ended with a FIN and no goodbye; it is suspected now."""
+    """A member's crash-detection connection got a FIN without a goodbye; it is suspected now."""
 
     member: Member
 

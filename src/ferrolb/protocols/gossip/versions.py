@@ -30,7 +30,7 @@ _NONE: Final = Versions(0, 0, 0)
 OWN_VERSIONS: Final = bytes(
     (*Versions(PROTOCOL_VERSION_MIN, PROTOCOL_VERSION_MAX, PROTOCOL_VERSION), *_NONE)
 )
-"""The `Vsn` of this member, which has no delegate."""
+"""The protocol versions that this member advertises in memberlist's `Vsn`; it has no delegate."""
 
 
 def protocol_versions(vsn: bytes) -> Versions:
@@ -39,7 +39,7 @@ def protocol_versions(vsn: bytes) -> Versions:
 
 
 def delegate_versions(vsn: bytes) -> Versions:
-    """Return the versions of the delegate's protocol; all 0 if the field is malformed."""
+    """Return the application's protocol versions in a `Vsn` field; all 0 if it is malformed."""
     return Versions(*vsn[3:]) if len(vsn) == _VSN_BYTES else _NONE
 
 
@@ -50,7 +50,7 @@ def is_sound(vsn: bytes) -> bool:
 
 
 def are_compatible(everybody: Set[bytes], alive: Set[bytes]) -> bool:
-    """Return whether all members that are alive understand what each of them speaks.
+    """Return whether all live members understand the protocol version that each one speaks.
 
     Both are sets of `Vsn`. A member that has none, or only zeros, asks nothing of the others.
     """

@@ -139,7 +139,7 @@ class ClientConnection:
         self._send_window_update(0, CONNECTION_WINDOW_BYTES - _DEFAULT_WINDOW_BYTES)
 
     def has_room(self, body_bytes: int = 0) -> bool:
-        """Return whether a request with such a body may be sent now, in one go."""
+        """Return whether the stream limit and flow control allow a request with this body now."""
         return (
             not self.is_leaving
             and len(self._streams) < (self.max_streams or 0)
@@ -152,13 +152,13 @@ class ClientConnection:
         return bool(self._outgoing)
 
     def bytes_to_send(self) -> bytes:
-        """Return what has to be sent, once."""
+        """Return the queued frames for the server, and clear the queue."""
         data = b"".join(self._outgoing)
         self._outgoing.clear()
         return data
 
     def ask(self, headers: Iterable[Header], body: bytes = b"") -> int:
-        """Open a stream for a request, for which there must be room; return its number."""
+        """Queue an HTTP request on a new stream and return its id; check `has_room` first."""
         stream, self._next_stream = self._next_stream, self._next_stream + 2
         self._streams[stream] = _Stream()
         if stream == _LAST_STREAM:  # numbers are not used again (5.1.1)

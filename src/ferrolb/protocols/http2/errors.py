@@ -1,4 +1,4 @@
-"""The error of this package."""
+"""The exception for a server's violation of HTTP/2."""
 
 from __future__ import annotations
 

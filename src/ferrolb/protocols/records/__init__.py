@@ -1,4 +1,4 @@
-"""What speakers tell each other about layer-2 addresses, and how each gets a copy of it.
+"""Replicates among the speakers which node owns each layer-2 address, and nodes' interfaces.
 
 `entries` has the messages and their codec, `channel` delivers them, and `replica` keeps the copy.
 Datagrams travel as user messages of the gossip, whose key authenticates them; memberlist ignores

@@ -1,4 +1,4 @@
-"""Delivers entries to other speakers, in order, over datagrams that may be lost.
+"""Delivers address ownership messages to other speakers, in order, over lossy datagrams.
 
 Each peer has one datagram in flight, which is repeated until it is acknowledged. So a slow peer
 sets its own pace, and what waits for it is at most one entry of each kind and subject.
@@ -31,16 +31,24 @@ if TYPE_CHECKING:
 
 RETRY_S: Final = 0.02
 RETRY_MAX_S: Final = 0.2
-"""The pause before a datagram is repeated doubles from the first value to the second. A former
-owner that returns answers for at most that long before it learns of its successor."""
+"""Longest pause before an unacknowledged datagram is resent; it doubles from `RETRY_S`.
+
+An address's former owner that returns answers for at most that long before it learns of the new
+one.
+"""
 
 GIVE_UP_S: Final = 60.0
-"""A peer that acknowledges nothing for so long is forgotten. Digests bring it what it missed."""
+"""Seconds without an acknowledgement after which the messages for a speaker are dropped.
+
+The periodic comparison of checksums brings it what it missed.
+"""
 
 DATAGRAMS_PER_TICK: Final = 100
 TICK_S: Final = 0.01
-"""At most `DATAGRAMS_PER_TICK` are sent every `TICK_S`. So news for a thousand speakers takes
-0.1 s, and never holds the loop up for long."""
+"""Seconds between two batches of `DATAGRAMS_PER_TICK` datagrams to other speakers.
+
+So a message to a thousand speakers takes 0.1 s, and never holds the loop up for long.
+"""
 
 
 @dataclass(slots=True)
@@ -53,7 +61,10 @@ class _Peer:
 
 
 class Channel:
-    """Sends entries to other speakers until they are acknowledged. `now` is monotonic seconds."""
+    """Resends address ownership messages to other speakers until they are acknowledged.
+
+    `now` is monotonic seconds.
+    """
 
     def __init__(self, node: NodeName, *, first_sequence: int) -> None:
         """`first_sequence` is random, so acknowledgements for an earlier process do not count."""
@@ -65,7 +76,7 @@ class Channel:
         self._rests_until = float("-inf")
 
     def send(self, to: NodeName, entries: Iterable[Entry], *, now: float) -> None:
-        """Queue entries. Each replaces a waiting one of the same kind and subject."""
+        """Queue messages for a speaker; each replaces a waiting one of its kind and subject."""
         if to not in self._peers:
             self._peers[to] = _Peer()
             self._due.set(to, now)
@@ -76,13 +87,13 @@ class Channel:
             waiting[subject] = entry
 
     def retract(self, entry: Entry) -> None:
-        """Stop delivering an entry that is no longer true."""
+        """Remove an outdated message from the send queues for all other speakers."""
         for peer in self._peers.values():
             peer.waiting.pop(_subject(entry), None)
             peer.in_flight = [sent for sent in peer.in_flight if sent != entry]
 
     def on_message(self, message: Message, *, now: float) -> None:
-        """Acknowledge a datagram, or take its acknowledgement."""
+        """Acknowledge another speaker's datagram, or record its acknowledgement of ours."""
         sender, peer = message.sender, self._peers.get(message.sender)
         if message.entries is not None:
             data, _ = encode_message(self._node, message.sequence, ())
@@ -92,7 +103,7 @@ class Channel:
             self._due.set(sender, now)
 
     def datagrams_to_send(self, *, now: float) -> list[tuple[NodeName, bytes]]:
-        """Return what is due, each datagram with its receiver."""
+        """Return the due new, repeated and acknowledging datagrams, each with its target node."""
         found, self._acknowledgements = self._acknowledgements, []
         while now >= self._rests_until and (popped := self._due.pop(now)) is not None:
             name, peer = popped[0], self._peers[popped[0]]

@@ -1,4 +1,4 @@
-"""The entries that speakers exchange, and the datagram that carries them.
+"""The messages ("entries") by which speakers agree on layer-2 address owners, and their codec.
 
 A datagram has the bytes `FL`, a sequence number, the sender's name, and entries. Each entry has a
 kind and a length, so a later release can add kinds and fields. A datagram without entries
@@ -25,23 +25,27 @@ MAX_DATAGRAM_BYTES: Final = 1300
 """The largest datagram. With the gossip's checksum and encryption, it fits into 1,400 bytes."""
 
 PART_BYTES: Final = 700
-"""The most bytes of facts in one entry. It leaves room for two node names of the greatest
-length."""
+"""The most bytes in one fragment of a node's published interfaces and state.
+
+It leaves room in the datagram for two node names of the greatest length.
+"""
 
 MAX_TERM: Final = 2**64 - 1
 
 BUCKETS: Final = 64
-"""Records are hashed into so many buckets, each with a checksum in a digest. So one missing
-record causes a 64th of all to be sent."""
+"""How many hash buckets of ownership records two speakers compare, by one checksum each.
+
+So one missing record causes a 64th of all to be sent.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """Which node has an address, and with it the other addresses of the same election."""
+    """Says which node owns a layer-2 address, and the addresses that are elected along with it."""
 
     ip: IPAddress
     term: int
-    """Each new owner counts it up. 0: known only from a ServiceL2Status."""
+    """The ownership's version, which each new owner counts up. 0: only from a ServiceL2Status."""
     node: NodeName
     withheld: tuple[IPAddress, ...] = ()
     """The addresses that the node does not announce, because a foreign host has or may have
@@ -50,7 +54,7 @@ class Record:
 
 @dataclass(frozen=True, slots=True)
 class FactsPart:
-    """A piece of the encoded facts of a node."""
+    """A fragment of a node's published interfaces and state, small enough for one datagram."""
 
     node: NodeName
     version: int
@@ -61,7 +65,7 @@ class FactsPart:
 
 @dataclass(frozen=True, slots=True)
 class Ask:
-    """The sender wants an address that the receiver has in this term."""
+    """Asks the owner of a layer-2 address to hand it over; `term` is the ownership's version."""
 
     ip: IPAddress
     term: int
@@ -71,7 +75,7 @@ class Ask:
 
 @dataclass(frozen=True, slots=True)
 class Consent:
-    """The receiver may take an address that the sender has in this term."""
+    """An owner's permission to take over its layer-2 address; `term` is the ownership's version."""
 
     ip: IPAddress
     term: int
@@ -79,21 +83,27 @@ class Consent:
 
 @dataclass(frozen=True, slots=True)
 class Withdrawn:
-    """The sender has stopped answering for the receiver's address, and may have misled clients."""
+    """Tells an address's owner that the sender also answered ARP or NDP for it, and has stopped.
+
+    It may have misled clients.
+    """
 
     ip: IPAddress
 
 
 @dataclass(frozen=True, slots=True)
 class Silent:
-    """The sender's echoes to a node go unanswered."""
+    """Tells another speaker that a node does not answer the sender's ICMP echo requests."""
 
     node: NodeName
 
 
 @dataclass(frozen=True, slots=True)
 class Digest:
-    """Checksums of all that the sender knows. The receiver sends what differs, then `Complete`."""
+    """Checksums of the sender's copy of address owners and node data, to find differences.
+
+    The receiver sends what differs, then `Complete`.
+    """
 
     sums: tuple[int, ...]
     wants_digest: bool
@@ -101,19 +111,19 @@ class Digest:
 
 @dataclass(frozen=True, slots=True)
 class Complete:
-    """The answer to a digest ends here."""
+    """Says that the sender has sent all ownership records that a checksum comparison called for."""
 
 
 Entry: TypeAlias = Record | FactsPart | Ask | Consent | Withdrawn | Silent | Digest | Complete
 
 
 class Message(NamedTuple):
-    """The content of one datagram."""
+    """A decoded datagram between speakers: sender, sequence number and ownership messages."""
 
     sender: NodeName
     sequence: int
     entries: tuple[Entry, ...] | None
-    """The datagram's entries; None in an acknowledgement."""
+    """The ownership records and other messages in the datagram; None in an acknowledgement."""
 
 
 def _read_record(reader: Reader) -> Record:
@@ -160,7 +170,7 @@ _KINDS: Final = {
 
 
 def encode_entry(entry: Entry) -> bytes:
-    """Return an entry with its kind and length."""
+    """Encode one ownership record or other message between speakers, after its kind and length."""
     writer = Writer()
     writer.u8(_KINDS[type(entry)])
     with writer.prefixed(2):
@@ -205,7 +215,7 @@ def _write_fields(entry: Entry, writer: Writer) -> None:  # noqa: C901, PLR0912 
 
 
 def encode_message(sender: NodeName, sequence: int, entries: Iterable[Entry]) -> tuple[bytes, int]:
-    """Return a datagram with as many of the entries as fit, and their number."""
+    """Encode a datagram with as many ownership messages as fit; return it and their number."""
     writer = Writer()
     writer.put(MAGIC)
     writer.u32(sequence)
@@ -220,7 +230,7 @@ def encode_message(sender: NodeName, sequence: int, entries: Iterable[Entry]) ->
 
 
 def decode_message(data: bytes) -> Message:
-    """Return the content of a datagram, without entries of unknown kinds.
+    """Decode a speaker's datagram about address ownership; skip entries of unknown kinds.
 
     Raises:
         WireError: it is malformed, or of another protocol.

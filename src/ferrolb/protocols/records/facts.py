@@ -1,4 +1,7 @@
-"""What a speaker publishes about its node, without the size limit of the gossip's metadata."""
+"""A node's interfaces and failover state, as its speaker sends them to the other speakers.
+
+The size limit of the gossip's metadata does not apply.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ class Port:
 
     @cached_property
     def segments(self) -> frozenset[IPNetwork | str]:
-        """Its subnets, or else its name. Ports that share one count as on the same segment."""
+        """The interface's subnets, or else its name; those that share one are on one segment."""
         return frozenset(own.network for own in self.addresses) or frozenset({self.name})
 
     def address_beside(self, ip: IPAddress) -> IPAddress | None:
@@ -42,7 +45,10 @@ class Port:
 
 
 def answering_ports(ports: Iterable[Port], rule: InterfaceRule, ip: IPAddress) -> list[Port]:
-    """Return through which of a node's ports its `arp_ndp.Announcer` answers for an address."""
+    """Return the interfaces on which a node answers ARP or NDP for an address: one per segment.
+
+    It is the choice that the node's `arp_ndp.Announcer` makes.
+    """
 
     def rank(port: Port) -> tuple[bool, bool]:
         return rule.is_named(port.name), port.address_beside(ip) is not None
@@ -58,23 +64,25 @@ def answering_ports(ports: Iterable[Port], rule: InterfaceRule, ip: IPAddress) -
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Facts:
-    """All that one speaker publishes."""
+    """What a speaker tells the others about its node: interfaces, MACs and failover state."""
 
     ports: tuple[Port, ...] = ()
     """The node's working interfaces; of several on one segment, the preferred one comes first."""
     is_returning: bool = False
-    """The carrier of a port has returned, and no host has answered through it since."""
+    """An interface's link has come back up, and no host has answered through it since."""
     saw_old_speaker: bool = False
-    """A speaker that knows no records is a member, or was one within the restart grace."""
+    """A speaker too old for ownership records is a member, or was one within the restart grace."""
     mark: bytes = b""
-    """The speaker's whole metadata for the election; the gossip carries only the first 512
-    bytes."""
+    """The speaker's complete gossip metadata, used to elect the owners of layer-2 addresses.
+
+    The gossip itself carries only the first 512 bytes.
+    """
     macs: frozenset[MacAddress] = frozenset()
     """The MAC addresses of all the node's interfaces: its kernel may answer through any."""
 
 
 def encode_facts(facts: Facts) -> bytes:
-    """Return the facts as bytes."""
+    """Encode a node's interfaces and failover state for sending to other speakers."""
     writer = Writer()
     writer.u8(facts.is_returning * _RETURNING | facts.saw_old_speaker * _SAW_OLD_SPEAKER)
     writer.u16(len(facts.ports))
@@ -94,7 +102,7 @@ def encode_facts(facts: Facts) -> bytes:
 
 
 def decode_facts(data: bytes) -> Facts:
-    """Return the facts in these bytes; what later releases append is ignored.
+    """Decode a node's interfaces and failover state; what later releases append is ignored.
 
     Raises:
         WireError: they are malformed.

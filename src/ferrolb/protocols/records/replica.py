@@ -1,4 +1,4 @@
-"""One speaker's copy of all records and facts.
+"""One speaker's copy of all layer-2 address owners (records) and nodes' interfaces (facts).
 
 The author of a change sends it to every member. Digests mend the rest: a starting speaker asks a
 few members, and later one at random every few seconds. Of two records the higher term wins, and of
@@ -38,34 +38,40 @@ if TYPE_CHECKING:
     """Of a record, its address; of facts, their node."""
 
 DIGEST_S: Final = 15.0
-"""Seconds between two digests, each sent to a random member to find missing records."""
+"""Seconds between checksum comparisons with a random speaker, to find missed ownership records."""
 
 FIRST_PEERS: Final = 3
-"""So many members are asked for their records at the start: one may be about to stop."""
+"""How many speakers a starting one asks for the addresses' owners; one may be about to stop."""
 
 UNUSED_S: Final = 60.0
-"""How long a record is kept whose address no Service has here, and facts of an unknown node.
-This speaker's view may lag behind the author's."""
+"""Seconds to keep replicated data about an address or node that this speaker does not know.
+
+Its view of the Services and nodes may lag behind the author's.
+"""
 
 RELEASED_S: Final = 2.0
-"""How long a record is kept after its Service is gone. It is short, so that the next Service
-with that address is placed anew."""
+"""Seconds for which an address's owner is remembered after its Service is gone.
+
+It is short, so that the next Service with that address is placed anew.
+"""
 
 MAX_UNUSED: Final = 65_536
-"""The most records and facts that are kept although nothing here uses them; a few megabytes.
-Those in use have no limit but the cluster's size."""
+"""Most unknown addresses and nodes whose replicated data is kept; a few megabytes.
+
+Those in use have no limit but the cluster's size.
+"""
 
 MAX_FACTS_BYTES: Final = 64 * PART_BYTES
-"""The largest encoded facts of one node: room for about 700 dual-stack ports."""
+"""Most bytes of one node's published interfaces and state: about 700 dual-stack interfaces."""
 
 
 @dataclass(frozen=True, slots=True)
 class FactsChanged:
-    """A node has published other facts."""
+    """The event that another node's published interfaces or failover state have changed."""
 
     node: NodeName
     is_mark_alone: bool = False
-    """Only its mark or its list of MAC addresses differs."""
+    """Only the node's election metadata or its list of MAC addresses has changed."""
 
 
 class _Stored(NamedTuple):
@@ -75,12 +81,12 @@ class _Stored(NamedTuple):
 
 
 def fits(facts: Facts) -> bool:
-    """Return whether facts are small enough to be published."""
+    """Return whether a node's encoded interfaces and state are small enough to be published."""
     return len(encode_facts(facts)) <= MAX_FACTS_BYTES
 
 
 class Replica:
-    """One speaker's copy of all records and facts, kept in step with the others' copies."""
+    """One speaker's copy of all address owners and nodes' interfaces, synchronized with others."""
 
     def __init__(
         self,
@@ -90,7 +96,7 @@ class Replica:
         chance: Callable[[], float],
         relays_to: Callable[[NodeName], bool] = lambda _: False,
     ) -> None:
-        """Start without records.
+        """Start without knowing any address's owner.
 
         Args:
             node: this node.
@@ -107,9 +113,9 @@ class Replica:
         self.records: Final[dict[IPAddress, Record]] = {}
         self.facts: Final[dict[NodeName, Facts]] = {}
         self.is_complete = False
-        """Whether other members have sent all that they know."""
+        """Whether the initial copy of the address owners has arrived from other speakers."""
         self.refused = 0
-        """Datagrams that were malformed, and entries that found no room."""
+        """The number of malformed datagrams, and of records dropped as the store was full."""
         self._stored: dict[Key, _Stored] = {}
         self._used: set[Key] = {node}
         self._unused: dict[Key, float] = {}  # stored keys that are not used, the oldest first
@@ -124,7 +130,10 @@ class Replica:
     def on_members(
         self, members: Sequence[NodeName], *, started: Collection[NodeName], now: float
     ) -> None:
-        """Take the other speakers that know records, and those of them that serve Services."""
+        """Set the speakers to replicate address owners with, and synchronize with new ones.
+
+        `started` are those of them that serve Services.
+        """
         joined = sorted(set(members).difference(self._members))
         self._members, self._started = members, started
         self._digest_at = min(self._digest_at, now + DIGEST_S * self._chance())
@@ -142,24 +151,27 @@ class Replica:
                 self.channel.send(name, self._stored[self._node].entries, now=now)
 
     def catch_up(self, members: Sequence[NodeName], *, now: float) -> None:
-        """Ask a few of these for all that is missing here. `Complete` ends each one's answer."""
+        """Ask a few of these speakers for the address owners and node data that are missing.
+
+        `Complete` ends each one's answer.
+        """
         for name in members[:FIRST_PEERS]:
             self._send_digest(name, now=now)
 
     def use(self, key: Key) -> None:
-        """Keep the record of an address or the facts of a node, and pass them on."""
+        """Mark an address's owner or a node's data as in use: keep it, and replicate it."""
         self._used.add(key)
         self._unused.pop(key, None)
         self._released.discard(key)
 
     def revive(self, ip: IPAddress, *, now: float) -> None:
-        """Keep an address's record; if it was released, resend it to its node."""
+        """Keep an address's ownership record; if it was expiring, resend it to the owner."""
         if ip in self._released and (record := self.records[ip]).node != self._node:
             self.channel.send(record.node, (record,), now=now)
         self.use(ip)
 
     def release(self, key: Key, *, now: float) -> None:
-        """Let the record of an address, or the facts of a node, expire."""
+        """Let an address's ownership record, or a node's published data, expire as unused."""
         self._used.discard(key)
         if key in self._stored:
             self._unused[key] = now
@@ -169,7 +181,7 @@ class Replica:
     def write(
         self, ip: IPAddress, node: NodeName, withheld: tuple[IPAddress, ...], *, now: float
     ) -> Record:
-        """Give an address to a node in the next term, and tell all, its former node first."""
+        """Record a node as an address's new owner, and tell all speakers, the old owner first."""
         before = self.records.get(ip)
         record = Record(ip, min(before.term + 1, MAX_TERM) if before else 1, node, withheld)
         self.merge(record, now=now)
@@ -179,7 +191,7 @@ class Replica:
         return record
 
     def publish(self, facts: Facts, *, now: float) -> None:
-        """Make these the facts of this node.
+        """Store this node's interfaces and failover state, and send them to all other speakers.
 
         Raises:
             WireError: they exceed `MAX_FACTS_BYTES`; the former ones stay in force.
@@ -198,12 +210,15 @@ class Replica:
         self.tell_all(parts, now=now)
 
     def tell_all(self, entries: Sequence[Entry], *, now: float) -> None:
-        """Send entries to every member."""
+        """Queue ownership records or other messages for delivery to every other speaker."""
         for name in self._members:
             self.channel.send(name, entries, now=now)
 
     def merge(self, record: Record, *, now: float) -> bool:
-        """Store a record if it beats the known one, without sending it; return whether it did."""
+        """Store an ownership record if it supersedes the known one; return whether it did.
+
+        It is not sent to other speakers.
+        """
         known = self.records.get(record.ip)
         if known is not None and self._order(known) <= self._order(record):
             return False
@@ -215,7 +230,10 @@ class Replica:
     def on_datagram(
         self, data: bytes, *, now: float
     ) -> tuple[NodeName | None, list[Entry | FactsChanged]]:
-        """Handle a datagram; return its sender and its news, without records that have lost."""
+        """Merge a speaker's datagram; return its sender and the messages to act on.
+
+        Ownership records that are already known or superseded are left out.
+        """
         try:
             message = decode_message(data)
         except WireError:
@@ -240,12 +258,12 @@ class Replica:
         return sender, news
 
     def next_deadline(self) -> float:
-        """Return when `on_deadline` or the channel has something to do."""
+        """Return when the next datagram, checksum comparison or expiry of a record is due."""
         times = (self._digest_at, self.channel.next_deadline(), self._released.next_due())
         return min(at for at in times if at is not None)
 
     def on_deadline(self, *, now: float) -> None:
-        """Send a digest and forget what has expired, if that is due."""
+        """Drop expired ownership records, and send a random speaker our checksums, when due."""
         while (released := self._released.pop(now)) is not None:
             self._forget(released[0])
         if now < self._digest_at:
@@ -264,7 +282,7 @@ class Replica:
             del self.records[key]
 
     def _on_record(self, sender: NodeName, record: Record, now: float) -> Iterable[Record]:
-        """Merge a received record, and send the winning one to a node that may not know it lost."""
+        """Merge a received ownership record, and tell a node that may not know it was replaced."""
         known = self.records.get(record.ip, record)
         if self.merge(record, now=now):
             if known.node not in {sender, record.node} and self._relays_to(known.node):
@@ -281,7 +299,10 @@ class Replica:
         return names[int(self._chance() * len(names))]
 
     def _check_complete(self) -> None:
-        """Set `is_complete` once a started speaker has answered; others may know nothing."""
+        """Mark the initial copy of address owners as done once a started speaker has sent it.
+
+        Speakers that are still starting may know nothing.
+        """
         trusted = [name for name in self._members if name in self._started]
         answers = [self._asked.get(name, False) for name in trusted or self._members[:FIRST_PEERS]]
         self.is_complete |= any(answers) if trusted else bool(answers) and all(answers)
@@ -297,7 +318,7 @@ class Replica:
         return True
 
     def _on_part(self, sender: NodeName, part: FactsPart, now: float) -> Iterable[FactsChanged]:
-        """Collect a part of a node's facts; with the last part, store them and report a change."""
+        """Reassemble a node's published interfaces and state; store them and report a change."""
         parts = self._arriving.pop(sender, []) if part.index else []
         if parts and parts[-1] == part:
             parts.pop()  # a repeated datagram

@@ -24,7 +24,7 @@ class ConfigError(KubeError):
 
 
 class CredentialsError(KubeError):
-    """There are no credentials at present; the text holds no secret."""
+    """No credentials for the API server can be obtained right now; the text holds no secret."""
 
 
 class ApiError(KubeError):
@@ -61,7 +61,7 @@ class UnreachableError(ApiError):
 
 
 class SilentError(UnreachableError):
-    """A watch brought nothing for longer than the server promises: open it again."""
+    """A watch delivered no data within its silence limit: open it again."""
 
     default_reason = "Silent"
 
@@ -75,7 +75,7 @@ class LoginError(UnreachableError):
 
 
 class UnendedLineError(UnreachableError):
-    """A response ended in order, but `rest` has no line end: a fault, unless it is a Pod's log."""
+    """A streamed response ended within a line, `rest`: a fault, unless it is a Pod's log."""
 
     def __init__(self, message: str, *, rest: bytes) -> None:
         super().__init__(message)
@@ -83,7 +83,7 @@ class UnendedLineError(UnreachableError):
 
 
 class BadAnswerError(ApiError):
-    """The answer is not what the API promises: retry, something between us may be broken."""
+    """An API response is not JSON of the expected shape: retry, a proxy may be broken."""
 
     default_reason = "BadAnswer"
 
@@ -157,7 +157,7 @@ _GATEWAY_CODES: Final = (502, 503, 504)
 
 
 def is_outage(error: BaseException) -> bool:
-    """Return whether there was no answer, or only a proxy's: the error concerns no object."""
+    """Return whether an error means that the API server is down: no response, or a proxy's."""
     return isinstance(error, UnreachableError) or (
         isinstance(error, ServerError) and error.code in _GATEWAY_CODES
     )
@@ -179,10 +179,10 @@ ERROR_BY_CODE: Final[dict[int, type[ApiError]]] = {
     422: InvalidError,
     429: TooManyRequestsError,
 }
-"""The class for a status; any other below 500 is a plain `ApiError`, the rest `ServerError`."""
+"""The error class by HTTP status; others are `ApiError` below 500, and else `ServerError`."""
 
 MAX_MESSAGE_CHARS: Final = 2048
-"""How much of a foreign answer an error keeps: enough for any API message, not for a web page."""
+"""The most characters of an error response that are kept: an API message fits, a web page not."""
 
 
 _VERSION_TOO_LARGE: Final = "ResourceVersionTooLarge"
@@ -202,7 +202,7 @@ class StatusDetails(msgspec.Struct):
 
 
 class Status(msgspec.Struct):
-    """The API's `Status` object, tolerantly."""
+    """The `Status` object in which the Kubernetes API describes an error."""
 
     message: str = ""
     reason: str = ""

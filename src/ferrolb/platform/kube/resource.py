@@ -1,4 +1,4 @@
-"""Which resources of the API we talk to, and where they are found."""
+"""The Kubernetes resources that FerroLB uses, and their URL paths."""
 
 from __future__ import annotations
 

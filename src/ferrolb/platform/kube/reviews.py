@@ -1,4 +1,4 @@
-"""Asks the API server for a client's identity, and whether it may read a path of ours."""
+"""Authenticates and authorizes metrics scrapers by TokenReview and SubjectAccessReview."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ _REVIEW: Final = msgspec.json.Decoder(_Review)
 
 
 async def review_token(client: ApiClient, token: str) -> UserInfo | None:
-    """Return whose token it is; None where it is not valid.
+    """Return a bearer token's user, by a TokenReview; None if the token is invalid.
 
     Raises:
         ApiError: the server did not say.

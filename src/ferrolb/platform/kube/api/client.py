@@ -71,7 +71,7 @@ _OF_LISTS: Final = {"accept-encoding": "gzip"}
 to a tenth or less, which saves both sides more CPU time than it costs."""
 
 _CONNECTING: Final = 0.5
-"""The part of a request's time that connecting may take."""
+"""The fraction of an API request's time limit that opening the connection may take."""
 
 _MAX_RETRY_AFTER_S: Final = 60.0
 """A request fails at once if the server asks for a longer wait; API servers ask for up to 32 s."""
@@ -91,7 +91,7 @@ class PatchType(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientSettings:
-    """Limits of one client."""
+    """The time-outs, idle-connection limits and retries of a Kubernetes API client."""
 
     request_timeout_s: float = 10.0
     """Time limit for a whole request; a killed program's last write may land so much later."""
@@ -110,12 +110,12 @@ class ClientSettings:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListOptions:
-    """What a page of a list shall hold. A `limit` of 0 asks for everything at once."""
+    """The query parameters for one page of a list request. A `limit` of 0 turns paging off."""
 
     limit: int = 0
     continue_from: str = ""
     resource_version: str = ""
-    """The answer may be as old as this version; empty: it has to be the newest."""
+    """The oldest resourceVersion at which the list may be served; empty: the newest."""
     field_selector: str = ""
     label_selector: str = ""
 
@@ -223,17 +223,17 @@ class ApiClient:
 
     @property
     def namespace(self) -> str:
-        """The namespace that the configuration names, empty if none."""
+        """The namespace of the kubeconfig's context or the service account; empty if none."""
         return self._access.namespace
 
     @property
     def settings(self) -> ClientSettings:
-        """The limits in force."""
+        """The client's time-outs, idle-connection limits and retries."""
         return self._settings
 
     @property
     def server_time(self) -> datetime | None:
-        """The server's time of day, reckoned from its last answer; None if that had no date."""
+        """The API server's current time, from its last `Date` header; None without one."""
         text, then = self._date
         try:
             sent = parsedate_to_datetime(text)
@@ -300,7 +300,7 @@ class ApiClient:
         resource_version: str = "",
         grace_s: int | None = None,
     ) -> bytes:
-        """Delete an object; with `uid` or `resource_version` only that very one.
+        """Delete an object; `uid` and `resource_version`, if given, are preconditions.
 
         With `grace_s` a Pod goes after so many seconds, with 0 at once.
         """
@@ -456,7 +456,7 @@ def connect(
 
 
 def decode_answer(body: bytes, decode: Callable[[bytes], T], *, what: str) -> T:
-    """Return an answer as the type that `decode` produces; `what` names it in the error.
+    """Decode an API response's body with `decode`; `what` names the body in the error.
 
     Raises:
         BadAnswerError: it is not UTF-8, not JSON, nested too deeply, or of another shape.
@@ -468,7 +468,7 @@ def decode_answer(body: bytes, decode: Callable[[bytes], T], *, what: str) -> T:
 
 
 def parse_object(body: bytes) -> JsonObject:
-    """Decode an answer that is to be one JSON object, whole.
+    """Decode an API response's body, which must be a JSON object, into a dict.
 
     Raises:
         BadAnswerError: it is something else.

@@ -1,4 +1,4 @@
-"""How a connection to the API server is made: directly or by a proxy, and under which name."""
+"""Opens connections to the API server, directly or by a proxy, and sets the TLS server name."""
 
 from __future__ import annotations
 
@@ -146,7 +146,7 @@ class _Lane(httpx2.AsyncHTTPTransport):
 
 
 class _ConnectedError(Exception):
-    """Not an error: it takes the connection out of the library."""
+    """Aborts the HTTP library's request after the TLS handshake, to take over its connection."""
 
     def __init__(self, stream: AsyncNetworkStream) -> None:
         super().__init__()
@@ -154,7 +154,7 @@ class _ConnectedError(Exception):
 
 
 class _BracketedURL(httpx2.URL):
-    """An IPv6 address as proxies want it; the library sends them `fd00::1:6443`."""
+    """A URL whose IPv6 host is in brackets; the library would send proxies `fd00::1:6443`."""
 
     @property
     @override

@@ -1,4 +1,4 @@
-"""Many connections to one server, each found in constant time.
+"""A pool of HTTP/1.1 connections to the API server that finds an idle one in constant time.
 
 The HTTP library's pool looks at every connection it has for every request, and asks the kernel
 about each idle one. With some twenty connections that costs more than the request itself. A lane is
@@ -65,7 +65,7 @@ class Lanes(httpx2.AsyncBaseTransport):
 
     @override
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
-        """Send one request; the lane is free again once its response is closed."""
+        """Send a request on a pooled connection, which is free once the response is closed."""
         identity = self._identity()
         if identity is not self._current:
             self._current = identity
@@ -133,7 +133,7 @@ class Lanes(httpx2.AsyncBaseTransport):
 
 
 async def _close_all(lanes: Iterable[httpx2.AsyncBaseTransport]) -> None:
-    """Close every lane, even if the caller is cancelled meanwhile."""
+    """Close the given HTTP/1.1 connections, even if the caller is cancelled meanwhile."""
     async with AsyncExitStack() as closing:
         for lane in lanes:
             closing.push_async_callback(lane.aclose)
@@ -145,7 +145,7 @@ def _is_ended(connection: AsyncNetworkStream) -> bool:
 
 
 class _LaneStream(httpx2.AsyncByteStream):
-    """A response's body that says when it is closed."""
+    """A response body that calls back when closed, so that its connection can be reused."""
 
     def __init__(
         self, inner: httpx2.AsyncByteStream, closed: Callable[[], Awaitable[None]]

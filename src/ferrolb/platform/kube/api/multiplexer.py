@@ -51,13 +51,13 @@ class Multiplexer(httpx2.AsyncBaseTransport):
         self._is_closed = False
         self._log: Logger = get_logger()
         self.connections_made = 0
-        """How many shared connections there have been."""
+        """How many HTTP/2 connections to the API server have been opened so far."""
         self._is_reported = False
         """Whether the fallback to HTTP/1.1 after a violation of HTTP/2 has been logged."""
 
     @override
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
-        """Send one request."""
+        """Send a request over a shared HTTP/2 connection, or else by HTTP/1.1."""
         for _ in range(_TRIES):
             connection = await self._shared(len(request.content))
             if connection is None:

@@ -28,7 +28,7 @@ _CANNOT_IMPERSONATE: Final = " cannot impersonate "
 
 
 def refused_right(method: str, url: str, error: ApiError) -> Right | None:
-    """Return the right that was missing; None where something else refused the request.
+    """Return the RBAC right whose lack caused a 403; None if the refusal had another cause.
 
     Of the URL only what follows the server's address counts: the API's own path, and the query.
     """
@@ -64,11 +64,11 @@ class Rights:
         return (*self._missing, *self._needed)
 
     def subscribe(self, changed: Callable[[], None]) -> None:
-        """Call `changed` whenever `missing` has changed."""
+        """Call `changed` whenever the set of missing RBAC rights changes."""
         self._changed.append(changed)
 
     def lines(self) -> list[str]:
-        """Return for each missing right a line that says what to add where, and why."""
+        """Return for each missing RBAC right a line that says what to add to which role."""
         return [self._line(right) for right in self.missing]
 
     def on_refused(self, right: Right) -> None:
@@ -85,7 +85,7 @@ class Rights:
         self._notify()
 
     def set_needed(self, rights: Iterable[Right]) -> None:
-        """Report exactly these optional rights as missing: at present they make a difference."""
+        """Set which optional RBAC rights to report as missing, because they are needed now."""
         before, self._needed = self._needed, tuple(rights)
         if before != self._needed:
             for right in self._needed:

@@ -63,7 +63,7 @@ class SharedConnection:
         self._running = asyncio.create_task(self._run(), name="connection")
 
     def has_room(self, body_bytes: int = 0) -> bool:
-        """Return whether a request with such a body can be made now."""
+        """Return whether the connection is alive and can take a request with this body size."""
         silence_s = clock.now() - self._heard_at
         return (
             self.is_open
@@ -136,7 +136,7 @@ class SharedConnection:
         asyncio.get_running_loop().call_soon(self._running.cancel)
 
     async def _run(self) -> None:
-        """Read until the end, and ping."""
+        """Read HTTP/2 frames and send periodic PINGs until the connection ends."""
         error: httpx2.TransportError = httpx2.ReadError("the connection was closed")
         try:
             self._send()
@@ -201,7 +201,7 @@ class SharedConnection:
                 body.fail(error(f"the server ended the request with code {event.code}"))
 
     def _send(self) -> None:
-        """Have sent what there is: by a task of its own, for half a TLS record would end it all."""
+        """Write pending frames in a separate task: a cancelled write would cut a TLS record."""
         if self._writing is None and self.is_open and self._machine.has_bytes_to_send:
             self._writing = asyncio.create_task(self._write(), name="connection: write")
 

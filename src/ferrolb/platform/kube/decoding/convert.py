@@ -1,4 +1,4 @@
-"""From the Structs of the API to the values of `model`: the border where text is parsed once."""
+"""Converts decoded Kubernetes objects to `model` values, parsing texts such as addresses once."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ _ANNOTATION_FIELDS: Final = tuple(
 
 
 def service_from(obj: ServiceObject) -> Service:
-    """Return the Service as decisions see it; never raises, whatever the texts say."""
+    """Convert an API Service to a `model.Service`; invalid field values never raise."""
     meta, spec = obj.metadata, obj.spec or _NO_SPEC
     return Service(
         key=ServiceKey(meta.namespace, meta.name),
@@ -77,7 +77,7 @@ def allocated_from(obj: ServiceObject) -> str | None:
 
 
 def condition_from(obj: ServiceObject) -> AddressCondition | None:
-    """Return the controller's condition, None where absent."""
+    """Return the status condition that says whether a Service got its address, or None."""
     found = obj.condition
     if found is None:
         return None

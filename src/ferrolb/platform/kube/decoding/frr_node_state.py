@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPNetwork
 
 _FINE: Final = ("", "success")
-"""The results before the first attempt and after a successful one."""
+"""The result texts of frr-k8s that mean no error: nothing tried yet, or success."""
 
 _MAX_CHARS: Final = 500
 """The longest error text that is kept; FRR's reloader appends its whole log."""
@@ -27,7 +27,7 @@ _COMPLAINT: Final = re.compile(r"^.*(?:%|[Ee]rror).*$", re.MULTILINE)
 
 
 class FrrNodeStateObject(msgspec.Struct, frozen=True, gc=False):
-    """One FRRNodeState."""
+    """An FRRNodeState: whether frr-k8s could merge and load one node's configuration."""
 
     metadata: Identity = Identity()
     conversion_error: str = ""
@@ -35,7 +35,7 @@ class FrrNodeStateObject(msgspec.Struct, frozen=True, gc=False):
     reload_error: str = ""
     """Why FRR failed to reload the generated configuration; empty if it did not fail."""
     running: frozenset[str] = frozenset()
-    """Prefixes that FRR announces, if there is an error."""
+    """The prefixes in FRR's running configuration; kept only while frr-k8s reports an error."""
 
     def has(self, prefix: IPNetwork) -> bool:
         """Return whether FRR announces a prefix that is in the FRRConfiguration."""
@@ -57,7 +57,7 @@ _STATE: Final = msgspec.json.Decoder(_State)
 
 
 def decode_frr_node_state(raw: msgspec.Raw) -> FrrNodeStateObject:
-    """Decode one object.
+    """Decode an FRRNodeState from JSON.
 
     Raises:
         msgspec.DecodeError: it has another shape.

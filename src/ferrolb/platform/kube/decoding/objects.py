@@ -29,10 +29,10 @@ LIKE_OUR_ANNOTATIONS: Final = re.compile(r"meta?l+[-_.]?l?b|ferrolb", re.IGNOREC
 """Matches the names of our annotations, also with the usual misspellings of the prefix."""
 
 FENCE: Final = "ferrolb.io/fence"
-"""A new leader writes this annotation only to change the resourceVersion of a Service."""
+"""The annotation by which a new leader bumps a Service's version, so older writes conflict."""
 
 _MAX_UNKNOWN: Final = 5
-"""Unknown annotations that are kept per object; more do not fit into one event."""
+"""The most misspelled annotation names kept per object; more do not fit into one warning."""
 
 
 class Identity(msgspec.Struct, frozen=True, gc=False):
@@ -52,7 +52,7 @@ class ObjectMeta(Identity, frozen=True, gc=False):
 
 
 class ServiceAnnotations(msgspec.Struct, frozen=True, gc=False):
-    """The annotations of a Service that mean something to us; None where absent.
+    """The annotations of a Service that FerroLB reads; None where absent.
 
     The others are not kept: `last-applied-configuration` is often the larger half of an object.
     """
@@ -91,7 +91,7 @@ class ServiceMeta(ObjectMeta, frozen=True, gc=False):
     annotations: ServiceAnnotations | None = None
     deletionTimestamp: str | None = None
     unknown_annotations: tuple[str, ...] = ()
-    """Not a field of the API: names that look like ours and are not in `ServiceAnnotations`."""
+    """Annotation names that look like FerroLB's but are unknown. Not a field of the API."""
 
 
 class ServicePort(msgspec.Struct, frozen=True, gc=False):
@@ -150,14 +150,14 @@ def _shared(text: str) -> str:
 
 
 class ServiceStatus(msgspec.Struct, frozen=True, gc=False):
-    """The part of `status` that we own."""
+    """The fields of a Service's `status` that the controller writes: ingress and conditions."""
 
     loadBalancer: LoadBalancerStatus | None = None
     conditions: tuple[ServiceCondition, ...] | None = None
 
 
 class ServiceObject(msgspec.Struct, frozen=True, gc=False):
-    """One Service."""
+    """A Service from the API, with the fields that allocation and status writes need."""
 
     metadata: ServiceMeta = ServiceMeta()
     spec: ServiceSpec | None = None
@@ -184,7 +184,7 @@ class ServiceObject(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def condition(self) -> ServiceCondition | None:
-        """The controller's condition."""
+        """The status condition that says whether the Service got its address, or None."""
         return next(
             (condition for condition in self.conditions if condition.type == ADDRESS_ASSIGNED), None
         )
@@ -195,11 +195,11 @@ class NamespaceObject(msgspec.Struct, frozen=True, gc=False):
 
     metadata: ObjectMeta = ObjectMeta()
     unknown_annotations: tuple[str, ...] = ()
-    """Not a field of the API: names that look like ours; none is read on a Namespace."""
+    """Annotation names that look like FerroLB's; none has an effect on a Namespace."""
 
 
 class RawObject(msgspec.Struct, frozen=True, gc=False):
-    """An object of any kind, whole; `metadata` is the typed view of what it also contains."""
+    """A Kubernetes object of any kind as plain JSON, with a typed copy of its `metadata`."""
 
     metadata: ObjectMeta
     content: JsonObject

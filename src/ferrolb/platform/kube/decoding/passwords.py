@@ -14,8 +14,11 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 PASSWORD_CANDIDATES: Final = f"type!=helm.sh/release.v1,metadata.name!={LEASE_NAME}"
-"""Field selector. Secrets of a wrong type are listed so that the error can say so, except Helm's,
-which are large, and the one that controllers renew in place of a Lease."""
+"""The field selector for the Secrets that may hold BGP passwords.
+
+Secrets of a wrong type are listed so that the error can say so, except Helm's, which are large, and
+the one that controllers renew in place of a Lease.
+"""
 
 
 def decode_password_secret(data: bytes | msgspec.Raw) -> RawObject:

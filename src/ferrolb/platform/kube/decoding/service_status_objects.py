@@ -50,9 +50,9 @@ class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
     service: str
     namespace: str
     addresses: str = ""
-    """An annotation, only if the Service has several parts: the node's addresses, with commas."""
+    """The node's share of a Service's addresses, with commas, if they are placed separately."""
     is_contested: bool = False
-    """An annotation: another node's object has come back while this node announces."""
+    """Whether another node's status object for the Service returns while this node announces."""
 
     @property
     def key(self) -> ServiceKey:
@@ -61,7 +61,7 @@ class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
 
 
 class _StatusContent(msgspec.Struct, frozen=True, gc=False):
-    """The `status` fields common to both kinds; they are immutable once set."""
+    """The immutable `status` fields that ServiceL2Status and ServiceBGPStatus share."""
 
     node: str = ""
     serviceName: str = ""
@@ -97,7 +97,7 @@ class BgpStatusContent(_StatusContent, frozen=True, gc=False):
     """`status` of a ServiceBGPStatus."""
 
     peers: tuple[str, ...] = ()
-    """Names of BGPPeers, sorted."""
+    """The names of the BGPPeers to which the node advertises the Service, sorted."""
 
     @override
     def to_json(self) -> JsonObject:
@@ -115,7 +115,7 @@ class ServiceStatusObject(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def key(self) -> ServiceKey | None:
-        """The Service by the labels; None where they are not complete."""
+        """The namespace and name of the Service that the labels name; None if one is missing."""
         return self.labels.key if self.labels is not None else None
 
 

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 
 class LabelledMeta(Identity, frozen=True, gc=False):
-    """Metadata of what is selected by labels."""
+    """Object metadata that includes the labels, for objects that label selectors match."""
 
     uid: str = ""
     labels: dict[str, str] | None = None
@@ -66,7 +66,7 @@ class _NodeAnnotations(msgspec.Struct, frozen=True, gc=False):
 
 
 class NodeMeta(LabelledMeta, frozen=True, gc=False):
-    """Metadata of a Node, with the annotation that announcing depends on."""
+    """Metadata of a Node, with its labels and its maintenance annotation."""
 
     annotations: _NodeAnnotations | None = None
 
@@ -87,7 +87,7 @@ class _NodeWire(msgspec.Struct, frozen=True, gc=False):
 
 
 class NodeObject(msgspec.Struct, frozen=True, gc=False):
-    """One Node: labels, addresses, and what two of its conditions say."""
+    """A Node's labels, addresses, and its conditions Ready and NetworkUnavailable."""
 
     metadata: NodeMeta
     is_network_unavailable: bool
@@ -127,7 +127,7 @@ def decode_node(data: bytes | msgspec.Raw) -> NodeObject:
 def node_from(
     obj: NodeObject, *, labels: Iterable[str] | None = None, with_readiness: bool = True
 ) -> Node:
-    """Return the Node as decisions see it; with `labels`, it has no labels but these."""
+    """Convert an API Node to a `model.Node`; with `labels`, keep only those label keys."""
     own = obj.metadata.labels or {}
     return Node(
         name=NodeName(obj.metadata.name),
@@ -170,7 +170,7 @@ class _SliceWire(msgspec.Struct, frozen=True, gc=False):
 
 
 class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
-    """One EndpointSlice, summed up."""
+    """An EndpointSlice, reduced to its Service and the nodes that have usable endpoints."""
 
     metadata: Identity
     service: str
@@ -187,7 +187,7 @@ class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def key(self) -> ServiceKey | None:
-        """The Service it belongs to."""
+        """The namespace and name of the slice's Service; None if no label names one."""
         return ServiceKey(self.metadata.namespace, self.service) if self.service else None
 
 
@@ -231,14 +231,14 @@ def _is_ready(conditions: _EndpointConditions | None) -> bool:
 
 
 def _is_usable(conditions: _EndpointConditions | None) -> bool:
-    """Return whether traffic may go there; a pod that drains still serves."""
+    """Return whether an endpoint may get traffic; a terminating Pod may while it serves."""
     if conditions is None or conditions.ready is None:
         return True
     return conditions.ready or conditions.serving is True
 
 
 def endpoints_from(slices: Iterable[EndpointSliceObject]) -> Endpoints:
-    """Merge all slices of one Service."""
+    """Return which nodes have usable endpoints of a Service, from all its EndpointSlices."""
     has_usable = False
     nodes: set[NodeName] = set()
     staying: set[str] = set()
@@ -283,7 +283,7 @@ class _PodStatus(msgspec.Struct, frozen=True, gc=False):
 
 
 class PodObject(msgspec.Struct, frozen=True, gc=False):
-    """One Pod: its identity, where it is reached, and whether it works."""
+    """A Pod, reduced to its identity, node, IP address, and whether it runs and is ready."""
 
     metadata: LabelledMeta = LabelledMeta()
     spec: _PodSpec | None = None
@@ -417,7 +417,7 @@ _age_decoder: Final = msgspec.json.Decoder(_AgeWire)
 
 
 def decode_announced_service(data: bytes | msgspec.Raw) -> AnnouncedServiceObject:
-    """Decode one Service.
+    """Decode a Service from JSON, keeping only the fields that a speaker needs.
 
     Raises:
         msgspec.DecodeError: not JSON, or a field has a type that the API does not allow.
@@ -437,7 +437,7 @@ def decode_announced_service(data: bytes | msgspec.Raw) -> AnnouncedServiceObjec
 
 
 def announced_service_from(obj: AnnouncedServiceObject) -> Service:
-    """Return the Service as the decision to announce sees it.
+    """Convert a speaker's reduced API Service to a `model.Service`.
 
     What allocation alone depends on stands at its default there.
     """

@@ -36,7 +36,7 @@ _NO_CONFIG: Final = (
 _PROXY_SCHEMES: Final = ("http", "https", "socks5")
 
 _HEADER_KEY: Final = "!#$&'*+^`|"
-"""What the name of a header may hold besides letters, digits and `-._~`; the rest is escaped."""
+"""Characters besides letters, digits and `-._~` left unescaped in `Impersonate-Extra-` names."""
 
 AUTH_ERRORS: Final = (CredentialsError, OSError, ValueError)
 """What getting credentials may raise while a request is being made."""
@@ -51,7 +51,7 @@ class TlsSource(Protocol):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Access:
-    """One server with the credentials for it; its repr shows no secret."""
+    """An API server's URL, with TLS settings, credentials and proxy; its repr has no secret."""
 
     server: str
     auth: httpx2.Auth | None = field(default=None, repr=False)
@@ -157,7 +157,7 @@ def _access(login: Login, environ: Mapping[str, str], *, is_attended: bool = Fal
 
 
 def _server(cluster: Cluster) -> str:
-    """Return the server's address: what stands before the API's own paths."""
+    """Return the API server's base URL from a kubeconfig's `server`."""
     server = (cluster.server or "").partition("?")[0].partition("#")[0].rstrip("/")
     try:
         url = httpx2.URL(server)
@@ -171,7 +171,7 @@ def _server(cluster: Cluster) -> str:
 def _auth(
     login: Login, environ: Mapping[str, str], *, is_https: bool, is_attended: bool
 ) -> httpx2.Auth | None:
-    """Return the credentials for each request; a plugin runs only where nothing else does."""
+    """Return a kubeconfig user's HTTP authentication: token, password, OIDC, or else plugin."""
     cluster, user, _, entry = login
     if user.token_file:
         return TokenFileAuth(Path(user.token_file))

@@ -24,7 +24,7 @@ renews a token after 80 % of its life, which is at least ten minutes."""
 
 
 class Certificate(NamedTuple):
-    """A certificate, perhaps with those between it and the authority, and its key, as PEM."""
+    """A client certificate, with any intermediate certificates, and its private key, as PEM."""
 
     chain: bytes
     key: bytes
@@ -63,7 +63,7 @@ class CertificateFiles:
 
 
 def client_context(cluster: Cluster, certificate: Certificate | None) -> ssl.SSLContext:
-    """Make a context that trusts what the kubeconfig names, else what the system trusts.
+    """Return a client TLS context that trusts the kubeconfig's CAs, or else the system's.
 
     Raises:
         ConfigError: a certificate or its key cannot be used.

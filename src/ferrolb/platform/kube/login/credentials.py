@@ -29,13 +29,13 @@ PLUGIN_REST_S: Final = 5.0
 would run the plugin while its credentials are refused or seem expired."""
 
 TIME_LIMITS: Final = "ferrolb.time_limits"
-"""The extension of a request that lists the `asyncio.Timeout`s under which it is sent."""
+"""The key in a request's extensions for its time-outs, which pause while a person logs in."""
 
 _UNAUTHORIZED: Final = 401
 
 
 class TokenAuth(httpx2.Auth):
-    """A token that stays as it is."""
+    """Authenticates requests with a fixed bearer token."""
 
     def __init__(self, token: str) -> None:
         self._bearer = f"Bearer {token}"
@@ -177,7 +177,7 @@ class PluginAuth(httpx2.Auth):
 
 @contextmanager
 def _paused(limits: Sequence[asyncio.Timeout]) -> Iterator[None]:
-    """Postpone the time limits by as long as the block takes."""
+    """Suspend a request's time-outs during the block, in which a person may be logging in."""
     loop = asyncio.get_running_loop()
     left = [
         (limit, when - loop.time())

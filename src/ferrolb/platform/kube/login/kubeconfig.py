@@ -66,7 +66,7 @@ class ExecVariable(msgspec.Struct):
 
 
 class ExecConfig(msgspec.Struct):
-    """A program that prints credentials."""
+    """A kubeconfig user's `exec`: the command, arguments and environment of a credential plugin."""
 
     command: str | None = None
     apiVersion: str | None = None
@@ -112,7 +112,7 @@ class Context(msgspec.Struct):
 
 
 class UserEntry(NamedTuple):
-    """Where a user is defined."""
+    """A kubeconfig user's name and the file that defines it, where renewed tokens are saved."""
 
     file: Path
     name: str
@@ -131,14 +131,14 @@ _Entry = TypeVar("_Entry", Cluster, User, Context)
 
 
 class _Found(NamedTuple):
-    """An entry of a list, and the file that has it."""
+    """A cluster, user or context of a kubeconfig, and the file that defines it."""
 
     content: Json
     file: Path
 
 
 def read_kubeconfig(paths: Sequence[Path], *, context: str = "") -> Login:
-    """Read the files as kubectl does: for every name, the first file that has it counts.
+    """Return a context's cluster and user from kubeconfig files; a name's first entry wins.
 
     Raises:
         ConfigError: a file cannot be read, or asks for what we do not do.

@@ -33,13 +33,13 @@ _EARLY: Final = timedelta(seconds=10)
 """A token is renewed this long before it expires, as by client-go."""
 
 _TIMEOUT_S: Final = 20.0
-"""How long the provider may be silent."""
+"""The time-out of a request to the OIDC provider, in seconds."""
 
 _TEXT: Final = "tag:yaml.org,2002:str"
 
 
 class OidcLogin:
-    """The tokens of one user of a kubeconfig. `proxy_for` returns the proxy for a URL, or ""."""
+    """Gets and renews a kubeconfig user's OIDC ID token. `proxy_for` gives a URL's proxy or ""."""
 
     def __init__(self, entry: UserEntry, proxy_for: Callable[[str], str]) -> None:
         self._entry = entry

@@ -33,7 +33,7 @@ class ObjectKey(NamedTuple):
 
 
 class ApiObject(Protocol):
-    """Any decoded object."""
+    """Any decoded Kubernetes object that a cache can hold: one with `metadata`."""
 
     @property
     def metadata(self) -> Identity:
@@ -44,7 +44,7 @@ T = TypeVar("T", bound=ApiObject)
 
 
 class Origin(Enum):
-    """How a change became known."""
+    """Whether a cache learned of a change from a list or watch, or from a write of ours."""
 
     SERVER = auto()
     """The change came from a list or a watch."""
@@ -74,12 +74,12 @@ def version_of(text: str) -> int:
 
 
 def key_of(obj: ApiObject) -> ObjectKey:
-    """Return the key of any object."""
+    """Return an object's cache key: its namespace and name."""
     return ObjectKey(obj.metadata.namespace, obj.metadata.name)
 
 
 class Cache(Generic[T]):
-    """Objects by (namespace, name). Handlers are called in order, at once, within the change."""
+    """One resource's objects by (namespace, name); calls subscribers synchronously on changes."""
 
     def __init__(self) -> None:
         self._objects: dict[ObjectKey, T] = {}
@@ -91,7 +91,7 @@ class Cache(Generic[T]):
         # objects whose version may belong to a history that the server has lost
         self._outdated: set[ObjectKey] = set()
         self.synced = asyncio.Event()
-        """Set by a complete list, cleared by `Follower.list_again`. See `Need.FOR_READINESS`."""
+        """Set once the cache holds a complete list; cleared by `Follower.list_again`."""
         self.is_checked = True
         """False from a lost connection until the next complete list: the server may have been
         restored from a backup, and hold something else."""
@@ -135,7 +135,7 @@ class Cache(Generic[T]):
         self._handlers.append(handler)
 
     def subscribe_to_checks(self, handler: Callable[[], None]) -> None:
-        """Call `handler` on each change of `is_checked` from now on."""
+        """Call `handler` when a lost connection makes the cache suspect, or a list verifies it."""
         self._check_handlers.append(handler)
 
     def put_written(self, obj: T) -> bool:
@@ -163,7 +163,7 @@ class Cache(Generic[T]):
         self.is_polled = is_polled
 
     def set_checked(self, *, is_checked: bool) -> None:
-        """Record that a connection was lost, or that the list after it is complete."""
+        """Mark the cache as suspect after a lost connection, or as verified by a new list."""
         if is_checked == self.is_checked:
             return
         self.is_checked = is_checked
@@ -178,7 +178,7 @@ class Cache(Generic[T]):
         self._seen = 0
 
     def start_list(self, resource_version: str) -> None:
-        """Prepare for the objects of a list of this version.
+        """Prepare for a new list; if its resourceVersion went back, let it overrule the cache.
 
         A version before what was seen already means that the server went back in time, by a
         restored backup or a restart of a server in memory. Then the list is right and we are not.
@@ -189,7 +189,7 @@ class Cache(Generic[T]):
         self._seen = version
 
     def advance(self, resource_version: str) -> None:
-        """Note that every event up to this version has been applied."""
+        """Note that every watch event up to this resourceVersion has been applied."""
         self._seen = max(self._seen, version_of(resource_version))
 
     def put(self, obj: T) -> bool:

@@ -1,4 +1,4 @@
-"""The configuration as both programs follow it: custom resources of the own namespace."""
+"""Watches and caches the custom resources that configure the controller and the speakers."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ConfigurationCaches:
-    """The caches that both programs have."""
+    """The caches of pools, advertisements, peers and the other configuration resources."""
 
     pools: Cache[RawObject] = field(default_factory=Cache)
     legacy_pools: Cache[RawObject] = field(default_factory=Cache)
@@ -37,7 +37,7 @@ class ConfigurationCaches:
     bgp_peers: Cache[RawObject] = field(default_factory=Cache)
     bfd_profiles: Cache[RawObject] = field(default_factory=Cache)
     own_state: Cache[RawObject] = field(default_factory=Cache)
-    """The own ConfigurationState; not waited for."""
+    """The cache of this program's ConfigurationState; start-up does not wait for it."""
     definitions: Definitions = field(default_factory=Definitions)
 
     def configuration_objects(self) -> ConfigurationObjects:
@@ -55,7 +55,7 @@ class ConfigurationCaches:
     def follow_configuration(
         self, follower: Follower, *, namespace: str, state_name: str, keep: Keep = Keep.NOTHING
     ) -> None:
-        """Follow pools, communities and the own state; each program follows the rest itself."""
+        """Start watching address pools, Communities and this program's ConfigurationState."""
         own = ReflectorOptions(namespace=namespace)
         optional = ReflectorOptions(namespace=namespace, optional=True)
         state = ReflectorOptions(
@@ -76,7 +76,7 @@ class ConfigurationCaches:
         options: ReflectorOptions,
         policy: Policy,
     ) -> None:
-        """Start the reflector of a kind whose definition may be missing or be deleted."""
+        """Start listing and watching a custom resource whose CRD may be missing or be deleted."""
         definition = self.definitions.add(resource, cache, policy)
         follower.follow(resource, cache, decode_raw, replace(options, definition=definition))
 

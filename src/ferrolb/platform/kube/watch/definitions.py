@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Need(Enum):
-    """What a program does if the definition is missing at its start."""
+    """Whether a CRD missing at start-up is ignored, blocks readiness, or blocks the start."""
 
     OPTIONAL = auto()
     """Without the CRD, the program assumes that there are no such objects."""
@@ -29,7 +29,7 @@ class Need(Enum):
 
 
 class Keep(Enum):
-    """What the cache holds of objects that were deleted with their definition."""
+    """Whether and how a cache keeps objects that were deleted along with their CRD."""
 
     NOTHING = auto()
     RESTORED = auto()
@@ -41,12 +41,12 @@ class Keep(Enum):
 
 
 class Policy(NamedTuple):
-    """How a program treats a missing definition."""
+    """How a program treats a missing CRD: whether it waits, and whether it keeps the objects."""
 
     need: Need
     keep: Keep
     partner: Cache[RawObject] | None = None
-    """While this cache has objects, an optional kind is needed for readiness."""
+    """Another kind's cache; while that has objects, this optional CRD is needed for readiness."""
 
 
 class Definition:
@@ -78,16 +78,16 @@ class Definition:
 
     @property
     def is_dispensable(self) -> bool:
-        """Whether a missing definition is as good as an empty list."""
+        """Whether the CRD may be missing: it is optional, and no cached object needs it."""
         return self._need is Need.OPTIONAL and not self._cache and not self._partner
 
     @property
     def is_awaited(self) -> bool:
-        """Whether the program needs the definition, which has been missing since its start."""
+        """Whether the program needs the CRD, and it has been missing since start-up."""
         return self._is_missing and not self._was_listed and not self.is_dispensable
 
     def describe(self) -> str:
-        """Return problem and remedy; "" if there is no problem."""
+        """Return a message that the CRD is or was missing, with the remedy; "" if all is well."""
         kind = self._resource.kind
         subject = f"the CustomResourceDefinition {self._resource.plural}.{self._resource.group}"
         effect = f"nothing is withdrawn until there is an object of kind {kind} again"
@@ -100,7 +100,7 @@ class Definition:
         return f"{subject} was deleted and installed again: apply its objects; {effect}"
 
     def on_object(self, key: ObjectKey) -> None:
-        """The server has this object; the cache is about to take it."""
+        """Note that an object exists on the server, and drop any copy kept after its deletion."""
         if key in self._kept:
             # from a restored backup it comes with a version that the cache would ignore
             self._kept.remove(key)
@@ -109,14 +109,14 @@ class Definition:
         self._apply()
 
     def on_deleted(self, key: ObjectKey, resource_version: str) -> None:
-        """The server no longer has this object."""
+        """Remove a deleted object from the cache, unless it is kept in case its CRD went too."""
         self._retention.on_deleted(key, self._cache.get(key), now=clock.now())
         if self._keep is Keep.NOTHING or key not in self._retention.retained:
             self._cache.remove(key, resource_version)
         self._apply()
 
     def on_listed(self) -> None:
-        """A list is complete."""
+        """Note that the CRD exists, because a list of its objects has succeeded."""
         self._is_missing, self._was_listed = False, True
         self._apply()
 
@@ -134,13 +134,13 @@ class Definition:
         self._apply()
 
     def on_replaced(self) -> None:
-        """The definition was deleted with its objects and installed again before the start."""
+        """Note that the CRD was deleted with its objects and reinstalled before start-up."""
         self._had_objects = True
         self._retention.on_undefined(now=clock.now())
         self._apply()
 
     def _apply(self) -> None:
-        """Bring cache, timer and report up to date."""
+        """Put retained deleted objects into the cache, drop expired ones, report CRD problems."""
         self._retention.on_deadline(now=clock.now())
         retained = {} if self._keep is Keep.NOTHING else self._retention.retained
         before, self._kept = self._kept, set(retained)
@@ -165,7 +165,7 @@ class Definition:
 
 
 class Definitions:
-    """The kinds that make up the configuration of one program."""
+    """Tracks which CRDs of a program's configuration are missing or were deleted."""
 
     def __init__(self) -> None:
         self._kinds: dict[Resource, Definition] = {}
@@ -185,15 +185,15 @@ class Definitions:
         self._subscribers.append(changed)
 
     def is_lost(self, resource: Resource) -> bool:
-        """Return whether the definition is missing, or the objects that went with it are."""
+        """Return whether a kind's CRD is missing, or was reinstalled without its objects."""
         return resource in self._kinds and bool(self._kinds[resource].describe())
 
     def is_any_awaited(self) -> bool:
-        """Return whether a required definition has been missing since the start."""
+        """Return whether a required CRD has been missing since start-up."""
         return any(definition.is_awaited for definition in self._kinds.values())
 
     def lines(self) -> list[str]:
-        """Return problem and remedy for each kind that has a problem."""
+        """Return a message with a remedy for each CRD that is missing or has lost its objects."""
         return [line for definition in self._kinds.values() if (line := definition.describe())]
 
     def _notify(self) -> None:

@@ -33,7 +33,7 @@ class ServiceIndex(Generic[T]):
         return self._groups.get(key, ())
 
     def apply(self, change: Change[T]) -> tuple[ServiceKey, ...]:
-        """Follow a change of the cache; return the Services whose group it touched."""
+        """Update the index for a changed object; return the Services it belonged or belongs to."""
         old = None if change.old is None else self._service_of(change.old)
         new = None if change.new is None else self._service_of(change.new)
         if old is not None:
@@ -58,13 +58,13 @@ class EndpointIndex:
         *,
         is_followed: Callable[[ServiceKey], bool] = lambda _: True,
     ) -> None:
-        """The slices of a Service that is not followed now are only stored."""
+        """Call `changed` for each Service that `is_followed`, when its endpoints change."""
         self._changed = changed
         self._is_followed = is_followed
         self._slices: ServiceIndex[EndpointSliceObject] = ServiceIndex(lambda obj: obj.key)
 
     def endpoints(self, key: ServiceKey) -> Endpoints:
-        """Return what all slices of a Service say together."""
+        """Return which nodes have usable endpoints of a Service, from all its EndpointSlices."""
         return endpoints_from(self._slices.get(key))
 
     def samples(self, key: ServiceKey) -> Iterator[tuple[str, str]]:
@@ -73,7 +73,7 @@ class EndpointIndex:
             yield from zip(found.nodes, found.samples.split(" "), strict=False)
 
     def on_change(self, change: Change[EndpointSliceObject]) -> None:
-        """Follow the cache; `changed` is called where the endpoints differ from before."""
+        """Index a changed EndpointSlice; call `changed` if its Service's endpoints now differ."""
         keys = {obj.key for obj in (change.old, change.new) if obj is not None and obj.key}
         before = {key: self.endpoints(key) for key in keys if key and self._is_followed(key)}
         for key in self._slices.apply(change):

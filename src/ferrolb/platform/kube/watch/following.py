@@ -24,7 +24,7 @@ T = TypeVar("T", bound=ApiObject)
 
 
 class Follower:
-    """Starts reflectors as tasks of one group."""
+    """Starts a list-and-watch task (a reflector) for each cache, all in one task group."""
 
     def __init__(
         self,
@@ -68,7 +68,7 @@ class Follower:
         self._running[cache] = (task, partial(self.follow, resource, cache, decode, options))
 
     async def list_again(self, caches: Sequence[Cache[Any]]) -> None:
-        """Return when these caches hold everything that was written before the call."""
+        """Relist these caches; return once they hold everything written before the call."""
         for cache in caches:
             task, start = self._running[cache]
             task.cancel()
@@ -80,7 +80,7 @@ class Follower:
 
 
 async def wait_for_lists(steps: Mapping[str, asyncio.Event], done: Callable[[str], None]) -> None:
-    """Wait until each event is set; call `done` with the name of each as it is."""
+    """Wait for each cache's first list, and call `done` with its name when it is complete."""
 
     async def wait(name: str, event: asyncio.Event) -> None:
         await event.wait()
@@ -92,22 +92,22 @@ async def wait_for_lists(steps: Mapping[str, asyncio.Event], done: Callable[[str
 
 
 class FailureCounter:
-    """A queue's observer that counts passes that raised."""
+    """Counts in the metrics how often a work queue's handler raises."""
 
     def __init__(self, metrics: ClientMetrics) -> None:
         self._metrics = metrics
 
     def worked(self) -> None:
-        """Count nothing: the reconcilers count their passes themselves."""
+        """Ignore a finished run of the queue's handler: reconcilers count those themselves."""
 
     def failed(self, error: BaseException) -> None:
-        """Count a failed pass; a conflict is no failure, the object had just changed."""
+        """Count a failure of the queue's handler in the metrics, unless it is a 409 Conflict."""
         if not isinstance(error, ConflictError):
             self._metrics.update_errors.inc()
 
 
 class _Observer:
-    """Counts for the reflectors, and says when the API is back."""
+    """Counts relists and undecodable objects, and calls back when an API outage ends."""
 
     def __init__(self, metrics: ClientMetrics, on_return: Callable[[], None]) -> None:
         self._metrics = metrics

@@ -1,4 +1,4 @@
-"""The Nodes of a cache, reduced to what decisions read."""
+"""Tracks the cached Nodes, ignoring changes that cannot affect which node announces."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class NodeIndex:
-    """Keeps only the labels that selectors use, so a change of any other label is no change."""
+    """The cluster's Nodes with only the labels that selectors use, and which Nodes changed."""
 
     def __init__(
         self,
@@ -36,7 +36,7 @@ class NodeIndex:
         cache.subscribe(self._follow)
 
     def nodes(self, labels: frozenset[str]) -> dict[NodeName, Node]:
-        """Return a copy of all Nodes, with these labels and the one that excludes a node."""
+        """Return all Nodes by name, with only `labels` and the load balancer exclusion label."""
         labels |= {EXCLUDE_LABEL}
         if labels != self._labels:
             self._labels = labels

@@ -16,19 +16,19 @@ from ferrolb.platform.telemetry import Logger, get_logger
 K = TypeVar("K", bound=Hashable)
 
 DEFAULT_WORKERS: Final = 16
-"""Concurrent passes of a queue: enough parallel writes to keep one API server busy."""
+"""How many keys a work queue reconciles at once: enough writes to keep one API server busy."""
 
 DEFAULT_GRACE_S: Final = 1.0
-"""How long running passes may take to finish at shutdown; a program has 2 s in all."""
+"""How long a work queue's running handlers may take at shutdown; a program has 2 s in all."""
 
 
 REFUSED_RETRY_S: Final = 10.0
-"""The least wait before a pass is retried that RBAC refused; an admin must change a role first."""
+"""The least wait before retrying a key after an RBAC refusal; an admin must change a role first."""
 
 
 @dataclass(frozen=True, slots=True)
 class RequeueAfter:
-    """A pass succeeded and wants another one in so many seconds."""
+    """A queue handler's result: success, but reconcile the key again in so many seconds."""
 
     delay_s: float
 
@@ -37,13 +37,13 @@ Handle = Callable[[K], Coroutine[Any, Any, RequeueAfter | None]]
 
 
 class QueueObserver(Protocol):
-    """Is told of each finished or failed pass of a queue, for metrics."""
+    """Is told of each finished or failed run of a work queue's handler, for metrics."""
 
     def worked(self) -> None:
-        """A pass ended, well or not."""
+        """Note that the queue's handler has finished with a key, successfully or not."""
 
     def failed(self, error: BaseException) -> None:
-        """A pass raised; it is tried again."""
+        """Note that the queue's handler has raised for a key, which will be retried."""
 
 
 class QueueDriver(Generic[K]):
@@ -63,7 +63,7 @@ class QueueDriver(Generic[K]):
         observer: QueueObserver | None = None,
         rank: Callable[[K], int] | None = None,
     ) -> None:
-        """With a `rank`, waiting keys of a lower one are worked first."""
+        """Set up the work queue; with a `rank` function, keys of lower rank are handled first."""
         self._name = name
         self._handle = handle
         self._workers = workers
@@ -88,33 +88,33 @@ class QueueDriver(Generic[K]):
         return self._queue.is_ready(key)
 
     def add(self, key: K) -> None:
-        """Ask for a pass over `key` as soon as possible."""
+        """Queue `key` to be reconciled as soon as possible."""
         self._queue.add(key)
         self.idle.clear()
         self._wake.set()
 
     def add_after(self, key: K, delay_s: float) -> None:
-        """Ask for a pass over `key` in `delay_s` seconds, or earlier if that was asked for."""
+        """Queue `key` to be reconciled in `delay_s` seconds, unless it is due earlier."""
         self._queue.add_after(key, delay_s, now=clock.now())
         self._wake.set()
 
     def set_workers(self, workers: int) -> None:
-        """Run up to so many passes at a time from now on."""
+        """Set how many keys may be reconciled concurrently."""
         self._workers = workers
         self._wake.set()
 
     def hasten(self) -> None:
-        """Try again soon what has failed: the API, which may have been the reason, is back."""
+        """Retry failed keys without waiting for their backoff, because an API outage is over."""
         self._queue.hasten(now=clock.now())
         self._wake.set()
 
     def stop(self) -> None:
-        """Start no more passes; `run` returns when those running have ended or had their grace."""
+        """Take no more keys; `run` returns once running handlers end or their grace is over."""
         self._is_stopping = True
         self._wake.set()
 
     async def run(self) -> None:
-        """Work until `stop` or cancellation; either way, running passes get `grace_s` to end."""
+        """Reconcile queued keys until stopped or cancelled; running handlers then get `grace_s`."""
         try:
             while not self._is_stopping:
                 self._wake.clear()

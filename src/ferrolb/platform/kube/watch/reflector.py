@@ -89,17 +89,20 @@ class ReflectorOptions:
     programs do not end at the same time. client-go asks for half as long."""
     timing: ReflectorTiming = field(default_factory=ReflectorTiming)
     definition: Definition | None = None
-    """For a kind of the configuration: decides what deletions and a 404 mean."""
+    """The tracker of the resource's CRD, if any: it handles deleted objects and a 404."""
     checks_first: bool = False
-    """After a lost connection, list at once: somebody waits for `Cache.is_checked`. Otherwise the
-    watch is resumed first, which costs the server little and is right unless it was restored."""
+    """Whether to list again at once after a lost connection, since `Cache.is_checked` is awaited.
+
+    Otherwise the watch is resumed first, which costs the server little and is right unless it was
+    restored.
+    """
     check_spread_s: Callable[[], float] = lambda: 0.0
     """Returns the time over which a cluster's programs spread their lists after a lost
     connection."""
 
 
 class Following(Enum):
-    """How a cache follows the API."""
+    """A reflector's condition: watching, polling, getting errors, or unable to reach the API."""
 
     WATCHING = auto()
     """The cache is kept current by a watch; also the initial state."""
@@ -108,20 +111,20 @@ class Following(Enum):
     FAILING = auto()
     """The API answers, but no watch has worked since the last error."""
     UNANSWERED = auto()
-    """The API cannot be reached, or is in trouble."""
+    """The API server is unreachable or unavailable, so the cache gets no updates."""
 
 
 class ReflectorObserver(Protocol):
     """Is told when a reflector lists again, skips an object, or reaches the API again."""
 
     def relisted(self, resource: Resource) -> None:
-        """A complete list was taken, after the first one."""
+        """Note that a resource was listed in full again, after its initial list."""
 
     def undecodable(self, resource: Resource) -> None:
-        """An object was skipped."""
+        """Note that an object of a list or watch was skipped because it cannot be decoded."""
 
     def answered_again(self) -> None:
-        """The API answers as it should, after it could not be reached or was in trouble."""
+        """Note that the API server responds again after an outage."""
 
 
 class _ListMeta(msgspec.Struct):
@@ -153,7 +156,7 @@ class _HeadMeta(msgspec.Struct):
 
 
 class _Head(msgspec.Struct):
-    """What identifies the object, whatever the rest looks like."""
+    """An object's name, namespace and resourceVersion, readable even if the rest is invalid."""
 
     metadata: _HeadMeta = msgspec.field(default_factory=_HeadMeta)
 
@@ -252,7 +255,7 @@ class Reflector(Generic[T]):
         return self._definition.is_dispensable
 
     async def _read_all(self, items: list[msgspec.Raw]) -> list[T | _Unreadable]:
-        """Decode a page; others run in between.
+        """Decode the objects of one list page, letting other tasks run in between.
 
         Nothing enters the cache meanwhile, so that no reader finds half of a page there.
         """
@@ -335,7 +338,7 @@ class Reflector(Generic[T]):
             self._enter(Following.WATCHING)
 
     async def _follow(self, lines: AsyncIterator[bytes], timeout_s: int) -> None:
-        """Take the events of an accepted watch, until it ends or a check is due."""
+        """Apply a watch's events to the cache, until the watch ends or a new list is due."""
         # A server that shuts down ends its watches in order, and a paused process may find the
         # next server there without any failed request. Only the new connection shows it.
         opened_at, before = clock.now(), self._reconnections
@@ -460,7 +463,7 @@ class Reflector(Generic[T]):
         self._obstacle = error.message
 
     def _enter(self, following: Following) -> None:
-        """Change the state; log what is news, and notify the observer when an outage ends."""
+        """Record whether the watch works; log changes, and tell the observer of an outage's end."""
         before, self._following = self._following, following
         if before is following:
             return

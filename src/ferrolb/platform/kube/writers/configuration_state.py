@@ -97,7 +97,7 @@ def _utc_now() -> datetime:
 
 
 class ConfigurationState:
-    """Creates the object if it is missing, and keeps its status current.
+    """Creates a program's ConfigurationState if it is missing, and keeps its status current.
 
     If the cluster lacks the resource or the roles forbid it, that is logged once and the program
     works on. If another client keeps deleting the object, it is created again only after a pause.
@@ -132,7 +132,7 @@ class ConfigurationState:
             return await self._ensure()
 
     async def report(self, manager: str, conditions: Sequence[Condition]) -> bool:
-        """Set these conditions, and what follows from all conditions of the object.
+        """Write these status conditions, and the `result` and `errorSummary` that follow.
 
         Returns:
             False where that is not possible for now: no such resource, or no right.
@@ -153,7 +153,7 @@ class ConfigurationState:
                 return False
 
     def forget(self) -> None:
-        """The object was deleted, or changed by another client: look before the next write."""
+        """Drop the remembered ConfigurationState, so that it is read before the next write."""
         self._is_known = False
 
     async def _ensure(self) -> bool:
@@ -198,7 +198,7 @@ class ConfigurationState:
         return parse_object(await self._client.get(path))
 
     async def _adopt(self, found: JsonObject) -> JsonObject:
-        """Adopt the object of a Pod before us: it would vanish together with that Pod."""
+        """Make our Pod the ConfigurationState's owner, or it would go with the previous Pod."""
         metadata = found.get("metadata")
         owners = self._identity.owner_references()
         if not owners or not isinstance(metadata, dict):

@@ -43,7 +43,7 @@ than the name of its Node."""
 
 _FILTERED: Final = "filtered"
 _NONE: Final = "<nil>"
-"""Stands in MetalLB's sort keys for what is not given."""
+"""The placeholder for an unset router ID or source address in MetalLB's sort keys."""
 
 _MAX_TIME_S: Final = 2**16 - 1
 """The longest timer value that FRR accepts. One invalid line keeps it from loading all others."""
@@ -77,11 +77,11 @@ class FrrNode:
         return not (self.peers or self.bfd_profiles)
 
     def forms(self) -> list[FrrForm]:
-        """Return in what forms the spec may be written, the best first."""
+        """Return the variants of the FRRConfiguration to offer frr-k8s, the preferred first."""
         return forms(self.peers, self.bfd_profiles, self.addresses)
 
     def spec(self, form: FrrForm | None = None) -> JsonObject:
-        """Return the whole spec, in the best form if none is given."""
+        """Return the FRRConfiguration's `spec` in the given variant, or in the preferred one."""
         form = form or self.forms()[0]
         bgp: JsonObject = {}
         if self.peers:
@@ -212,7 +212,7 @@ def _to_advertise(routes: _Routes) -> JsonObject:
 
 
 def _grouped(routes: _Routes, keys_of: Callable[[Route], Iterable[_Key]]) -> dict[_Key, list[Json]]:
-    """Return the prefixes of the routes that have a key, by key."""
+    """Group the routes' prefixes by an attribute, such as community, that `keys_of` returns."""
     found: dict[_Key, list[Json]] = {}
     for text, route in routes:
         for key in keys_of(route):

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class Sources(IntEnum):
-    """Which source addresses are written."""
+    """Which BGPPeers' source addresses are written into the FRRConfiguration."""
 
     USABLE = 0
     """Write only the source addresses that the node has: FRR connects from no other."""
@@ -39,7 +39,7 @@ class FrrForm:
     """The node's own addresses; None: every source address counts as usable."""
 
     def extras(self, peer: BgpPeer) -> JsonObject:
-        """Return the fields of a neighbor that MetalLB leaves out."""
+        """Return a neighbor's `sourceaddress` and `localASN`, if this variant writes them."""
         found: JsonObject = {}
         if peer.source_address is not None and (
             self.sources is Sources.ALL
@@ -63,7 +63,7 @@ class FrrForm:
                 yield f"localASN {peer.local_asn}: FRR has none for a router of this AS number"
 
     def may_cause(self, error: str) -> bool:
-        """Return whether another form could avoid this merge error of frr-k8s."""
+        """Return whether another FRRConfiguration variant could avoid this frr-k8s merge error."""
         text = error.lower()
         if "source address" in text:
             return self.sources is Sources.USABLE
@@ -93,7 +93,7 @@ def forms(
     profiles: Sequence[BfdProfile],
     addresses: frozenset[IPAddress] | None,
 ) -> list[FrrForm]:
-    """Return all forms that differ for this configuration, the one with the most effect first.
+    """Return the distinct variants of a node's FRRConfiguration, the most complete first.
 
     Each is tried once those before it have been refused: users may have made their objects fit
     those of MetalLB, or those of an earlier release.

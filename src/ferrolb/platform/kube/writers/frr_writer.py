@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class FrrConfigurationWriter:
-    """Creates the object, or replaces its spec and keeps whatever else it has.
+    """Creates a node's FRRConfiguration, or replaces its spec and keeps its other fields.
 
     A replacement, since MetalLB's roles grant `update` and no `patch`, and since fields that an
     earlier writer has set would outlive a patch.
@@ -29,7 +29,7 @@ class FrrConfigurationWriter:
         self.namespace = namespace
 
     async def write(self, name: str, spec: JsonObject, found: RawObject | None) -> RawObject:
-        """Make the object have this spec, `found` being its state as last seen; return the new one.
+        """Create the FRRConfiguration with this spec, or update `found`; return it as stored.
 
         Raises:
             ConflictError: the object has changed since; look again.

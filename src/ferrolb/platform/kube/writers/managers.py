@@ -67,7 +67,7 @@ _list_decoder: Final = msgspec.json.Decoder(_ObjectList)
 
 
 async def find_writer(client: ApiClient, service: ObjectMeta, field: WrittenField) -> str:
-    """Return the manager that wrote what stands in this field instead of what we wrote.
+    """Ask the API server which field manager has overwritten our value in a Service's field.
 
     It is `OWN_MANAGER` for another FerroLB, and empty if unknown.
 

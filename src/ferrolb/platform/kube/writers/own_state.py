@@ -88,7 +88,7 @@ class OwnState:
         manager: str,
         rights: Rights,
     ) -> None:
-        """Store the identity that the object reports.
+        """Prepare to write a program's ConfigurationState; nothing is sent yet.
 
         Args:
             client: writes the object.
@@ -105,7 +105,7 @@ class OwnState:
         self._state: ConfigurationState | None = None
 
     async def report(self, conditions: Iterable[Condition]) -> RequeueAfter | None:
-        """Make the object show these conditions; return when to report again, if that failed.
+        """Write conditions to the ConfigurationState; return when to retry if that failed.
 
         Raises:
             ApiError: the API failed; report again.
@@ -121,7 +121,7 @@ class OwnState:
         return None if is_reported else RequeueAfter(REPORT_RETRY_S)
 
     def on_change(self, change: Change[RawObject], report_again: Callable[[], None]) -> None:
-        """Report again when the object came or went; changes to it are ignored."""
+        """Call `report_again` if the ConfigurationState was created or deleted; ignore edits."""
         if change.old is not None and change.new is not None:
             return
         if self._state is not None:

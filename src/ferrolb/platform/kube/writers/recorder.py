@@ -63,7 +63,7 @@ _SILENT: Final = (DropCause.THROTTLED, DropCause.NAMESPACE_GONE)
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecorderSettings:
-    """The source of the events, and limits."""
+    """The source named in a program's Kubernetes Events, and the limits on sending them."""
 
     component: str
     """`source.component`: what kubectl shows as From."""
@@ -166,7 +166,7 @@ class EventRecorder(Recorder):
         self._lost.clear()
 
     async def run(self) -> None:
-        """Send until cancelled, and then for `flush_s` what still waits."""
+        """Write queued Events until cancelled, then flush the rest for at most `flush_s`."""
         try:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._refresh())
@@ -291,7 +291,7 @@ class EventRecorder(Recorder):
 
     @contextmanager
     def _attempting(self, key: EventKey, attempt: _UnconfirmedWrite) -> Iterator[None]:
-        """Enclose a write, and remember its possible result if it gets no response."""
+        """Wrap an Event write; if it gets no response, remember the count it may have stored."""
         try:
             yield
         except (UnreachableError, asyncio.CancelledError):

@@ -34,11 +34,11 @@ if TYPE_CHECKING:
 
 _STATUS: Final = "status"
 _PREFIXES: Final = {SERVICE_L2_STATUSES: "l2-", SERVICE_BGP_STATUSES: "bgp-"}
-"""The `generateName` prefix of each kind."""
+"""The `generateName` prefixes of ServiceL2Status and ServiceBGPStatus objects."""
 
 
 class ServiceStatusWriter:
-    """Creates, changes and deletes the objects of one kind in one namespace.
+    """Creates, patches and deletes a namespace's ServiceL2Status or ServiceBGPStatus objects.
 
     An object that is gone is an expected outcome, None; every other failure of the API is raised
     as `ApiError`. There is no other way than these writes: the roles that know the resource at all
@@ -55,7 +55,7 @@ class ServiceStatusWriter:
     ) -> None:
         self._client = client
         self.resource = resource
-        """The kind of the objects."""
+        """The resource that is written: ServiceL2Status or ServiceBGPStatus."""
         self._decode = decode_l2_status if resource is SERVICE_L2_STATUSES else decode_bgp_status
         self._namespace = namespace
         self._metrics = metrics
@@ -78,7 +78,7 @@ class ServiceStatusWriter:
     async def patch_metadata(
         self, obj: ServiceStatusObject, labels: ServiceStatusLabels, owner: PodOwner | None
     ) -> ServiceStatusObject | None:
-        """Set the three labels and, if there is one, the only owner; None if the object is gone."""
+        """Set a status object's node and Service labels and its owner; None if it is gone."""
         metadata: JsonObject = {"uid": obj.metadata.uid, **_metadata(labels, owner)}
         if obj.labels is not None and (former := _annotations(obj.labels)):
             metadata["annotations"] = {**dict.fromkeys(former), **_annotations(labels)}
@@ -97,7 +97,7 @@ class ServiceStatusWriter:
         return await self._write(self._client.patch(self._path(obj, _STATUS), change))
 
     async def delete(self, obj: ServiceStatusObject) -> bool:
-        """Delete this very object; False if it was gone already."""
+        """Delete a status object if its uid still matches; False if it was gone already."""
         request = self._client.delete(self._path(obj), uid=obj.metadata.uid)
         return await self._count(request) is not None
 

@@ -65,7 +65,7 @@ class PoolCounters:
 
 
 class StatusWriter:
-    """Writes the statuses that the controller owns. Errors of the API are the caller's."""
+    """Writes the status of Services and IPAddressPools; API errors are left to the caller."""
 
     def __init__(self, client: ApiClient, *, metrics: ClientMetrics) -> None:
         self._client = client
@@ -95,12 +95,12 @@ class StatusWriter:
     async def write_condition(
         self, obj: ServiceObject, condition: AddressCondition | None
     ) -> ServiceObject:
-        """Set or remove only our condition; otherwise like `write_service`."""
+        """Set or remove only the condition that says whether the Service got its address."""
         change: JsonObject = {"metadata": {"resourceVersion": obj.metadata.resourceVersion}}
         return await self._write_service(obj, change, condition)
 
     async def write_fence(self, obj: ServiceObject, token: str) -> ServiceObject:
-        """Change the Service's version, whatever it is now; return the new state.
+        """Bump a Service's resourceVersion, so that a former leader's late writes conflict.
 
         Raises:
             ApiError: the write failed.
@@ -119,7 +119,7 @@ class StatusWriter:
         return decode_answer(answer, decode_service, what="the Service written")
 
     async def find_other_writer(self, obj: ServiceObject, field: WrittenField) -> str:
-        """Return which client wrote this field since we did; see `kube.managers.find_writer`.
+        """Return the field manager that has overwritten our value in this field of a Service.
 
         Raises:
             ApiError: the API refused or could not be reached.
@@ -127,7 +127,7 @@ class StatusWriter:
         return await find_writer(self._client, obj.metadata, field)
 
     async def write_pool(self, pool: RawObject, counters: PoolCounters) -> RawObject | None:
-        """Make the status hold the counters; return the new state, None if the pool is gone.
+        """Write an IPAddressPool's address counts to its status; return it, or None if gone.
 
         Nothing is written where they stand already. No resourceVersion is sent: no other client
         owns a part of this status, so there is nothing to lose.

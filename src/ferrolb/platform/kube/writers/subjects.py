@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def subject_of(obj: ServiceObject | AnnouncedServiceObject) -> EventSubject:
-    """Return what an event about a Service refers to."""
+    """Return the reference to a Service for an Event's `involvedObject`."""
     return EventSubject(
         api_version=SERVICES.api_version,
         kind=SERVICES.kind,
@@ -29,6 +29,6 @@ def subject_of(obj: ServiceObject | AnnouncedServiceObject) -> EventSubject:
 def find_subject(
     services: Cache[ServiceObject] | Cache[AnnouncedServiceObject], key: ServiceKey
 ) -> EventSubject | None:
-    """Return what an event about a Service refers to; None where it is gone."""
+    """Return the `involvedObject` reference to a cached Service; None if it is gone."""
     obj = services.get(key)
     return None if obj is None else subject_of(obj)

@@ -20,7 +20,7 @@ CONTEXT_NAME: Final = "ferrolb-dev"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Endpoint:
-    """Where and how a running API server is reached."""
+    """The URL, token, CA certificate and kubeconfig path of an API server that we run."""
 
     url: str
     host: str
@@ -33,7 +33,7 @@ class Endpoint:
 def endpoint_at(
     host: str, port: int, *, token: str, ca_pem: str, kubeconfig: Path | None
 ) -> Endpoint:
-    """Return the endpoint by which clients on this machine reach a server that listens there."""
+    """Return the URL and credentials for local clients of an API server on `host` and `port`."""
     reachable = reachable_host(host)
     return Endpoint(
         url=f"https://{f'[{reachable}]' if ':' in reachable else reachable}:{port}",
@@ -46,7 +46,7 @@ def endpoint_at(
 
 
 def reachable_host(host: str) -> str:
-    """Return the address by which clients on this machine reach a server that listens there."""
+    """Return the address for local clients of a listener on `host`: loopback for a wildcard."""
     if not host:
         return "127.0.0.1"
     try:

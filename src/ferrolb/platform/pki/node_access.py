@@ -1,4 +1,4 @@
-"""What a control plane and its nodes agree on: users, files and addresses of real nodes."""
+"""The users, kubeconfig paths and addresses by which kubelets join a test control plane."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ range."""
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NodeAccess:
-    """The nodes of a control plane, and the folder by which both sides find each other."""
+    """The node names of a test control plane, and the folder with their kubeconfigs and socket."""
 
     names: tuple[str, ...]
     folder: Path

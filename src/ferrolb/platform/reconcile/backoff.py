@@ -1,4 +1,4 @@
-"""How long to wait before trying again."""
+"""Exponential backoff: the delay before a retry, doubling up to a cap."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final, TypeAlias
 
 Jitter: TypeAlias = Callable[[float], float]
-"""Turns the longest wait allowed into the wait to take, so that many do not retry in step."""
+"""A function that randomly shortens a retry delay, so that clients do not retry in step."""
 
 _MAX_DOUBLINGS: Final = 60
 """The largest exponent of a backoff. Every cap is reached by then, and it prevents an overflow."""

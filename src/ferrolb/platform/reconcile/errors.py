@@ -1,4 +1,4 @@
-"""What this package raises."""
+"""The error for misuse of the work queue's or the reflector's state machine."""
 
 from __future__ import annotations
 

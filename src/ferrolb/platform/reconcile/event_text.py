@@ -10,10 +10,10 @@ if TYPE_CHECKING:
     from ferrolb.model import EventNote
 
 MAX_MESSAGE_BYTES: Final = 1024
-"""Longer messages are cut: a message may quote an annotation, which may have 256 KiB."""
+"""The size at which an Event's message is cut; it may quote an annotation of 256 KiB."""
 
 MAX_NAME: Final = 253
-"""Characters of a DNS subdomain, which an object's name has to be."""
+"""The longest name of an Event, in characters: that of a DNS subdomain."""
 
 _HASH_BYTES: Final = 8
 _ELLIPSIS: Final = b"..."
@@ -21,7 +21,7 @@ _NOT_IN_NAME: Final = re.compile(r"[^a-z0-9.-]")
 
 
 def event_digest(uid: str, note: EventNote) -> bytes:
-    """Return the identity of an event about the object `uid`, in every program and run (C-20)."""
+    """Return a hash that identifies an Event about object `uid`, stable across runs (C-20)."""
     digest = hashlib.blake2b(digest_size=_HASH_BYTES)
     for text in (uid, note.type.value, note.reason, note.message):
         data = text.encode("utf-8", "replace")

@@ -25,10 +25,10 @@ COMBINED_PREFIX: Final = "(combined from similar events): "
 """Starts the message of the one event that similar ones are folded into."""
 
 SIMILAR_MESSAGES: Final = 10
-"""From this many different messages of one type and reason about one object on, they are folded."""
+"""So many different Event messages of one object, type and reason are combined into one Event."""
 
 SIMILAR_WINDOW_S: Final = 600.0
-"""Seconds without an event of that type and reason after which counting starts again."""
+"""Seconds without a similar Event (same object, type and reason) until combining them ends."""
 
 BURST: Final = 25
 """Events of one type about one object that may be written at once."""
@@ -47,8 +47,7 @@ events expire before they are said again.
 """
 
 REFRESH_GAP_S: Final = 0.5
-"""Seconds between two refreshes of a program; less costs API servers writes that add nothing new.
-"""
+"""The least seconds between two rewrites that keep Events from expiring; it limits API load."""
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
@@ -56,7 +55,7 @@ V = TypeVar("V")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EventLimits:
-    """How much the machine remembers; an entry takes about 1 kB."""
+    """How many Events the aggregator remembers, queues and refreshes; each takes about 1 kB."""
 
     known: int = 4096
     """The size of each cache: of events, of rate limits, and of groups of similar events. An
@@ -85,7 +84,7 @@ class EventSubject:
 
 
 class EventKey(NamedTuple):
-    """Names one Event object."""
+    """The namespace and name of a Kubernetes Event."""
 
     namespace: str
     name: str
@@ -113,7 +112,7 @@ class Admission(StrEnum):
     THROTTLED = "throttled"
     """The object's rate limit is exceeded; the event only adds to the count of the next like it."""
     OVERFLOW = "overflow"
-    """Too many events wait to be written."""
+    """The Event was dropped, because too many wait to be written."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -128,7 +127,7 @@ class _Entry:
     is_known: bool = False
     """Whether the event exists on the API server, as far as we know."""
     is_dirty: bool = False
-    """It changed while a write of it was under way."""
+    """Whether the Event recurred while it was being written, and needs another write."""
 
 
 @dataclass(slots=True)
@@ -158,7 +157,7 @@ class _Recent(Generic[K, V]):
         self._items: OrderedDict[K, V] = OrderedDict()
 
     def get(self, key: K, make: Callable[[], V]) -> V:
-        """Return the value, made where absent, and count it as used."""
+        """Return a key's value, creating it if absent, and mark it as most recently used."""
         if key not in self._items:
             self._items[key] = make()
             if len(self._items) > self._limit:
@@ -222,18 +221,18 @@ class EventAggregator:
         )
 
     def on_written(self, key: EventKey, *, earlier: int = 0) -> None:
-        """The write succeeded; `earlier` is the count that the API server had from before us."""
+        """Note that an Event was written; `earlier` is its count from previous programs."""
         entry = self._in_flight.pop(key)
         entry.is_known = True
         entry.count += earlier
         self._requeue(entry)
 
     def on_dropped(self, key: EventKey) -> None:
-        """The write was given up; a later event like it takes the count along."""
+        """Note that an Event's write was abandoned; its count goes into its next occurrence."""
         self._requeue(self._in_flight.pop(key))
 
     def on_interrupted(self, key: EventKey) -> None:
-        """The outcome of the write is unknown; `take` gives it out again."""
+        """Queue an Event again, because its write was interrupted with an unknown outcome."""
         entry = self._in_flight.pop(key)
         entry.is_dirty = True
         self._requeue(entry)
@@ -262,18 +261,18 @@ class EventAggregator:
         self._ripe.discard(key)
 
     def lasting(self) -> set[tuple[Hashable, EventNote]]:
-        """Return the conditions that last, each as the identity of its object and the note."""
+        """Return the Events being kept from expiring, each as its object's identity and note."""
         return {(hold.subject.identity, hold.note) for hold in self._holds.values()}
 
     def next_deadline(self) -> float | None:
-        """Return when `on_deadline` has something to do, None while no condition lasts."""
+        """Return when the next Event must be rewritten lest it expire; None if none is held."""
         if self._ripe:
             return self._refresh_at
         due = self._fresh.next_due()
         return None if due is None else max(due, self._refresh_at)
 
     def on_deadline(self, *, now: float, wall: datetime) -> Admission | None:
-        """Queue the refresh that is due, at most one; None when none is."""
+        """Queue at most one Event that is due to be rewritten before it expires; else None."""
         if now < self._refresh_at:
             return None
         while (popped := self._fresh.pop(now)) is not None:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 class Recorder(ABC):
-    """Takes events, and is the one place that knows which of them are active.
+    """Records Kubernetes Events, and tracks those that are repeated while they stay true.
 
     An `owner` names a set of events that its caller replaces as a whole, for example the layer 2
     failures of one Service. Callers must not share owners.
@@ -42,7 +42,7 @@ class Recorder(ABC):
         *,
         is_recorded: bool = False,
     ) -> list[EventNote]:
-        """Make exactly these the active events of `owner`, and return the new ones.
+        """Set the Events that are repeated for `owner`, end its others, and return the new.
 
         New ones are recorded, unless the caller has done so (`is_recorded`). An object that was
         deleted and created again is another subject.
@@ -56,7 +56,7 @@ class Recorder(ABC):
         *,
         is_recorded: bool = False,
     ) -> list[EventNote]:
-        """Like `keep`, for an owner whose events are about several objects."""
+        """Set the Events, about several objects, that are repeated for `owner`; end its others."""
         wanted = {(owner, subject.identity, note): (subject, note) for subject, note in events}
         before = set(self._kept.pop(owner, ()))
         for ended in before.difference(wanted):
@@ -73,6 +73,6 @@ class Recorder(ABC):
         return new
 
     def end(self, owner: Hashable) -> None:
-        """End all events of `owner`."""
+        """Stop repeating all Events that were kept alive for `owner`."""
         for key in self._kept.pop(owner, ()):
             self.release(key)

@@ -1,4 +1,4 @@
-"""Writes that succeed and do not last, because another program writes the same fields.
+"""Detects that another program keeps overwriting our API writes, and backs off from them.
 
 Such a program answers each write of ours with one of its own. If we repeated ours at once each
 time, both would write without pause. So a write that was undone is repeated at once the first time,
@@ -31,7 +31,7 @@ CONTESTED_AFTER: Final = 2
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Need:
-    """Describes a write, so that a repetition of it can be recognized."""
+    """An intended API write: wanted value, current value and cause, to recognize a repetition."""
 
     wanted: object
     """The value that we want to write."""
@@ -51,7 +51,7 @@ class _Write:
 
 
 class Overwrites(Generic[K]):
-    """Remembers the last write of each key for `CALM_S`.
+    """Remembers each object's last write, to back off if another program keeps undoing it.
 
     Call `wait_s` before a write, and `written` after one that succeeded.
     """
@@ -64,7 +64,7 @@ class Overwrites(Generic[K]):
         return len(self._writes)
 
     def wait_s(self, key: K, need: Need, *, now: float) -> float:
-        """Return the seconds until the write may be made, 0 for at once.
+        """Return the seconds to wait before redoing a write that another program undid, or 0.
 
         A write never waits when people have changed what they ask for. One with another value than
         last time waits for the first pause only: it may be news, or our answer to a program that
@@ -87,7 +87,7 @@ class Overwrites(Generic[K]):
         return last is not None and last.repeats >= CONTESTED_AFTER and _is_undone(last, need)
 
     def written(self, key: K, need: Need, *, left: object, now: float) -> None:
-        """Note that the write has been made; from now on `left` is what should be found."""
+        """Record a write and the value `left` in the object, to notice if it is overwritten."""
         last = self._last(key, now)
         repeats = 0
         if last is not None:
@@ -98,12 +98,12 @@ class Overwrites(Generic[K]):
             self._writes.popitem(last=False)
 
     def calm_in_s(self, key: K, *, now: float) -> float:
-        """Return the seconds until the last write has lasted for long enough, 0 if it has."""
+        """Return the seconds until a key's last write counts as undisputed by other programs."""
         last = self._last(key, now)
         return 0.0 if last is None else last.at + CALM_S - now
 
     def forget(self, key: K) -> None:
-        """Drop what is known of a key that is gone."""
+        """Forget the last write to an object that was deleted."""
         self._writes.pop(key, None)
 
     def _last(self, key: K, now: float) -> _Write | None:

@@ -32,7 +32,7 @@ A write takes milliseconds; a key that hangs or keeps changing must not stop the
 
 
 class Queue(Generic[K]):
-    """First in, first out; a key that is added again while it waits is not moved or doubled.
+    """A FIFO work queue of keys to reconcile, without duplicates, with delays and retries.
 
     A key added while it is being worked is handed out once more after that, never beside it. With
     a `rank`, keys of a lower one come first.
@@ -91,7 +91,7 @@ class Queue(Generic[K]):
         return key in self._ready
 
     def add(self, key: K) -> None:
-        """Ask for a pass over `key` as soon as possible."""
+        """Queue `key` to be reconciled as soon as possible."""
         if key in self._running:
             self._again.add(key)
         else:
@@ -100,7 +100,7 @@ class Queue(Generic[K]):
                 self._waiting.discard(key)
 
     def add_after(self, key: K, delay_s: float, *, now: float) -> None:
-        """Ask for a pass once `delay_s` has passed; of several such requests the earliest counts.
+        """Queue `key` to be reconciled after `delay_s`; of several delays the earliest counts.
 
         It stands beside `add`: a pass before that time does not fulfil it.
         """
@@ -127,7 +127,7 @@ class Queue(Generic[K]):
         return key
 
     def done(self, key: K) -> None:
-        """Take back a key whose pass succeeded; its failures are forgotten.
+        """Note that a key was reconciled successfully, and reset its backoff.
 
         Raises:
             ReconcileError: the key is not out.
@@ -140,7 +140,7 @@ class Queue(Generic[K]):
     def failed(
         self, key: K, *, now: float, at_least_s: float = 0.0, is_answered: bool = True
     ) -> float | None:
-        """Take back a key whose pass failed, to be tried again; return the wait in seconds.
+        """Schedule a retry of a key whose reconciliation failed; return the wait in seconds.
 
         The wait grows with each failure in a row, and is never below `at_least_s`. With
         `is_answered` false it may be None: there are many such keys, and this one waits until a
@@ -165,7 +165,7 @@ class Queue(Generic[K]):
         return delay
 
     def hasten(self, *, now: float = inf) -> None:
-        """Ask for a pass over every key whose last one failed: what was in the way may be over.
+        """Retry all failed keys without waiting for their backoff, as after an API outage.
 
         Keys that failed with an `at_least_s` have that rest, if `now` is given.
         """
@@ -178,7 +178,7 @@ class Queue(Generic[K]):
                 self.add(key)
 
     def failures(self, key: K) -> int:
-        """Return how often in a row the key's passes have failed."""
+        """Return how often in a row reconciling the key has failed."""
         return self._failures.get(key, 0)
 
     def next_deadline(self) -> float | None:
@@ -190,7 +190,7 @@ class Queue(Generic[K]):
         return earliest(due, self._probe_at) if self._waiting and not self._is_answered else due
 
     def _has_to_wait(self, key: K, *, now: float, at_least_s: float) -> bool:
-        """Record a missing answer; return whether the key now waits for another key's answer."""
+        """Note that a key's API request got no response; return whether it waits out an outage."""
         self._unanswered.add(key)
         self._is_answered = False
         if len(self._unanswered) <= self._few or key in self._ready:

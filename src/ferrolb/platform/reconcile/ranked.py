@@ -38,7 +38,7 @@ class RankedKeys(Generic[K]):
         self._by_rank.setdefault(rank, OrderedDict())[key] = None
 
     def would_lead(self, key: K) -> bool:
-        """Return whether the key has a lower rank than all that wait."""
+        """Return whether the key would be popped first: its rank is below that of all queued."""
         rank = self._rank(key)
         return all(rank < other for other in self._by_rank)
 

@@ -1,4 +1,4 @@
-"""What a reflector asks the API for next, from what came of its last request.
+"""The state machine that decides when a reflector lists, watches, or backs off.
 
 The machine knows nothing of objects, only of keys, versions and time. Requests go out as values;
 what happened comes in by one `on_…` method for each thing that can happen.
@@ -23,7 +23,7 @@ K = TypeVar("K", bound=Hashable)
 
 
 class State(Enum):
-    """What the next request is."""
+    """Which request a reflector sends next: a list, a further page, a relist, or a watch."""
 
     LIST = auto()
     """Request the first page of a list."""
@@ -36,10 +36,10 @@ class State(Enum):
 
 
 class Input(Enum):
-    """What can come of a request."""
+    """The outcome of a list or watch request, which drives the reflector's state machine."""
 
     PAGE_MORE = auto()
-    """A page with more behind it."""
+    """A page of a list has arrived with a continue token: more pages follow."""
     PAGE_LAST = auto()
     GONE = auto()
     """410: version or page token too old."""
@@ -48,24 +48,24 @@ class Input(Enum):
     ABSENT = auto()
     """An optional resource, or its watch, does not exist or is forbidden."""
     UNREACHABLE = auto()
-    """No answer, a broken connection, or "later"."""
+    """A list or watch got no response, lost its connection, or was told to retry later."""
     PROGRESS = auto()
-    """A line of a watch that carries a version."""
+    """The watch delivered an object's change or a bookmark: a newer version to resume from."""
     ENDED = auto()
-    """A watch that worked ended in order."""
+    """The server closed a watch normally, after it had delivered events or lasted long enough."""
     ENDED_EARLY = auto()
-    """A watch ended in order at once: something between us closes it."""
+    """A watch was closed at once without error or event, probably by a proxy; back off."""
     STRIKE = auto()
-    """The watch could be resumed but brought nothing for too long, or the server failed."""
+    """A watch stayed silent for too long, or a watch or list failed; retry after a backoff."""
     STRUCK_OUT = auto()
     """Too many watches in a row have failed: the server may not know our version, or cannot
     watch."""
     CHECK_DUE = auto()
-    """It is time for the list that follows a lost connection."""
+    """It is time to list again, to verify the cache after a lost connection."""
 
 
 class Pause(Enum):
-    """How long to wait before the next request."""
+    """The wait before a reflector's next request: none, a backoff, or an absent resource's."""
 
     NONE = auto()
     BACKOFF = auto()
@@ -107,7 +107,10 @@ TRANSITIONS: Final[dict[tuple[State, Input], tuple[State, Pause]]] = {
     (State.WATCH, Input.STRUCK_OUT): (State.RELIST, Pause.BACKOFF),
     (State.WATCH, Input.CHECK_DUE): (State.LIST, Pause.NONE),
 }
-"""The next state and the pause before it, by state and input. Other pairs: `ReconcileError`."""
+"""A reflector's next request and the pause before it, by its state and the last outcome.
+
+Other pairs raise `ReconcileError`.
+"""
 
 DEFAULT_BACKOFF: Final = Backoff(base_s=0.2, cap_s=5.0)
 """The delays between a reflector's retries: about as long as the outage has lasted, up to 5 s.
@@ -127,11 +130,11 @@ restored backup is noticed that late."""
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReflectorTiming:
-    """Waits of a reflector, in seconds."""
+    """A reflector's retry delays, and the times after which a watch counts as healthy or failed."""
 
     backoff: Backoff = DEFAULT_BACKOFF
     healthy_after_s: float = 5.0
-    """A watch that lasted this long worked, although it brought nothing."""
+    """Seconds after which an open watch counts as healthy even without any event."""
     failing_s: float = 30.0
     """How long watches may be answered by errors until a list is tried: servers that start, and
     balancers without any, answer so, and then the watch goes on where it was."""
@@ -143,22 +146,22 @@ class ReflectorTiming:
     checks: Backoff = DEFAULT_CHECKS
     """The delay from a resumed watch to the list that verifies the cache; it grows if repeated."""
     calm_s: float = 600.0
-    """After so long without a verifying list, the delay in `checks` starts again from its base."""
+    """Seconds without a relist for a lost connection, after which such relists' backoff resets."""
 
 
 @dataclass(frozen=True, slots=True)
 class ListPage:
-    """Ask for a page: the first one with an empty token; everything at once if not `is_paged`."""
+    """A request for a list page: the first if the token is empty; all objects unless `is_paged`."""
 
     continue_from: str
     is_paged: bool
     resource_version: str = ""
-    """The answer may be as old as this; empty: it has to be the newest."""
+    """The oldest resourceVersion at which the list may be served; empty: the newest."""
 
 
 @dataclass(frozen=True, slots=True)
 class Watch:
-    """Watch from this version on."""
+    """A request to open a watch that starts at a given resourceVersion."""
 
     resource_version: str
     may_be_silent: bool = False
@@ -170,7 +173,7 @@ Request: TypeAlias = ListPage | Watch
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Page(Generic[K]):
-    """What a page of a list brought."""
+    """One page of a list response: its objects' keys, resourceVersion and continue token."""
 
     keys: frozenset[K]
     resource_version: str
@@ -191,7 +194,7 @@ class ReflectorState(Generic[K]):
     def __init__(
         self, *, jitter: Jitter, timing: ReflectorTiming | None = None, checks_first: bool = False
     ) -> None:
-        """With `checks_first` the check replaces the resumed watch; else it follows a bit later."""
+        """With `checks_first`, relist at once after a lost connection; else watch first."""
         self._jitter = jitter
         self._checks_first = checks_first
         self._timing = timing or ReflectorTiming()
@@ -221,14 +224,14 @@ class ReflectorState(Generic[K]):
 
     @property
     def is_checked(self) -> bool:
-        """Whether what is known stems from the server's present history.
+        """Whether a list has verified the cache since the server could last have been restored.
 
         It is false from a lost connection or an expired version until the next complete list.
         """
         return self._is_checked
 
     def check_deadline(self) -> float | None:
-        """Return when an open watch has to be closed, so that `request` can ask for the check."""
+        """Return when to close the watch, for the relist that follows a lost connection."""
         return None if self._check_at == math.inf else self._check_at
 
     @property
@@ -237,11 +240,11 @@ class ReflectorState(Generic[K]):
         return self._version
 
     def next_deadline(self) -> float:
-        """Return from when on the next request may be made."""
+        """Return the earliest time for the next list or watch request."""
         return self._not_before
 
     def request(self, *, now: float) -> Request | None:
-        """Return the request to make, None before `next_deadline`."""
+        """Return the next list or watch request to send; None while backing off."""
         if now < self._not_before:
             return None
         is_due = now >= self._check_at or (self._checks_first and not self._is_checked)
@@ -262,7 +265,7 @@ class ReflectorState(Generic[K]):
         return ListPage(self._token, self._is_paged)
 
     def on_page(self, page: Page[K], *, known: Iterable[K], now: float) -> ListComplete[K] | None:
-        """Take a page; after the last one, return how the whole list differs from `known`."""
+        """Record a list page; after the last, return which `known` keys have vanished."""
         self._absent_since = None
         if self._state is not State.PAGE:
             # an inconsistent later page may be newer: what it missed comes again by the watch
@@ -282,7 +285,7 @@ class ReflectorState(Generic[K]):
         return ListComplete(self._version, vanished)
 
     def on_absent(self, *, known: Iterable[K], now: float) -> ListComplete[K] | None:
-        """The list was answered by "no such resource" or "forbidden", and that is allowed.
+        """Note a 404 or 403 for the list of an optional resource.
 
         It counts as an empty list: at once if nothing is known, else after the grace time.
         """
@@ -297,12 +300,12 @@ class ReflectorState(Generic[K]):
         return ListComplete("", gone)
 
     def on_undefined(self, *, now: float) -> None:
-        """The server does not know the resource, so there is nothing to check against."""
+        """Note that the resource's CRD is missing (404); list again after a pause."""
         self._end_check()
         self._enter(Input.REFUSED, now)
 
     def on_gone(self, *, now: float) -> None:
-        """410, as status of a list or a watch or as an ERROR event of a watch."""
+        """Note a 410 Gone from a list or watch: the resourceVersion has expired, so list again."""
         if self._state is State.PAGE:
             # listing takes longer than the server keeps versions: take it in one piece
             self._is_paged = False
@@ -314,11 +317,11 @@ class ReflectorState(Generic[K]):
         self._enter(Input.REFUSED, now)
 
     def on_unwatchable(self, *, now: float) -> None:
-        """The roles grant lists but no watch, and that is allowed: list again slowly."""
+        """Note that RBAC forbids watching an optional resource; poll it by slow lists instead."""
         self._enter(Input.ABSENT, now)
 
     def on_unreachable(self, *, now: float, at_least_s: float = 0.0) -> None:
-        """No answer, or a connection that broke."""
+        """Note that a list or watch got no response or lost its connection, and back off."""
         self._forgive(now)
         self._require_check()
         self._is_checked = False
@@ -349,7 +352,7 @@ class ReflectorState(Generic[K]):
             self._enter(Input.STRIKE, now, at_least_s=at_least_s)
 
     def on_open(self, *, now: float, is_reconnected: bool = False, spread_s: float = 0.0) -> None:
-        """The watch was accepted.
+        """Note that the server accepted the watch; after a reconnection, schedule a relist.
 
         Args:
             now: monotonic seconds.
@@ -375,13 +378,13 @@ class ReflectorState(Generic[K]):
         self._enter(Input.PROGRESS, now)
 
     def on_end(self, *, now: float) -> None:
-        """The server ended the watch in order."""
+        """Note that the server closed the watch normally; back off if it did so at once."""
         is_healthy = self._has_progress or self._has_lasted(now)
         self._forgive(now)
         self._enter(Input.ENDED if is_healthy else Input.ENDED_EARLY, now)
 
     def on_silence(self, *, now: float) -> None:
-        """The watch brought nothing for longer than bookmarks are apart, or than it was to last."""
+        """Note that the watch timed out in silence; reopen it, or relist if that repeats."""
         if self._is_version_known and not self._is_quiet:
             # nothing has happened, and nothing needs to be listed
             self._is_quiet = True
@@ -397,7 +400,7 @@ class ReflectorState(Generic[K]):
         self._enter(Input.STRUCK_OUT if struck_out else Input.STRIKE, now, at_least_s=at_least_s)
 
     def _require_check(self) -> None:
-        """The next server to answer may have been restored from a backup."""
+        """Require a new list, since the API server may have been restored from a backup."""
         self._is_version_known = False
         self._is_quiet = False
         self._needs_check = True

@@ -1,4 +1,4 @@
-"""Which deleted objects of one kind still count, because their definition was deleted.
+"""Keeps configuration objects in effect that were deleted only because their CRD was.
 
 An API server deletes a CustomResourceDefinition in three steps. It deletes each object, and watches
 show that like any other deletion. It then answers 404. A second later it ends the watches; resuming
@@ -17,22 +17,29 @@ K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
 
 NEXT_DELETION_S: Final = 0.5
-"""Delay of a deletion while other objects remain. A server deletes one every 4 ms."""
+"""Seconds that a deleted object stays in effect while others of its kind remain.
+
+Their CRD may be being deleted; a server then deletes one object every 4 ms.
+"""
 
 LAST_DELETION_S: Final = 2.0
-"""Delay of the deletion of the last object: the 404 follows after 1.1 s. Deletions that are closer
-together than this form one series."""
+"""Seconds that a kind's last deleted object stays in effect, in case its CRD is being deleted.
+
+The 404 then follows after 1.1 s. Deletions that are closer together than this form one series.
+"""
 
 CAUSE_S: Final = 10.0
-"""A 404 or 410 explains a series of deletions that ended at most this long ago. A server that still
-finds objects after deleting them checks again after 5 s."""
+"""Deletions at most this long before a 404 or 410 are attributed to the deletion of the CRD.
+
+A server that still finds objects after deleting them checks again after 5 s.
+"""
 
 
 class Retention(Generic[K, V]):
-    """Decides which deleted objects still count, since their CRD went. `now` is monotonic."""
+    """Decides which objects deleted along with their CRD stay in effect. `now` is monotonic."""
 
     def __init__(self, *, delays: bool) -> None:
-        """With `delays`, a deleted object also counts until the cause is known."""
+        """With `delays`, each deleted object stays until it is clear whether its CRD went too."""
         self._delays = delays
         self._existing: set[K] = set()
         self._series: dict[K, V] = {}
@@ -41,27 +48,27 @@ class Retention(Generic[K, V]):
         self._release_at = float("-inf")
         self._restoring_until = float("-inf")
         self.is_lost = False
-        """The definition is or was missing, and no object has been seen since."""
+        """Whether the CRD is or was missing, and no object of its kind has been seen since."""
 
     @property
     def retained(self) -> Mapping[K, V]:
-        """The deleted objects that still count."""
+        """The deleted objects that stay in effect, because their CRD went or may be going."""
         return self._retained
 
     def next_deadline(self) -> float | None:
-        """Return when `on_deadline` releases the retained objects."""
+        """Return when the deleted objects that are still in effect are to be dropped."""
         if self.is_lost or not self._retained:
             return None
         return max(self._release_at, self._restoring_until)
 
     def on_deadline(self, *, now: float) -> None:
-        """Drop the retained objects if their time is over."""
+        """Drop the deleted objects that were kept in effect, if their time is over."""
         deadline = self.next_deadline()
         if deadline is not None and now >= deadline:
             self._retained.clear()
 
     def on_object(self, key: K, *, now: float) -> None:
-        """A list or a watch showed this object."""
+        """Note that an object exists, and so does its CRD: deleted objects can be released."""
         if self.is_lost:
             self.is_lost = False
             if self._delays:  # the others are created one after the other
@@ -75,7 +82,7 @@ class Retention(Generic[K, V]):
         self.on_deadline(now=now)
 
     def on_deleted(self, key: K, last: V | None, *, now: float) -> None:
-        """The object is gone; `last` is None if it was never readable."""
+        """Remember a deleted object in case its CRD goes too; `last` is None if unreadable."""
         if key not in self._existing:
             return
         self._existing.remove(key)
@@ -89,12 +96,12 @@ class Retention(Generic[K, V]):
                 self._retained[key] = last
 
     def on_undefined(self, *, now: float) -> None:
-        """The server does not know the kind."""
+        """Note that the CRD is missing (404), and keep the objects just deleted in effect."""
         self.is_lost = True
         if now - self._deleted_at <= CAUSE_S:
             self._retained.update(self._series)
 
     def on_expired(self, *, now: float) -> None:
-        """A watch cannot be resumed. Right after the last deletion, the definition is a new one."""
+        """Note a watch's 410; right after the last object's deletion, take the CRD as replaced."""
         if not self._existing and now - self._deleted_at <= CAUSE_S:
             self.on_undefined(now=now)

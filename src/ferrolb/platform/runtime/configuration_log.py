@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class ConfigurationLog:
-    """Remembers the last errors, so that they are not logged again."""
+    """Logs configuration errors and remarks only when they change, and updates their metrics."""
 
     def __init__(self, log: Logger, metrics: ClientMetrics) -> None:
         self._log = log

@@ -1,4 +1,4 @@
-"""HTTP over connections that are bounded in number and time, for ports open to any client.
+"""An HTTP server that limits the number and idle time of connections, for unprotected ports.
 
 uvicorn speaks HTTP, but waits for ever for a request, and a minute for a handshake. Descriptors
 that strangers hold would be missing where addresses are announced.
@@ -89,7 +89,7 @@ async def serve_http(
 
 
 class _Server(Server):
-    """A server that leaves the signals to the program, and accepting to `_Connections`."""
+    """A uvicorn server that neither handles signals nor accepts connections itself."""
 
     def __init__(self, config: Config) -> None:
         super().__init__(config)
@@ -103,7 +103,7 @@ class _Server(Server):
     @contextlib.contextmanager
     @override
     def capture_signals(self) -> Iterator[None]:
-        """Change no signal handler."""
+        """Keep uvicorn from installing signal handlers; the program has its own."""
         yield
 
 
@@ -192,7 +192,7 @@ class _Connections:
     async def _open_transport(
         self, connection: _Connection, client: socket.socket
     ) -> asyncio.Transport:
-        """Let the connection speak to the client, after a handshake if there is to be one.
+        """Attach the HTTP protocol to an accepted socket, after the TLS handshake for HTTPS.
 
         Raises:
             OSError: the handshake failed, or took too long.

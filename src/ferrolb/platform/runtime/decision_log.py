@@ -1,4 +1,4 @@
-"""Writes decisions to the log, where `ferrolb explain --at` reads them.
+"""Logs why addresses were assigned or announced, for `ferrolb explain --at` to read later.
 
 `ferrolb.diagnostics.history.records` defines the fields. Each line stands alone, because logs are
 rotated. Services with the same inputs and result share a line.
@@ -23,19 +23,19 @@ if TYPE_CHECKING:
 Fields: TypeAlias = dict[str, object]
 
 _VERSION: Final = 1
-"""Changes only if an older reader would misunderstand a record; fields may be added."""
+"""The format version of logged decisions; raised only if an older reader would misread them."""
 
 _DELAY_S: Final = 0.5
-"""Records are built and written so much later, when the frames of a failover have left."""
+"""Seconds by which logging a decision is put off, so that a failover's frames are sent first."""
 
 _MAX_WAITING: Final = 200
-"""Once so many records wait, they are written without delay, which limits their memory."""
+"""Once so many decisions wait to be logged, they are written at once, to limit memory."""
 
 _PIECE: Final = 20
-"""Records that are built before others get their turn: about 3 ms of work."""
+"""How many decision records are built before other tasks may run: about 3 ms of work."""
 
 _SAME_MOMENT_S: Final = 0.05
-"""Decisions within this time may share a line."""
+"""Equal decisions about several Services within so many seconds may share a log line."""
 
 _MAX_PART_BYTES: Final = 7000
 """The size limit for a line's fields, and for its Services: runtimes split lines at 16 KiB."""
@@ -46,18 +46,20 @@ _FRAME_BYTES: Final = 200
 _OMISSIONS_S: Final = 300.0
 _OMISSIONS_BYTES: Final = 260_000
 _OMITTED_NAMES: Final = 3
-"""Limits for reports of omitted records: their interval, bytes a day, and names in one report."""
+"""For log lines that report unlogged decisions: their interval, bytes a day, and names in each."""
 
 _MAX_AT_START: Final = 300
-"""Services recorded in the first round. More would slow the start, and a program that restarts
-again and again gets a new budget each time."""
+"""The most Services whose decisions are logged at start-up.
+
+More would slow the start, and a program that restarts again and again gets a new budget each time.
+"""
 
 
 class DecisionLog:
-    """Collects records and writes them within a budget. No timer runs while nothing happens."""
+    """Logs allocation and announcement decisions in batches, within a daily byte budget."""
 
     def __init__(self, *, node: str, bytes_per_day: int) -> None:
-        """`node` is empty for the controller."""
+        """Log at most `bytes_per_day` for the speaker on `node`, or the controller if empty."""
         self._node = node
         self._budget = LogBudget(bytes_per_day - _OMISSIONS_BYTES)
         self._waiting: list[tuple[float, object, Iterable[IPAddress] | None, Callable[[], Fields]]]
@@ -72,7 +74,7 @@ class DecisionLog:
         self._omissions_timer = clock.Timer(self._report_omissions)
 
     def add(self, kind: str, name: str = "", **fields: object) -> None:
-        """Record something that is not about a Service."""
+        """Queue a log record of this `kind` and `name` that concerns no single Service."""
         self._wait(f"{kind} {name}", None, lambda: {"kind": kind, "name": name, **fields})
 
     def add_service(
@@ -83,7 +85,7 @@ class DecisionLog:
         *,
         is_start: bool = False,
     ) -> None:
-        """Record a decision; `describe` is called later, so it may use only immutable values."""
+        """Queue a Service's decision for the log; `describe` runs later, on immutable values."""
         self._at_start += is_start
         if not is_start or self._at_start <= _MAX_AT_START:
             self._wait(key, ips, describe)
@@ -93,7 +95,7 @@ class DecisionLog:
             self._flush_later()
 
     def close(self) -> None:
-        """Write everything now."""
+        """Log all queued decisions now, and how many were omitted."""
         self._timer.cancel()
         for _ in chain(self._flushing or (), self._write_waiting()):
             pass
@@ -111,7 +113,7 @@ class DecisionLog:
         self._timer.set_no_later_than(clock.now() + delay_s)
 
     def _flush(self) -> None:
-        """Do one piece of the writing; the next follows in the next turn of the loop."""
+        """Log one batch of queued decisions; the next follows in the event loop's next turn."""
         self._flushing = self._flushing or self._write_waiting()
         if next(self._flushing, False):
             self._timer.set(clock.now())
@@ -121,7 +123,7 @@ class DecisionLog:
             self._flush_later()
 
     def _write_waiting(self) -> Iterator[bool]:
-        """Write the records that wait now, and yield True after each piece."""
+        """Log the queued decisions, yielding True after each batch so other tasks can run."""
         lines: list[_Line] = []
         yield from self._build_lines(lines)
         for number, line in enumerate(lines, start=1):

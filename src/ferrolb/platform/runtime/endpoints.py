@@ -60,16 +60,16 @@ class Health:
         self._is_started = True
 
     def failing(self, name: str, reason: str) -> None:
-        """Make the program unready because the part `name` fails; the newest reason is shown."""
+        """Fail `/readyz` because the component `name` fails; the newest reason is shown."""
         self._failures[name] = reason
 
     def recovered(self, name: str) -> None:
-        """Clear the failure of the part `name`, if it has one."""
+        """Clear the failure of the component `name`, so that it no longer fails `/readyz`."""
         self._failures.pop(name, None)
 
     @property
     def failures(self) -> dict[str, str]:
-        """What does not work now, with why, in the order in which it began."""
+        """The failing components that make the program unready, with reasons, oldest first."""
         return dict(self._failures)
 
     @property
@@ -79,7 +79,7 @@ class Health:
 
     @property
     def missing(self) -> tuple[str, ...]:
-        """What readiness still waits for, in the order named."""
+        """The unfinished start-up steps that readiness waits for, in the order registered."""
         return tuple(self._waiting_for) if self._is_started else ("start", *self._waiting_for)
 
 

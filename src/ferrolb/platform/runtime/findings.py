@@ -1,4 +1,4 @@
-"""Holds back findings about the configuration that the rest of a `kubectl apply` may resolve."""
+"""Delays warnings about the configuration that the rest of a `kubectl apply` may resolve."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 Finding: TypeAlias = ConfigError | ConfigRemark
 
 BATCH_S: Final = 0.5
-"""Seconds from a change to the next check: changes come in bursts."""
+"""Seconds from a configuration change until it is checked for faults; changes come in bursts."""
 
 LASTING_S: Final = 5.0
-"""Seconds that a finding must last before it is reported, if another object can resolve it."""
+"""Seconds that a configuration fault must last to be reported, if another object can fix it."""
 
 
 async def report_lasting(
@@ -29,7 +29,7 @@ async def report_lasting(
     find: Callable[[], Sequence[Finding]],
     report: Callable[[Sequence[Finding]], None],
 ) -> None:
-    """Call `find` after `changed` is set, and `report` with all that is due, until cancelled."""
+    """Look for configuration faults after each change; report lasting ones, until cancelled."""
     due: dict[tuple[ObjectRef, str], float] = {}
     while True:
         await asyncio.sleep(BATCH_S)

@@ -11,7 +11,7 @@ _OFTEN: Final = (700, 10, 1)
 """The collector's thresholds: full collections are ten times as frequent, and that much shorter."""
 
 _GROWTH: Final = 1.1
-"""Objects are frozen again when the allocated blocks have grown by this factor."""
+"""The factor by which allocated memory blocks must grow before `gc.freeze` is called again."""
 
 _FULL: Final = 2
 

@@ -7,22 +7,25 @@ from typing import Final
 _DAY_S: Final = 86_400
 
 _BURST: Final = 0.3
-"""The part of a day's bytes that is available at once; the rest arrives evenly."""
+"""The fraction of the decision log's daily bytes available at once; the rest accrues evenly."""
 
 _WINDOW_S: Final = 600.0
 _FLAPPING: Final = 6
-"""A subject with more records in one window flaps."""
+"""An object with more logged decisions in ten minutes is flapping, and gets less log budget."""
 
 _BULK: Final = 100
-"""More subjects in one window are a bulk change. Only so many are counted, to bound memory."""
+"""Decisions about more objects in ten minutes are a bulk change, which gets less log budget.
+
+Only so many objects are counted, to bound memory.
+"""
 
 _RESERVE_FROM_FLAPPING: Final = 0.9
 _RESERVE_FROM_BULK: Final = 0.4
-"""The fractions of the burst that records of flapping subjects or bulk changes may not use."""
+"""The fractions of the log's token bucket that flapping objects or bulk changes may not use."""
 
 
 class LogBudget:
-    """A token bucket with reserves, so that noise does not displace a single later incident."""
+    """A token bucket for decision log bytes, with reserves that flapping or bulk cannot use up."""
 
     def __init__(self, bytes_per_day: int) -> None:
         self._left = self._burst = _BURST * bytes_per_day
@@ -31,7 +34,10 @@ class LogBudget:
         self._counts: dict[str, int] = {}
 
     def reserve_for(self, subject: str, *, now: float) -> float:
-        """Count a record, and return the part of the burst that it must leave."""
+        """Count a log record; return the fraction of the byte budget that it may not use.
+
+        That is 0 unless `subject` flaps or is part of a bulk change.
+        """
         if now >= self._window_ends:
             self._window_ends, self._counts = now + _WINDOW_S, {}
         if subject not in self._counts and len(self._counts) >= _BULK:
@@ -40,7 +46,7 @@ class LogBudget:
         return _RESERVE_FROM_FLAPPING if self._counts[subject] > _FLAPPING else 0.0
 
     def spend(self, size: int, *, reserve: float, now: float) -> bool:
-        """Take `size` bytes if that leaves the reserve; return whether they were taken."""
+        """Take `size` bytes of the log budget if `reserve` remains; return whether it did."""
         self._left = min(self._burst, self._left + (now - self._filled_at) * self._rate)
         self._filled_at = now
         if self._left - size < reserve * self._burst:

@@ -37,7 +37,7 @@ _PAUSE_S: Final = 10.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MetricsTls:
-    """How metrics are served by HTTPS."""
+    """The certificate folder and TLS options for serving metrics by HTTPS."""
 
     folder: Path | None = None
     """Holds `tls.crt` and `tls.key`; None, or until they are there: a self-signed certificate."""

@@ -25,19 +25,19 @@ MAX_EVENTS: Final = 5
 
 
 class ObjectEvents:
-    """Records an event for each new error or remark, and again if an edit does not fix it."""
+    """Records Events on configuration objects with errors or remarks, again after futile edits."""
 
     def __init__(
         self, sources: Sequence[tuple[Resource, Cache[Any]]], recorder: EventRecorder
     ) -> None:
-        """`sources` are the caches in which the objects are found; a kind may have several."""
+        """Look up the objects that Events are about in the caches `sources`, several per kind."""
         self._sources = sources
         self._recorder = recorder
         # of the objects that have events: an edit that does not help is answered again
         self._generations: dict[ObjectRef, Json] = {}
 
     def tell(self, found: Iterable[ConfigError | ConfigRemark]) -> None:
-        """Make these errors and remarks the active events, and end all others."""
+        """Record Events for these configuration errors and remarks; stop repeating all others."""
         events: dict[ObjectRef, dict[EventNote, None]] = {}
         for finding in found:
             events.setdefault(finding.object, {})[_note(finding)] = None
@@ -72,7 +72,7 @@ class ObjectEvents:
 
 
 def _shortened(events: tuple[EventNote, ...], namespace: str) -> tuple[EventNote, ...]:
-    """Return at most `MAX_EVENTS`, the last of which then says where the others are."""
+    """Cut an object's Events to `MAX_EVENTS`; the last then points to the ConfigurationState."""
     if len(events) <= MAX_EVENTS:
         return events
     more = len(events) - MAX_EVENTS + 1

@@ -1,4 +1,4 @@
-"""Splits long work into pieces, so that answers are not delayed."""
+"""Iterates over long collections in batches, so that the event loop is not blocked."""
 
 from __future__ import annotations
 

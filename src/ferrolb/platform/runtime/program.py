@@ -89,7 +89,7 @@ def _say(error: StartupError) -> None:
 
 
 def leave_last_words(text: str, path: Path) -> None:
-    """Write why the program ends, if a file for that exists."""
+    """Write why the program ends to the container's termination log, if that file exists."""
     with contextlib.suppress(OSError), path.open("r+", encoding="utf-8") as file:
         file.write(text)
 

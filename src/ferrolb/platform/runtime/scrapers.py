@@ -61,7 +61,7 @@ class ScrapersOnly:
         self._questions = asyncio.Semaphore(_MAX_QUESTIONS)
         self._allowed: dict[bytes, _Verdict] = {}
         self._refused: dict[bytes, _Verdict] = {}
-        """The cached verdicts by a hash of the token, the oldest first."""
+        """The cached refusals of scrapers' tokens, by a hash of the token, the oldest first."""
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass a request on to the application, unless it asks for metrics without the right."""

@@ -29,7 +29,7 @@ class TlsOptions:
 
 
 def new_server_context(options: TlsOptions | None = None) -> ssl.SSLContext:
-    """Return a context for `serve_http`; it can serve once `show_certificate` has been called.
+    """Return a server TLS context, which still needs a certificate from `show_certificate`.
 
     Raises:
         ValueError: OpenSSL has none of the ciphers, or not the curve; `ssl.SSLError` is one.

@@ -24,18 +24,20 @@ if TYPE_CHECKING:
     from ferrolb.platform.reconcile import EventSubject
 
 LOOK_DELAY_S: Final = 1.0
-"""Seconds from a change to its check: changes come in bursts, and nothing here is urgent."""
+"""Seconds from a change until Services are checked for being unannounced, to batch bursts."""
 
 PATIENCE_S: Final = 5.0
 """The longest time that the check for unannounced Services waits for more urgent work."""
 
 SLICE: Final = 10
-"""Services looked at before others get their turn: less than a millisecond, since a speaker answers
-no request meanwhile."""
+"""How many Services are checked for being unannounced before other tasks may run.
+
+That takes less than a millisecond; a speaker answers no ARP or NDP request meanwhile.
+"""
 
 
 class UnannouncedWarner:
-    """Records one event 10 s after `explain` has begun to give a reason for a Service."""
+    """Records a warning Event on a Service once no node has announced it for 10 s."""
 
     def __init__(
         self,
@@ -47,7 +49,7 @@ class UnannouncedWarner:
         silences: WarningDelays | None = None,
         note: Callable[[str], EventNote] = not_announced,
     ) -> None:
-        """Store the source of the reasons and the recipient of the warnings.
+        """Set up warning Events for Services that no node announces.
 
         Args:
             explain: why no node announces a Service; None: a node does, or there is no need.
@@ -68,7 +70,7 @@ class UnannouncedWarner:
         # a dict for its order
         self._dirty: dict[ServiceKey, None] = {}
         self.has_work = asyncio.Event()
-        """Set when there are Services to check; it ends `wait`."""
+        """Set while Services are queued for a check whether a node announces them."""
 
     def reasons(self) -> Iterable[UnannouncedReason]:
         """Return the reason of each unannounced Service, also if its event is not due yet."""
@@ -80,20 +82,20 @@ class UnannouncedWarner:
         self.has_work.set()
 
     def on_service(self, change: Change[ServiceObject] | Change[AnnouncedServiceObject]) -> None:
-        """Forget a Service that is gone, or was made again under its name."""
+        """End the not-announced warning of a Service that was deleted or re-created."""
         old, new = change.old, change.new
         if new is None or (old is not None and old.metadata.uid != new.metadata.uid):
             self._update(ServiceKey(*change.key), None)
 
     def forget_all(self) -> None:
-        """End all warnings and drop all pending checks."""
+        """End all warnings about unannounced Services, and drop the queued checks."""
         for key in self._delays.clear():
             self._recorder.end((key, self))
         self._reasons.clear()
         self._dirty.clear()
 
     async def wait(self, *, until: float | None = None) -> None:
-        """Wait for something to look at or to report; never less than `LOOK_DELAY_S`.
+        """Wait until a Service needs checking or a warning is due; at least `LOOK_DELAY_S`.
 
         `until` is when there is something else to do.
         """
@@ -118,7 +120,7 @@ class UnannouncedWarner:
             await asyncio.sleep(0)
 
     def tell(self) -> None:
-        """Send the warnings whose delay is over, as many as the rate limit allows."""
+        """Record the due Events about unannounced Services, as far as the rate limit allows."""
         for key, why in self._delays.take_due(now=clock.now()):
             subject = self._subject(key)
             if subject is not None:

@@ -1,4 +1,4 @@
-"""What a speaker reports of its BGP sessions, as far as possible under MetalLB's names.
+"""Prometheus metrics of a speaker's BGP sessions, under MetalLB's names where possible.
 
 Written by hand: several counters lack the `_total` that the client library would add.
 """

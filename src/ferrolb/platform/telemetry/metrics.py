@@ -71,7 +71,7 @@ _POOL_GAUGES: Final[tuple[tuple[str, str, Callable[[PoolSample], int]], ...]] = 
 
 
 class PoolSamples(Collector):
-    """Reads the allocator at each scrape, so that the series are never older than the scrape."""
+    """A Prometheus collector that reads each pool's address usage at scrape time."""
 
     def __init__(self, read: Callable[[], Iterable[PoolSample]]) -> None:
         self._read = read
@@ -88,7 +88,7 @@ class PoolSamples(Collector):
 
 
 class Registry(CollectorRegistry):
-    """A registry of the client library that also takes series which are written by hand."""
+    """A Prometheus registry that also accepts metrics as ready-made lines of text."""
 
     def __init__(self) -> None:
         super().__init__(auto_describe=False)
@@ -99,12 +99,12 @@ class Registry(CollectorRegistry):
         self._writers.append(write)
 
     def text(self) -> str:
-        """Return the output of all writers that `add_text` registered."""
+        """Return the Prometheus text lines of all metrics that were added with `add_text`."""
         return "".join(piece for write in self._writers for piece in write())
 
 
 class ClientMetrics:
-    """What a program reports of its work with the API: MetalLB's four series and ours."""
+    """Metrics of a program's Kubernetes client: updates, errors, writes, configuration state."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         self.updates = Counter(
@@ -154,7 +154,7 @@ class ClientMetrics:
 
 
 class ControllerMetrics(ClientMetrics):
-    """What only the controller exports."""
+    """The controller's metrics: API client, pending Services, duplicate addresses, leadership."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         super().__init__(registry)

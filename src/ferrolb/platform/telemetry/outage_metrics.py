@@ -22,7 +22,7 @@ class UnannouncedGauge:
     """The gauge of unannounced Services. One program counts each, so queries take the sum."""
 
     def __init__(self, registry: Registry, reasons: Iterable[str]) -> None:
-        """Export a series for each reason, also while it is zero."""
+        """Export a series for each reason why a Service can be unannounced, even at zero."""
         self._reasons = tuple(reasons)
         self._sources: list[Callable[[], Iterable[str]]] = []
         registry.add_text(self._write)
@@ -56,7 +56,10 @@ def failover_histogram(registry: Registry) -> Histogram:
 
 
 def follow_stand_ins(registry: Registry, owners: Callable[[], Iterable[str]]) -> None:
-    """Add the gauge of stand-ins; `owners` returns the name of a Node for each Service."""
+    """Add the gauge of Services for which this node answers ARP or NDP for an absent speaker.
+
+    `owners` returns that speaker's node for each such Service.
+    """
 
     def write() -> Iterator[str]:
         name = "ferrolb_layer2_standing_in"
@@ -69,7 +72,7 @@ def follow_stand_ins(registry: Registry, owners: Callable[[], Iterable[str]]) ->
 
 
 def follow_carried(registry: Registry, connections: Callable[[], int]) -> None:
-    """Add the gauge of the connections that a node still carries after their addresses left."""
+    """Add the gauge of TCP connections still open through this node after their address moved."""
 
     def write() -> Iterator[str]:
         name = "ferrolb_connections_carried"
@@ -81,10 +84,10 @@ def follow_carried(registry: Registry, connections: Callable[[], int]) -> None:
 
 
 class CrashMetrics:
-    """Counts lifelines and the crashes that they have reported."""
+    """Metrics of the idle TCP connections that reveal other speakers' crashes, and of crashes."""
 
     def __init__(self, registry: Registry, *, lifelines: Callable[[], int]) -> None:
-        """`lifelines` is called at each scrape."""
+        """Register the metrics; `lifelines` returns how many speakers are watched for crashes."""
         self._lifelines = lifelines
         self._crashes = 0
         registry.add_text(self._write)

@@ -84,7 +84,7 @@ class PatientOutput(io.RawIOBase):
         return len(text)
 
     def finish(self, *, until: float) -> bool:
-        """Wait for everything to be written or dropped; False if it is not by that moment."""
+        """Wait until all queued output is written or dropped; False if the deadline is first."""
         with self._changed:
             if self._begun:
                 self._put_begun()
@@ -133,7 +133,7 @@ class PatientOutput(io.RawIOBase):
                     self._drop(rest)
 
     def _take(self) -> tuple[bytes, int]:
-        """Wait for lines and take them all, with how many are missing before them."""
+        """Wait for queued output lines; return them, and how many were dropped before them."""
         with self._changed:
             self._is_idle = True
             self._changed.notify_all()

@@ -1,4 +1,4 @@
-"""What a speaker reports: MetalLB's layer-2 series, and ours.
+"""A speaker's Prometheus metrics: announced Services, ARP and NDP counters, and gossip.
 
 Series by address are kept and written by hand. A counter costs one look-up on the path of an ARP
 reply, a scrape of thousands of them some milliseconds, and MetalLB's counters keep their names,
@@ -30,13 +30,13 @@ scrape; the one given up first goes first."""
 
 @dataclass(slots=True)
 class _Cell:
-    """The counters of one address."""
+    """The ARP and NDP counters of one announced address."""
 
     labels: str
     requests: int = 0
     responses: int = 0
     probes: int = 0
-    """Those of the answered requests that were probes."""
+    """How many answered ARP or NDP requests only probed whether the address is in use."""
     gratuitous: int = 0
     claims: int = 0
     moves: int = 0
@@ -110,7 +110,7 @@ class SpeakerMetrics:
             self._cell(ip).moves += 1
 
     def not_announced(self, service: ServiceKey, protocol: str, ip: IPAddress) -> None:
-        """A Service's address is announced from here no longer."""
+        """Remove the series which says that this node announces a Service's address."""
         if self._announced.pop((service, protocol, ip), None) is None or protocol != _LAYER2:
             return
         self._uses[ip] -= 1
@@ -130,11 +130,11 @@ class SpeakerMetrics:
         cell.responses += 1
 
     def probed(self, ip: IPAddress) -> None:
-        """The request that was just answered was a probe."""
+        """Count an answered ARP or NDP request as a probe whether the address is in use."""
         self._cell(ip).probes += 1
 
     def questions(self) -> Iterator[tuple[str, int, int]]:
-        """Yield address, requests and answers for each announced address that was asked for.
+        """Yield each announced address that got ARP or NDP requests, with request and reply counts.
 
         Probes are left out: those of other speakers do not show that clients find the address.
         """
@@ -147,11 +147,11 @@ class SpeakerMetrics:
         self._cell(ip).gratuitous += 1
 
     def claimed(self, ip: IPAddress) -> None:
-        """Another host claimed an address announced here."""
+        """Count an ARP or NDP frame in which another host claims an address announced here."""
         self._cell(ip).claims += 1
 
     def frame_dropped(self, reason: str) -> None:
-        """Count an unanswered frame; `reason` must come from a small fixed set."""
+        """Count an unanswered ARP or NDP frame; `reason` must come from a small fixed set."""
         self._frame_drops[reason] = self._frame_drops.get(reason, 0) + 1
 
     def follow_gossip(

@@ -22,7 +22,7 @@ class Timer:
         self._callback = callback
         self._handle: asyncio.TimerHandle | None = None
         self.deadline = math.inf
-        """The time for which it was last set; in the callback, `now()` minus this is the delay."""
+        """When the timer was last set to fire; in the callback, `now()` minus this is the lag."""
 
     @property
     def is_set(self) -> bool:

@@ -44,7 +44,7 @@ NODES: Final = "nodes"
 """The queue key for a change of Nodes, for which nothing else has to be read again."""
 
 FACTS: Final = "facts"
-"""The queue key for writing the node's changed facts, with the conditions of the last pass."""
+"""The queue key for writing new node observations to the ConfigurationState, without a reload."""
 
 GUESTS: Final = "guests"
 """The queue key for choosing again which Services of other classes (guests) are announced."""
@@ -79,7 +79,7 @@ class ConfigurationReconciler:
         file_errors: tuple[ConfigError, ...] = (),
         used_addresses: Callable[[], Mapping[IPAddress, MacAddress]] = dict,
     ) -> None:
-        """`file_errors` concern the files read at the start, and are reported with the rest."""
+        """`file_errors`, from files read at the start, are reported with the objects' errors."""
         self._options = shared.options
         self._watches = shared.watches
         self._metrics = shared.client_metrics
@@ -111,9 +111,10 @@ class ConfigurationReconciler:
         self._wanted_by_guests: set[object] = set()
 
     async def reconcile(self, key: str, facts: Iterable[Condition] = ()) -> RequeueAfter | None:
-        """Make one pass, over `CONFIGURATION`, `NODES`, `GUESTS` or `FACTS`.
+        """Reload what the queue key names, and update the ConfigurationState if needed.
 
-        Only a failure to report is raised, and the pass repeated later.
+        The key is `CONFIGURATION`, `NODES`, `GUESTS` or `FACTS`. Only a failed write is raised, and
+        retried later.
         """
         if key == GUESTS:
             if self._view is not None:
@@ -138,7 +139,7 @@ class ConfigurationReconciler:
         return conditions
 
     def load(self) -> tuple[ConfigError, ...]:
-        """Put the objects that the caches hold in force; return what is wrong with them."""
+        """Load and apply the cached pools, advertisements and BGP objects; return the errors."""
         self._metrics.updates.inc()
         objects = self._watches.configuration_objects()
         pools = objects.load_pools(self._accepted_pools)
@@ -203,7 +204,7 @@ class ConfigurationReconciler:
         fitness: Fitness = _ALL_FIT,
         skips_terminating: bool = False,
     ) -> None:
-        """Put the members in force; None where there is no gossip.
+        """Set the live speakers among which nodes are elected; None where there is no gossip.
 
         While there are `older` ones among them, every speaker elects as they do. Those that are
         `foreign` know nothing of maintenance and `lost_interfaces`.
@@ -237,12 +238,12 @@ class ConfigurationReconciler:
         return self._fitness if is_needed else replace(self._fitness, subnets={})
 
     def unconfigured_interfaces(self) -> frozenset[str]:
-        """Return what this speaker publishes as lost because it knows no advertisement."""
+        """Return a wildcard to gossip as unusable interface if no L2Advertisement was ever seen."""
         is_unaware = self._view is not None and not self._has_had_advertisements
         return frozenset({_EVERY_INTERFACE} if is_unaware else ())
 
     def _electable(self) -> frozenset[NodeName] | None:
-        """Return the members, without those that started after the advertisements were lost."""
+        """Return the live speakers, except those started since L2Advertisement's CRD was lost."""
         if self._members is None or not self._watches.definitions.is_lost(L2_ADVERTISEMENTS):
             return self._members
         lost = self._lost_interfaces
@@ -276,7 +277,7 @@ class ConfigurationReconciler:
             self._since = now
 
     def _for_nodes(self, advertisements: AdvertisementConfig) -> View:
-        """Apply these advertisements to the current Nodes, and return the resulting view."""
+        """Evaluate the advertisements' node selectors, and return the `View` for decisions."""
         former = [earlier for earlier in self._former if self._now() < earlier.ends_at]
         labels = advertisements.node_labels.union(
             *(earlier.advertisements.node_labels for earlier in former),

@@ -79,7 +79,7 @@ class DecisionLogger:
         self._log.add("speaker", self._node, state="stopped")
 
     def close(self) -> None:
-        """Write the waiting records: the program ends."""
+        """Flush the pending lines of the decision log, because the program ends."""
         self._log.close()
 
     def on_members(
@@ -104,7 +104,7 @@ class DecisionLogger:
         self._witness = min(working - foreign, default=self._node)
 
     def on_crashed(self, name: NodeName) -> None:
-        """The failure that `on_members` reports next is the end of that speaker's process."""
+        """Note that a speaker's process has ended, so that its failure is logged as a crash."""
         self._crashed.add(name)
 
     def on_session(self, peer: str, state: str, cause: str) -> None:
@@ -167,7 +167,11 @@ class DecisionLogger:
     def _result(
         self, decision: Announce | Withhold, endpoints: Endpoints, view: View
     ) -> tuple[NodeName | tuple[IPAddress, ...] | None, str]:
-        """Return the entry for `_owners`, or no node and why; None while the segment is probed."""
+        """Return a layer-2 decision's outcome for the log, and the reason if no node announces.
+
+        The outcome is the addresses announced here, another node's name, `_NO_NODE`, or None while
+        the segment is probed.
+        """
         if isinstance(decision, Announce):
             names = decision.interfaces.names
             if names and names <= view.lost_interfaces.get(self._node, frozenset()):

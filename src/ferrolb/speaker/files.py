@@ -1,4 +1,4 @@
-"""The files that a speaker reads once, at its start."""
+"""Reads the speaker's files at its start: excluded interfaces, gossip secret and gossip timing."""
 
 from __future__ import annotations
 
@@ -34,10 +34,10 @@ class ExcludedNames:
 
     parts: tuple[Part, ...]
     problems: tuple[str, ...] = ()
-    """Expressions without effect, each with the reason; the others are in force."""
+    """The exclusion patterns that are ignored, each with the reason; the others apply."""
 
     def search(self, name: str, /) -> bool:
-        """Return whether an expression is found anywhere in the name."""
+        """Return whether any exclusion pattern matches somewhere in an interface's name."""
         return _is_any_found(self.parts, name)
 
 
@@ -67,7 +67,7 @@ def read_excluded(path: Path) -> ExcludedNames | None:
 
 
 def excluded_errors(excluded: ExcludedNames | None, *, namespace: str) -> tuple[ConfigError, ...]:
-    """Return what in the list of excluded interfaces is without effect, for its maintainer."""
+    """Return a configuration error for each interface exclusion pattern that is ignored."""
     problems = () if excluded is None else excluded.problems
     where = ObjectRef("ConfigMap", namespace, _EXCLUDE_MAP)
     return tuple(

@@ -22,20 +22,19 @@ class Phase(Enum):
     """The speaker's progress from start to shutdown."""
 
     STARTING = auto()
-    """Nothing is announced yet."""
+    """The speaker has just started, and announces nothing yet."""
     REPLACED = auto()
     """Nothing is announced yet, and events may have reported that this speaker is gone."""
     RESUMING = auto()
-    """The first pass over each Service is running. A Service that already has a ServiceL2Status
-    of this node gets no new event.
+    """The starting speaker decides each Service once; those with its status get no new event.
 
     So a restart writes nothing, where MetalLB's speakers write an event and a status for each
     Service. It costs that refreshes are scheduled again: an event may be missing for up to 40
     minutes, while the ServiceL2Status is there all the time."""
     ANNOUNCING = auto()
-    """Each Service that it begins to announce gets an event."""
+    """Normal operation: each Service that the speaker begins to announce gets an event."""
     LEAVING = auto()
-    """Nothing is decided any more; it answers until its successors do."""
+    """The speaker is stopping: it decides nothing, and answers ARP until other nodes take over."""
 
 
 class Split(Enum):
@@ -50,16 +49,16 @@ class Split(Enum):
 
 
 class Input(Enum):
-    """What happens to a speaker."""
+    """The events that advance a speaker's lifecycle phase and its partition state."""
 
     READY = auto()
-    """Configuration and other speakers are known: passes begin."""
+    """The configuration and the other speakers are known, so Services can be decided."""
     FIRST_ROUND_DONE = auto()
-    """Each Service has had its first pass."""
+    """Each Service has been decided once since the speaker started."""
     HALVES_MERGED = auto()
     """Another speaker is back that had been considered dead."""
     DECLARED_DEAD = auto()
-    """This one had been considered dead, by the other speakers or by the controller."""
+    """This speaker had been considered dead, by the other speakers or by the controller."""
     SETTLED = auto()
     """Each node that lost an address has withdrawn it, and events have named the new owner."""
     STOPPED = auto()
@@ -87,14 +86,14 @@ SPLITS: Final[Mapping[tuple[Split, Input], Split]] = {
 
 
 class Life:
-    """The current `Phase` and `Split`. Components read them; only `on` changes them."""
+    """A speaker's current lifecycle phase and partition state; only `on` changes them."""
 
     def __init__(self, phase: Phase = Phase.STARTING, split: Split = Split.NONE) -> None:
         self.phase = phase
         self.split = split
 
     def on(self, what: Input) -> None:
-        """Apply an input to both state machines."""
+        """Advance the speaker's lifecycle phase and partition state by one event."""
         self.phase = PHASES.get((self.phase, what), self.phase)
         self.split = SPLITS.get((self.split, what), self.split)
 

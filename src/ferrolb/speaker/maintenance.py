@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.reconcile import Recorder
 
 MAX_NAMES: Final = 10
-"""Services named in one event."""
+"""The most Services that a Node's maintenance event lists as still announced there."""
 
 
 class MaintenanceReporter:
@@ -58,13 +58,13 @@ class MaintenanceReporter:
         self._is_in_force = False
 
     def set_view(self, view: View) -> None:
-        """Decisions rest on this view from now on."""
+        """Report maintenance by this snapshot of configuration, nodes and speakers."""
         node = view.nodes.get(self._node)
         self._is_in_force = node is not None and node.is_in_maintenance
         self.touch()
 
     def touch(self) -> None:
-        """The Node, or what is announced here, has changed."""
+        """Schedule an update of the maintenance event: the Node or its announcements changed."""
         self._changed.set()
 
     async def run(self) -> None:

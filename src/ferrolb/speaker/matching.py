@@ -24,19 +24,19 @@ class Search:
         self.known: dict[tuple[Part, int], int] = {}
 
     def finds(self, part: Part) -> bool:
-        """Return whether the part matches anywhere."""
+        """Return whether a parsed regular expression matches anywhere in the interface name."""
         return part.ends(self, (1 << len(self.text) + 1) - 1) != 0
 
 
 class Part(ABC):
-    """Any piece of an expression."""
+    """A node in the syntax tree of a regular expression."""
 
     is_repeating = False
-    """Whether there is a repetition in it."""
+    """Whether this subexpression contains a repetition such as `*` or `{n,m}`."""
 
     @abstractmethod
     def ends(self, search: Search, begins: int) -> int:
-        """Return where it can end if it begins at any of these positions."""
+        """Return the positions (a bit set) where this subexpression can end, given its starts."""
 
 
 class Character(Part):
@@ -86,7 +86,7 @@ class Sequence(Part):
 
 
 class Choice(Part):
-    """Any of the parts."""
+    """A regular expression's alternation, `a|b`: matches if any alternative does."""
 
     def __init__(self, *parts: Part) -> None:
         self._parts = parts
@@ -101,7 +101,7 @@ class Choice(Part):
 
 
 class Repetition(Part):
-    """One part several times, from `least` to `most`; None: any number."""
+    """Matches a subexpression from `least` to `most` times; `most` None is unlimited."""
 
     is_repeating = True
 

@@ -12,8 +12,10 @@ if TYPE_CHECKING:
     from ferrolb.platform.runtime import MetricsTls
 
 DEFAULT_REFRESH_S: Final = 240
-"""Seconds between the refreshes of an address: below the 300 s after which switches commonly
-forget where a station is (C-11)."""
+"""Seconds between periodic gratuitous ARP or NDP frames for an address.
+
+It is below the 300 s after which switches commonly forget where a station is (C-11).
+"""
 
 DEFAULT_GOSSIP_PORT: Final = 7946
 FRR_K8S: Final = "frr-k8s"
@@ -45,7 +47,7 @@ DEFAULT_KEEP_CONNECTIONS_S: Final = 3600.0
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GossipOptions:
-    """How to find and understand the other speakers."""
+    """The gossip's settings: its address, how to find other speakers, secret and timing."""
 
     bind_address: IPAddress
     """The address to gossip on. 0.0.0.0 or :: is every interface, and advertises the Pod's."""
@@ -96,7 +98,7 @@ class SpeakerOptions:
     """Handle only Services of this loadBalancerClass; empty: only those without one."""
     ignores_exclude_label: bool = False
     refresh_s: int = DEFAULT_REFRESH_S
-    """Seconds between refreshes of an address on the wire; 0: none."""
+    """Seconds between periodic gratuitous ARP or NDP frames for an address; 0: none."""
     exclude_file: Path = EXCLUDE_FILE
     """The file that lists interfaces not to announce through; if absent, none is excluded."""
     bgp_type: str = ""
@@ -121,7 +123,7 @@ class SpeakerOptions:
 
     @property
     def reads_passwords(self) -> bool:
-        """Whether passwords of peers are to be read, if only to see whether they are there."""
+        """Whether the speaker reads BGP passwords from Secrets, or leaves that to frr-k8s."""
         return not (self.is_frr_k8s and self.passes_secrets)
 
     @property

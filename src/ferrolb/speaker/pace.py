@@ -20,7 +20,7 @@ class Pace:
         self._group_due = -math.inf
 
     def take(self, *, now: float) -> float:
-        """Take a turn; return in how many seconds it is due, 0 for at once."""
+        """Reserve one operation under the rate limit; return the seconds to wait before it."""
         due = max(self._due, now - self._lead_s)
         self._due = due + self._interval_s
         if due <= now:

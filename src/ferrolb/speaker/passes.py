@@ -1,4 +1,4 @@
-"""The queue of passes over Services."""
+"""The work queue of Services for which the speaker must decide what to announce."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _Key: TypeAlias = tuple[str, str]
 
 
 class Passes(QueueDriver[_Key]):
-    """The queue of Services to decide, in which those with news from the segment come first.
+    """The queue of Services to decide, in which those with an ARP or NDP event come first.
 
     A change of the members or the configuration queues every Service, which takes seconds if there
     are thousands. A claim or an unanswered probe cannot wait so long: two nodes or none answer
@@ -33,7 +33,7 @@ class Passes(QueueDriver[_Key]):
         self._urgent: set[_Key] = set()
 
     def add_first(self, keys: Iterable[_Key]) -> None:
-        """Ask for passes over these Services before the others."""
+        """Queue these Services to be decided before all others."""
         for key in keys:
             self._urgent.add(key)
             self.add(key)

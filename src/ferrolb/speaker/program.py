@@ -107,7 +107,7 @@ async def run_speaker(options: SpeakerOptions) -> None:
 
 
 class _Speaker:
-    """Builds the components, starts them in order, and passes news between them.
+    """Builds the speaker's components, starts them in order, and relays events between them.
 
     A component calls only those that were built before it. News in the other direction goes
     through the `_on_…` methods here.
@@ -258,8 +258,8 @@ class _Speaker:
     async def _decide_first(self, group: asyncio.TaskGroup) -> None:
         """Decide every Service, and tell the other speakers that this one has started.
 
-        They stop standing in at that word, so it follows the first passes. By the plain rule it
-        comes first: a speaker that is still starting would not elect itself.
+        They then stop answering in its name, so deciding comes first. Where speakers elect as
+        MetalLB does, telling comes first: a speaker that is still starting would not elect itself.
         """
         failover, decided = self._speakers.failover, self._shared.decided
         if is_plain := failover.machine.is_plain:
@@ -312,7 +312,7 @@ class _Speaker:
         watches.definitions.subscribe(self._reload)
 
     async def _reconcile(self, key: tuple[str, str]) -> RequeueAfter | None:
-        """Make one pass over a Service."""
+        """Decide what this node announces for one Service, on layer 2 and by BGP."""
         if self._shared.life.is_leaving:
             return None
         again = await self._layer2.services.reconcile(key)
@@ -322,12 +322,12 @@ class _Speaker:
         return again
 
     async def _configure(self, key: str) -> RequeueAfter | None:
-        """Make one pass over the configuration."""
+        """Reload the changed configuration, and report it in the ConfigurationState."""
         drained = [] if self._connections is None else [self._connections.condition]
         return await self._configuration.reconcile(key, [*self._facts.conditions(), *drained])
 
     def _wake(self, keys: Iterable[tuple[str, str]] | None = None) -> None:
-        """Ask for a pass over all Services, or over these before the others."""
+        """Queue all Services to be decided again, or these ahead of the others."""
         if keys is not None:
             self._shared.passes.add_first(keys)
             return
@@ -336,7 +336,7 @@ class _Speaker:
             self._shared.passes.add(key)
 
     def _reload(self) -> None:
-        """Ask for a pass over the configuration."""
+        """Queue a reload of the pools, advertisements and peers."""
         self._config_queue.add(CONFIGURATION)
 
     async def _reload_for_passwords(self) -> None:

@@ -156,7 +156,7 @@ class _Parser:
         return counts
 
     def _parts(self) -> Iterable[Part]:
-        """Parse the next item: no part for flags, several for quoted text, otherwise one."""
+        """Parse the next regex item into nodes: none for flags, many for quoted text, else one."""
         if self._is_next("("):
             return self._group()
         if self._is_next("\\"):

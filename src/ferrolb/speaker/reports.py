@@ -90,13 +90,13 @@ class Reports:
         self._is_resumed = is_resumed
 
     def counted(self) -> None:
-        """Count one pass over a Service in the metrics."""
+        """Count one reconciliation of a Service in the metrics."""
         self._client_metrics.updates.inc()
 
     def announced(
         self, key: ServiceKey, subject: EventSubject, *, before: Announced | None, now: Announced
     ) -> None:
-        """The Service is announced from here."""
+        """Update events, metrics and status for a Service that this node announces."""
         if before == now:
             return
         self.not_failed(key)
@@ -118,14 +118,14 @@ class Reports:
         self._recorder.record(subject, node_assigned(node))
 
     def withdrawn(self, key: ServiceKey, before: Announced) -> None:
-        """The Service is not announced from here any more."""
+        """Update events, metrics and status for a Service that this node stops announcing."""
         for ip in before.addresses:
             self._metrics.not_announced(key, self.protocol, ip)
         self._recorder.release((key, node_assigned(self.node).reason, self.protocol))
         self.status_changed(key)
 
     def failed(self, key: ServiceKey, subject: EventSubject, events: list[EventNote]) -> None:
-        """The Service should be announced from here and cannot be."""
+        """Keep these Warnings on a Service that this node should announce but cannot."""
         self._recorder.keep((key, self.protocol), subject, events)
 
     def not_failed(self, key: ServiceKey) -> None:

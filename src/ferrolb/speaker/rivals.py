@@ -26,16 +26,26 @@ REPORT_AFTER_S: Final = 5.0
 """How long two nodes must announce an address before it is reported; less may be a move."""
 
 RETURN_S: Final = 3.0
-"""A rival whose object is missing for longer has withdrawn or died."""
+"""Seconds that a node announcing our address may lack its ServiceL2Status and still be reported."""
 
 CHECK_S: Final = 20.0
-"""Seconds between two checks that a rival lives. A dead one is reported for about so long."""
+"""Seconds between two checks that another node announcing our address is alive.
+
+A check deletes its ServiceL2Status, which must come back. A dead node is reported for about so
+long.
+"""
 
 CHECKS_APART_S: Final = 0.3
-"""The least time between the rival checks of different Services. Each costs three writes."""
+"""The least time between two deletions of other nodes' ServiceL2Status to test that they live.
+
+It applies across Services, because each test costs three writes.
+"""
 
 MEMORY_S: Final = 120.0
-"""How long a missing object can still come back: twice the longest pause between two writes."""
+"""How long another node's deleted ServiceL2Status is remembered, to notice that it comes back.
+
+It is twice the longest pause between two writes.
+"""
 
 Overlaps: TypeAlias = dict[str, frozenset[str]]
 """By node, the addresses of a Service that it announces too; none stands for all."""
@@ -43,7 +53,7 @@ Overlaps: TypeAlias = dict[str, frozenset[str]]
 
 @dataclass(slots=True, kw_only=True)
 class _Other:
-    """Another node that has, or has just had, an object for what is announced here."""
+    """Another node that has, or just had, a ServiceL2Status for a Service announced here."""
 
     uid: str
     since: float
@@ -84,7 +94,7 @@ class Rivals:
         own: frozenset[str],
         now: float,
     ) -> None:
-        """Take the other nodes' objects. `own` is what this node announces; none stands for all."""
+        """Note other nodes' ServiceL2Status objects for our `own` addresses (empty: all)."""
         contest = self._contests.pop(key, None)
         if contest is None or contest.own != own:
             contest = _Contest(own)
@@ -108,20 +118,23 @@ class Rivals:
             self._contests[key] = contest
 
     def forget(self, key: ServiceKey) -> None:
-        """Drop the evidence: this node does not announce the Service."""
+        """Forget which other nodes announce a Service, as this node no longer does."""
         self._contests.pop(key, None)
 
     def is_contested(self, key: ServiceKey) -> bool:
-        """Return whether to mark the own status as contested: another node's has come back."""
+        """Return whether to mark our ServiceL2Status contested: another node recreated its own."""
         return any(other.has_returned for other in self._others(key).values())
 
     def spared(self, key: ServiceKey, *, now: float) -> set[str]:
-        """Return the uids of the objects that must not be deleted now."""
+        """Return the uids of ServiceL2Status objects not to delete: their nodes announce too."""
         others = self._others(key).values()
         return {other.uid for other in others if other.is_rival and now < other.check_at}
 
     def take_truce(self, key: ServiceKey, *, now: float) -> bool:
-        """Return whether a rival accounts for the undone writes so far; true once in `RETURN_S`."""
+        """Return whether another announcing node explains why our status writes were undone.
+
+        It is true at most once in `RETURN_S`.
+        """
         contest = self._contests.get(key)
         if contest is None or now < contest.truce_at + RETURN_S:
             return False
@@ -133,12 +146,12 @@ class Rivals:
         return True
 
     def overlaps(self, key: ServiceKey, *, now: float) -> Overlaps:
-        """Return the rivals that have lasted for long enough to be reported."""
+        """Return the other nodes that have announced a Service long enough to be reported."""
         others = self._others(key).items()
         return {node: other.addresses for node, other in others if other.is_reported(now)}
 
     def next_deadline(self, key: ServiceKey, *, now: float) -> float:
-        """Return when the results for a Service next change by time alone."""
+        """Return when another node announcing a Service is next reported, checked or forgotten."""
         times = (at for other in self._others(key).values() for at in other.deadlines())
         return min((at for at in times if at > now), default=inf)
 

@@ -71,13 +71,18 @@ TOGETHER: Final = 8
 than half the CPU time of single ones. More would delay an ARP answer by over 5 ms."""
 
 PATIENCE_S: Final = 1.0
-"""How long another node's object may stand beside an announcement of ours. The other node needs
-some 100 ms to see that it has lost the Service and to delete its object; a speaker that has
-died leaves the object, which is then wrong by this much longer."""
+"""How long a Service's new node waits before it deletes the old node's ServiceL2Status.
+
+The old node needs some 100 ms to delete it itself; a speaker that has died leaves the object, which
+is then wrong by this much longer.
+"""
 
 MAX_WRITES: Final = 16
-"""The most writes in one pass over a Service; three are usual. More are needed for many
-duplicates, or if something undoes the writes; that is tried again after `RETRY_S`."""
+"""The most writes of status objects in one reconciliation of a Service; three are usual.
+
+More are needed for many duplicates, or if something undoes the writes; that is tried again after
+`RETRY_S`.
+"""
 
 RETRY_S: Final = 60.0
 """Seconds until status objects are written again that could not be created, or did not last.
@@ -130,23 +135,23 @@ class ServiceStatusReconciler:
         statuses.subscribe_to_checks(self._on_check)
 
     def touch(self, key: ServiceKey) -> None:
-        """Ask for a pass: what this node announces for the Service has changed."""
+        """Queue an update of a Service's status objects: its announcement here has changed."""
         self._driver.add(key)
 
     def hasten(self) -> None:
-        """Write soon what could not be written: the API is back."""
+        """Retry failed writes of status objects soon: the API server is back."""
         self._driver.hasten()
 
     def is_reported(self, key: ServiceKey) -> bool:
-        """Return whether an object says that this node announces the Service."""
+        """Return whether a status object says that this node announces the Service."""
         return any(obj.status.node == self._node for obj in self._objects(key))
 
     def is_reported_alone(self, key: ServiceKey) -> bool:
-        """Return whether the Service has an object of this node, and none of another."""
+        """Return whether the Service has a status object of this node, and none of another."""
         return 0 < len(self._own(key)) == len(self._objects(key))
 
     async def run(self, owner: PodOwner | None = None) -> None:
-        """Write statuses until cancelled. Start it after the first passes: it deletes the rest.
+        """Write statuses until cancelled. Decide all Services first, or theirs are deleted.
 
         Everything of this node's that the cache took in before is looked at first. New objects
         belong to `owner`, the own Pod.
@@ -185,7 +190,10 @@ class ServiceStatusReconciler:
         return tuple(obj for obj in self._objects(key) if is_own(obj, node=self._named(key)))
 
     def _named(self, key: ServiceKey) -> NodeName:
-        """Return the node to name. An absent speaker's own object is deleted with its Pod."""
+        """Return the node for a Service's status: this one, or the one that it stands in for.
+
+        An absent speaker's own object is deleted with its Pod.
+        """
         return self._stand_ins[key].owner if key in self._stand_ins else self._node
 
     async def _reconcile(self, key: ServiceKey) -> RequeueAfter | None:
@@ -230,7 +238,7 @@ class ServiceStatusReconciler:
         return RequeueAfter(RETRY_S)
 
     def _next_step(self, key: ServiceKey) -> Action | RequeueAfter | None:
-        """Return what to do now, how long to wait before, or None if all is well."""
+        """Return the next write to a Service's status objects, a delay, or None if correct."""
         now, shares = clock.now(), self._shares(key)
         self._observe_rivals(key, shares, now=now)
         spared = self._rivals.spared(key, now=now)
@@ -291,7 +299,7 @@ class ServiceStatusReconciler:
         )
 
     async def _perform(self, action: Action) -> bool:
-        """Make one write; False if there is nowhere to write to."""
+        """Create, patch or delete one status object; False if there is nowhere to write to."""
         match action:
             case Create(wanted=wanted):
                 created = await self._writer.create(wanted.labels, self._owner)
@@ -316,7 +324,7 @@ class ServiceStatusReconciler:
             self._statuses.put_written(patched)
 
     def _lose(self, obj: ServiceStatusObject) -> None:
-        """Leave an object out until the watch has taken it out of the cache."""
+        """Ignore a deleted status object until the watch removes it from the cache."""
         held = self._statuses.get(key_of(obj))
         if held is not None and held.metadata.uid == obj.metadata.uid:
             self._gone.add(obj.metadata.uid)

@@ -44,7 +44,7 @@ class Wanted:
 
 
 class Share(NamedTuple):
-    """What one node has of a Service with several parts."""
+    """One node's addresses and interfaces, of a Service that is spread over several nodes."""
 
     interfaces: InterfaceRule
     addresses: tuple[IPAddress, ...]
@@ -52,7 +52,7 @@ class Share(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Create:
-    """Create an object, because this node has none."""
+    """Create a status object for the Service, because this node has none."""
 
     wanted: Wanted
 
@@ -75,7 +75,7 @@ class PatchStatus:
 
 @dataclass(frozen=True, slots=True)
 class Delete:
-    """Delete an object that is wrong or superfluous."""
+    """Delete a ServiceL2Status or ServiceBGPStatus that is wrong or superfluous."""
 
     obj: ServiceStatusObject
     is_foreign: bool = False
@@ -108,7 +108,7 @@ def wanted_status(
     addresses: str = "",
     is_contested: bool = False,
 ) -> Wanted:
-    """Return the object for a Service that `node` announces."""
+    """Return the desired status object for a Service that `node` announces."""
     return Wanted(
         labels=ServiceStatusLabels(
             node=node_label(node),
@@ -143,7 +143,7 @@ def service_of(obj: ServiceStatusObject, *, node: NodeName) -> ServiceKey | None
 
 
 def is_own(obj: ServiceStatusObject, *, node: NodeName) -> bool:
-    """Return whether an object is this node's."""
+    """Return whether a ServiceL2Status or ServiceBGPStatus is this node's."""
     if obj.labels is not None:
         return obj.labels.node == node_label(node)
     return obj.status.node == node
@@ -152,7 +152,7 @@ def is_own(obj: ServiceStatusObject, *, node: NodeName) -> bool:
 def plan(
     objects: Sequence[ServiceStatusObject], wanted: Wanted | None, *, node: NodeName
 ) -> tuple[Action, ...]:
-    """Return what to do, in this order, to the objects of one Service; empty if all is well.
+    """Return the ordered writes that correct one Service's status objects; empty if none.
 
     After a `Create` there is more to do, which the next plan derives from the object created.
     `wanted` is None where this node does not announce the Service.
@@ -182,7 +182,7 @@ def plan_shares(
     owner_uid: str,
     is_contested: bool = False,
 ) -> tuple[Action, ...]:
-    """Return the writes for a Service with several parts, also for nodes that are stood in for.
+    """Return the status writes for a Service spread over nodes, also for nodes stood in for.
 
     An object of any further node is wrong only if it lists one of these addresses, or none.
     """
@@ -215,7 +215,7 @@ def _addresses(obj: ServiceStatusObject) -> str:
 
 
 def _can_become(obj: ServiceStatusObject, wanted: Wanted) -> bool:
-    """Return whether the fields that cannot be changed are unset, or right."""
+    """Return whether a status object's immutable node and Service fields are unset or right."""
     has, wants = obj.status, wanted.status
     return (
         has.node in ("", wants.node)

@@ -1,4 +1,4 @@
-"""What all components of a speaker use: the cluster's state, the queue of passes, the sinks."""
+"""What all components of a speaker use: API client, caches, work queue, metrics and events."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ class Shared:
         self.failures: Final = FailureCounter(self.client_metrics)
         self.passes: Final = Passes(reconcile, observer=self.failures)
         self.decided: Final = self.passes.idle
-        """Set while no Service waits for a pass."""
+        """Set while no Service waits in the work queue to be decided."""
         self.recorder: Final = EventRecorder(
             client,
             RecorderSettings(component=COMPONENT, instance=options.pod_name),

@@ -71,7 +71,7 @@ theirs together; so at most about 20 of them list in one second, however large t
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Watches(ConfigurationCaches):
-    """The caches; custom resources only of the own namespace."""
+    """The speaker's caches of Kubernetes objects; custom resources only of its own namespace."""
 
     services: Cache[AnnouncedServiceObject] = field(default_factory=Cache)
     slices: Cache[EndpointSliceObject] = field(default_factory=Cache)
@@ -100,7 +100,7 @@ class Watches(ConfigurationCaches):
         metrics: ClientMetrics,
         on_return: Callable[[], None],
     ) -> None:
-        """Start every reflector in `group`; `on_return` as for `Follower`."""
+        """Start all watches in `group`; `on_return` is called when the API server is back."""
         follower = Follower(
             client,
             group,
@@ -204,7 +204,7 @@ class Watches(ConfigurationCaches):
         return obj is not None and obj.is_load_balancer
 
     def configuration(self) -> tuple[Cache[RawObject], ...]:
-        """Return the caches whose every change asks for a pass over the configuration."""
+        """Return the caches whose every change makes the speaker reload its configuration."""
         return (
             self.pools,
             self.legacy_pools,

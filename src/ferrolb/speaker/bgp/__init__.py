@@ -1,1 +1,1 @@
-"""Routes to routers, by the speaker's own sessions or through frr-k8s."""
+"""Announces Services' addresses by BGP, with the speaker's own sessions or through frr-k8s."""

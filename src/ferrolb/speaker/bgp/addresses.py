@@ -31,7 +31,7 @@ class NodeAddresses:
         self.of_node = addresses
 
     def beside(self, local: IPAddress) -> list[IPAddress]:
-        """Return a connection's possible next hops, the best first; none if `local` is gone."""
+        """Return next hops from the interface that has `local`, the best first; none if gone."""
         link = self._link_with(local)
         return [] if link is None else rank_addresses(local, link.preferred(), of_node=self.of_node)
 

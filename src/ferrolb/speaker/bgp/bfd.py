@@ -62,7 +62,7 @@ class Bfd:
         self._has_reported = asyncio.Event()
 
     def watch(self, routers: Iterable[Router], profiles: Iterable[BfdProfile]) -> None:
-        """Have a session for each address; of BGPPeers that share one, the first name decides."""
+        """Keep a BFD session for each router address; of its BGPPeers, the first name decides."""
         by_name = {profile.name: profile for profile in profiles}
         shared: dict[tuple[str, str], BfdPath] = {}
         self._paths, self._sessions = {}, {}
@@ -78,7 +78,7 @@ class Bfd:
         self._update_faults()
 
     def on_frr_removed(self) -> None:
-        """Take the ports of MetalLB's FRR as soon as they are free: it is not restarting."""
+        """Bind BFD's UDP ports as soon as MetalLB's FRR frees them: it is not restarting."""
         self._process.on_frr_removed()
 
     async def run(self) -> None:
@@ -114,7 +114,7 @@ class Bfd:
                     await self._next_reports()
 
     def status_of(self, router: Router) -> BfdStatus | None:
-        """Return a router's session, with counters up to a second old; None if it has none."""
+        """Return a router's BFD status, with counters up to a second old; None without BFD."""
         return self._status(self._paths[router]) if router in self._paths else None
 
     def has_lost_echo(self, router: Router, *, since: float) -> bool:
@@ -124,7 +124,7 @@ class Bfd:
         return lost_at is not None and lost_at >= since
 
     def samples(self) -> dict[tuple[str, str], dict[str, int]]:
-        """Return the values of the metrics, by the labels `peer` and `vrf`."""
+        """Return the values of the BFD metrics, by the labels `peer` and `vrf`."""
         found = {}
         for router, path in self._paths.items():
             status = self._status(path)

@@ -55,7 +55,7 @@ class Bgp:
         wake_all: Callable[[], None],
         reload: Callable[[], None],
     ) -> None:
-        """`wake_all` asks for a pass over each Service, `reload` for one over the configuration."""
+        """`wake_all` queues every Service to be decided; `reload` reloads the configuration."""
         options = shared.options
         self._shared = shared
         self._links = links
@@ -116,21 +116,21 @@ class Bgp:
         return self._routes.wanted()
 
     def set_sessions(self, sessions: Sessions) -> None:
-        """Use what the speakers now report about their sessions."""
+        """Decide routes by these working BGP sessions, which the speakers have gossiped."""
         self._routes.set_sessions(sessions)
 
     def reconcile(self, key: ServiceKey, view: View | None) -> None:
-        """Make one pass over a Service; without a view nothing is announced or withdrawn."""
+        """Announce or withdraw one Service's BGP routes; do nothing while `view` is None."""
         if view is not None:
             self._routes.reconcile(key, view)
 
     def hasten(self) -> None:
-        """Write soon what could not be written: the API is back."""
+        """Retry failed writes of FRRConfiguration and ServiceBGPStatus: the API is back."""
         self._frr.hasten()
         self._statuses.hasten()
 
     async def run(self) -> None:
-        """Announce and report until cancelled; start it after a pass over each Service."""
+        """Send routes and report them until cancelled; start it once all Services are decided."""
         if self._shared.options.bgp_type == FRR:
             get_logger().info("the speaker itself speaks BGP", METALLB_BGP_TYPE=FRR)
             self.bfd.on_frr_removed()  # the previous Pod's containers may still be ending
@@ -158,7 +158,7 @@ class Bgp:
                     await self._backend_changed.wait()
 
     def sessions(self) -> Iterator[tuple[str, Peer]]:
-        """Return the sessions of this speaker, each as MetalLB's metrics name it."""
+        """Yield each native BGP session's metric label (`peer:port`) and state machine."""
         for router in self._native.routers():
             yield f"{router.name}:{router.peer.port}", router.machine
 

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class BgpConfiguration:
-    """BGP's part of the configuration, as the own node's labels select it."""
+    """Loads the BGP configuration that selects this node, and reports its problems."""
 
     def __init__(
         self,
@@ -36,7 +36,7 @@ class BgpConfiguration:
         put_in_force: Callable[[BgpConfig], None],
         faults: Callable[[], Sequence[str]] = tuple,
     ) -> None:
-        """`faults` returns what frr-k8s has not done, where it speaks BGP."""
+        """`faults` returns a line for each setting that frr-k8s has not applied."""
         self._options = options
         self._watches = watches
         self._put_in_force = put_in_force
@@ -54,7 +54,7 @@ class BgpConfiguration:
         configured."""
 
     def load(self, objects: ConfigurationObjects, pools: PoolConfig) -> tuple[ConfigError, ...]:
-        """Put BGP's part of the objects in force; return what is wrong with it."""
+        """Load and apply BGPPeers, BGPAdvertisements and related objects; return the errors."""
         self._labels = self._node_labels()
         config = replace(objects, peers=self._known_peers(objects.peers)).load_bgp(
             self._accepted,
@@ -72,13 +72,13 @@ class BgpConfiguration:
         return config.errors
 
     def set_shortfalls(self, bfd: Mapping[str, str], without_restart: frozenset[str]) -> bool:
-        """Take why BGPPeers lack BFD, and which lack graceful restart; return if that is news."""
+        """Store why BGPPeers lack BFD, and which lack graceful restart; True if that changed."""
         before = self._bfd_faults, self._without_restart
         self._bfd_faults, self._without_restart = bfd, without_restart
         return (bfd, without_restart) != before
 
     def is_outdated(self) -> bool:
-        """Return whether the own node has other labels than when the objects were read."""
+        """Return whether this node's labels have changed since BGP's configuration was loaded."""
         return self._labels is not None and self._node_labels() != self._labels
 
     def condition(self) -> Condition | None:

@@ -36,7 +36,7 @@ class FrrBackend:
         changed: Callable[[], None],
         reload: Callable[[], None],
     ) -> None:
-        """`changed` is called when obstacles may have changed, `reload` when `faults` may have."""
+        """Call `changed` when FRR may announce other routes, `reload` when `faults` may differ."""
         self._shared = shared
         self._links = links
         self._changed = changed
@@ -69,7 +69,7 @@ class FrrBackend:
         await self._frr.run()
 
     def hasten(self) -> None:
-        """Retry soon: the API is back."""
+        """Retry a failed write of the FRRConfiguration soon: the API server is back."""
         self._frr.hasten()
 
     def set_config(self, config: BgpConfig) -> None:
@@ -120,7 +120,7 @@ class FrrBackend:
         )
 
     def faults(self) -> list[str]:
-        """Return a line for each thing that is not as configured."""
+        """Return a line for each error of frr-k8s, and for omitted fields of BGPPeers."""
         omitted = list(self._omitted())
         lines = [*(error + _KEPT for error in self._errors()), *omitted[:_MAX_OMISSIONS]]
         if len(omitted) > _MAX_OMISSIONS:

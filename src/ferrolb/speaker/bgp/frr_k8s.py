@@ -34,28 +34,36 @@ if TYPE_CHECKING:
     )
 
 GATHER_S: Final = 0.1
-"""Seconds from the first change to the write: what changes together is written together."""
+"""Seconds from a change to the write of the FRRConfiguration, so that changes are batched."""
 
 PATIENCE_S: Final = 3.0
-"""The longest time that a write of the FRRConfiguration waits for pending passes over Services."""
+"""The longest time that a write of the FRRConfiguration waits for Services to be decided."""
 
 SPACING_S: Final = 1.0
-"""Seconds between two writes. frr-k8s gathers changes for 3 s itself, so that more writes would
-change nothing on the wire; MetalLB's speakers wait 3 s before each."""
+"""The least time between two writes of the FRRConfiguration.
+
+frr-k8s gathers changes for 3 s itself, so more writes would change nothing on the wire; MetalLB's
+speakers wait 3 s before each.
+"""
 
 RETRY_S: Final = 60.0
-"""Seconds until the write is retried if frr-k8s is not installed."""
+"""Seconds until writing the FRRConfiguration is retried if frr-k8s is not installed."""
 
 PAUSES: Final = Backoff(base_s=SPACING_S, cap_s=30.0)
-"""Waits after failures in a row. For each write, frr-k8s reads all Nodes and FRRConfigurations."""
+"""Backoff after failed FRRConfiguration writes. For each, frr-k8s reads all of them and Nodes."""
 
 RECHECK_S: Final = 600.0
-"""Seconds until a form that was refused is tried again: users may have changed their objects, which
-are not watched. A source address may be omitted needlessly for this long."""
+"""Seconds until a variant of the FRRConfiguration that frr-k8s refused is tried again.
+
+Users may have changed their own FRRConfigurations, which are not watched. A source address may be
+omitted needlessly for this long.
+"""
 
 MERGE_S: Final = 5.0
-"""Seconds that frr-k8s gets to report on a new form. Its result names no version of the object, so
-an earlier error may be about the previous form."""
+"""Seconds after a change of FRRConfiguration variant until frr-k8s's merge error is trusted.
+
+The error names no version of the object, so an earlier one may be about the previous variant.
+"""
 
 _KEY: Final = "configuration"
 
@@ -79,7 +87,7 @@ class FrrK8s:
         reported: Callable[[], None] = lambda: None,
         observer: QueueObserver | None = None,
     ) -> None:
-        """`decided` is set while no pass waits; `reported` follows `refusal` and `form`."""
+        """`decided` is set while no Service is queued; `reported` signals a new write result."""
         self._configurations = configurations
         self._writer = writer
         self._wanted = wanted
@@ -104,14 +112,14 @@ class FrrK8s:
         configurations.subscribe(self._on_change)
 
     def touch(self) -> None:
-        """Schedule a write, because the wanted content has changed; a backoff still applies."""
+        """Schedule a write of the changed FRRConfiguration; a backoff still applies."""
         now = clock.now()
         if not self._impatient_at:
             self._impatient_at = now + PATIENCE_S
         self._driver.add_after(_KEY, max(GATHER_S, self._next_at - now))
 
     def reconsider(self) -> None:
-        """Schedule a write and try refused forms again, because the peers have changed."""
+        """Schedule a write and retry refused FRRConfiguration variants: the peers have changed."""
         self._refused.clear()
         self._failures = 0
         self._next_at = min(self._next_at, clock.now() + SPACING_S)
@@ -124,11 +132,11 @@ class FrrK8s:
             self.touch()
 
     def hasten(self) -> None:
-        """Write soon what could not be written: the API is back."""
+        """Retry a failed write of the FRRConfiguration soon: the API server is back."""
         self._driver.hasten()
 
     async def run(self) -> None:
-        """Write until cancelled. Start it only when all routes are known: others are removed."""
+        """Write the FRRConfiguration until cancelled. It drops unknown routes, so decide first."""
         self.touch()
         await self._driver.run()
 
@@ -157,7 +165,7 @@ class FrrK8s:
     async def _put(
         self, node: FrrNode, found: RawObject | None, *, now: float
     ) -> RequeueAfter | None:
-        """Write the first form that is accepted, unless it is there already."""
+        """Write the first FRRConfiguration variant that frr-k8s accepts, unless it is there."""
         if now >= self._recheck_at:
             self._refused.clear()
         self._avoid_merge_error(node, now=now)
@@ -193,7 +201,7 @@ class FrrK8s:
         raise refusal
 
     def _avoid_merge_error(self, node: FrrNode, *, now: float) -> None:
-        """Give up the forms that may cause the error, unless that leaves none."""
+        """Skip FRRConfiguration variants that may cause the merge error, unless none is left."""
         if self.form is None or now < self._merged_at or not self.form.may_cause(self._merge_error):
             return
         left = set(node.forms()) - self._refused

@@ -179,7 +179,7 @@ class NativeBgp:
                 await self._leave()
 
     def _apply(self, group: asyncio.TaskGroup) -> None:
-        """End the sessions that are not wanted any more or not like that, and begin new ones."""
+        """End the BGP sessions of removed or changed peers, and start the missing ones."""
         named = {peer.interface for peer in self._peers.values() if peer.interface}
         links = {link.name: link for link in self._addresses.links.values()}
         self._discovery.follow({name: links.get(name) for name in named}, group)

@@ -17,11 +17,11 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import Cache, EventRecorder, RawObject
 
 _CHECKED_BY_CONTROLLER: Final = frozenset({"spec.bfdProfile", "spec.peerAddress", "spec.interface"})
-"""Fields that the controller compares with other objects."""
+"""BGPPeer fields whose errors the controller reports, as it compares them with other objects."""
 
 
 class PeerEvents:
-    """Reports this node's errors; equal reports of several nodes are counted in one event."""
+    """Reports this node's BGP errors as events on BGPPeers; equal ones of several nodes merge."""
 
     def __init__(self, peers: Cache[RawObject], recorder: EventRecorder) -> None:
         self._peers = peers
@@ -31,12 +31,12 @@ class PeerEvents:
         self._changed = asyncio.Event()
 
     def set_errors(self, errors: Sequence[ConfigError]) -> None:
-        """Take all current errors of the BGP configuration."""
+        """Replace the configuration errors from which the events on BGPPeers are made."""
         self._errors = [error for error in errors if self._is_ours(error)]
         self._changed.set()
 
     def set_shortfalls(self, bfd: Mapping[str, str], without_restart: Collection[str]) -> None:
-        """Take why BGPPeers lack BFD, and which lack graceful restart."""
+        """Report in events why BGPPeers lack BFD, and which lack graceful restart."""
         found = [(name, "spec.bfdProfile", without_bfd(fault)) for name, fault in bfd.items()]
         found += [(name, "spec.enableGracefulRestart", WITHOUT_RESTART) for name in without_restart]
         present = (peer.metadata for peer in self._peers.values())

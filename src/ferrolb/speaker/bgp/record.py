@@ -28,7 +28,7 @@ MAX_LOGGED: Final = 16
 
 FLAPS: Final = 3
 FLAPS_WITHIN_S: Final = 600.0
-"""So many lost sessions in this time are flapping; it covers the usual hold times."""
+"""A BGP session that is lost `FLAPS` times within this time flaps; it covers usual hold times."""
 
 STEADY_S: Final = 30.0
 """The least time without a lost session after which flapping has ended."""
@@ -48,11 +48,11 @@ class FailureCause(NamedTuple):
     router_asn: int = 0
     """With `WRONG_PEER_AS`, the AS that the router has."""
     is_from_router: bool = False
-    """The router gave it: by a NOTIFICATION, or by an unusable OPEN."""
+    """Whether the cause comes from the router: a NOTIFICATION, or an unusable OPEN."""
 
 
 class Flapping(NamedTuple):
-    """A series of lost sessions: when the first that counts was lost, and why the last was."""
+    """A BGP session that keeps failing: since when, and the cause of the latest loss."""
 
     since: float
     cause: str

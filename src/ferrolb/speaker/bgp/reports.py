@@ -20,7 +20,7 @@ _NOTHING: Final = Delivery()
 
 
 class RouteReports:
-    """Reports changes. The event `nodeAssigned` waits until a router has a route."""
+    """Reports route changes in logs, metrics and events; `nodeAssigned` waits for a sent route."""
 
     def __init__(
         self,
@@ -42,7 +42,7 @@ class RouteReports:
         self._resumed: set[ServiceKey] = set()
 
     def delivery_of(self, key: ServiceKey) -> Delivery:
-        """Return what was last reported for a Service."""
+        """Return which of a Service's routes were last reported as sent or missing."""
         return self._deliveries.get(key, _NOTHING)
 
     def announced(self) -> Iterator[ServiceKey]:
@@ -56,7 +56,7 @@ class RouteReports:
     def update(
         self, key: ServiceKey, subject: EventSubject, *, pool: PoolName, delivery: Delivery
     ) -> None:
-        """Report what has become of a Service that this node should announce."""
+        """Report in log, metrics and events which of a Service's routes have reached routers."""
         if key not in self._deliveries and self._is_resumed(key):
             self._resumed.add(key)
         before = self.delivery_of(key)
@@ -71,7 +71,10 @@ class RouteReports:
             self._resumed.discard(key)
 
     def forget_previous_run(self) -> None:
-        """Record `nodeAssigned` again for what still waits: a Warning may be the last event."""
+        """Send `nodeAssigned` for pending routes even if the speaker's previous run did.
+
+        A Warning may have become the Service's last event since.
+        """
         self._resumed.clear()
 
     def withdrawn(self, key: ServiceKey, reason: str) -> None:

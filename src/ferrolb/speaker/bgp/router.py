@@ -48,21 +48,21 @@ RESTART_S: Final = 10.0
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """What all sessions of a node share."""
+    """The node's addresses, state and callbacks that all of its BGP sessions share."""
 
     addresses: NodeAddresses
     changed: Callable[[], None]
     """Called when a session comes up, goes down or carries other families."""
     decided: asyncio.Event | None = None
-    """Set while no pass over a Service waits, so that all routes are known."""
+    """Set while no Service waits to be decided, so that all routes are known."""
     record: Callable[[str, str, str], None] = lambda *_: None
-    """Takes the name of a BGPPeer, the new state of its session, and the cause."""
+    """Logs a session's change; takes the BGPPeer's name, the new state, and the cause."""
     moved: Callable[[], None] = lambda: None
     """Called when a session with an unnumbered peer has come up at another of its addresses."""
 
 
 class Router:
-    """The router of one BGPPeer. While its address is unknown, it only records why."""
+    """Runs the BGP session of one BGPPeer; while its address is unknown, only records why."""
 
     def __init__(
         self,
@@ -201,7 +201,7 @@ class Router:
         self._session.set_addresses(addresses)
 
     def follow_addresses(self) -> None:
-        """Bring the session up to date with the node's addresses."""
+        """Update router ID and next hops; reset the session if its local address was replaced."""
         addresses, session = self._host.addresses, self._session
         session.peer.set_node_id(addresses.identifier())
         session.update_next_hops()
@@ -295,7 +295,7 @@ class Router:
         self._host.changed()
 
     def _warn(self, text: str, failure: Failure, *, state: str) -> None:
-        """Log what is wrong: once, however often the same is tried again."""
+        """Log a session failure, once for each cause however often connecting is retried."""
         described = describe_failure(failure, asn=self._settings.asn)
         cause = described.text
         self.record.failed(f"{text}: {cause}", described, now=clock.now())

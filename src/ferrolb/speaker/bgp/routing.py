@@ -1,4 +1,4 @@
-"""BGP's half of a pass over a Service: decide, hand the routes to a backend, report the result."""
+"""Decides each Service's BGP routes, hands them to a backend, and reports the result."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Backend(Protocol):
     """Brings routes to the routers: the speaker's own sessions, or frr-k8s."""
 
     def set_config(self, config: BgpConfig) -> None:
-        """Use these peers from now on. Called after each pass over the configuration."""
+        """Use these BGP peers from now on. Called after each load of the configuration."""
 
     def set_routes(self, key: ServiceKey, routes: Mapping[str, tuple[Route, ...]]) -> None:
         """Announce exactly these routes for a Service, by name of the BGPPeer."""
@@ -85,7 +85,7 @@ class RouteAnnouncer:
         self._services.subscribe(self._warnings.on_service)
 
     def set_config(self, config: BgpConfig) -> bool:
-        """Put a configuration in force; return whether each Service needs a pass."""
+        """Apply a BGP configuration; return whether all Services must be decided again."""
         self._backend.set_config(config)
         if config == self._config:
             return False
@@ -95,7 +95,7 @@ class RouteAnnouncer:
         return True
 
     def set_sessions(self, sessions: Sessions) -> None:
-        """Use what the speakers now report about their sessions."""
+        """Decide routes by these working BGP sessions, which the speakers have gossiped."""
         if sessions != self._sessions:
             self._sessions = sessions
             self._warnings.look_at([*self._reports.incomplete(), *self._without_peer])
@@ -107,11 +107,11 @@ class RouteAnnouncer:
         return iter(self._wanted)
 
     def refresh(self) -> None:
-        """Update all reports soon, because the backend's obstacles have changed."""
+        """Update all Services' BGP reports soon: routers may have gained or lost routes."""
         self._is_outdated.set()
 
     async def run(self) -> None:
-        """Keep the reports up to date between passes, until cancelled."""
+        """Update the Services' BGP events and statuses after each `refresh`, until cancelled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._follow_backend(), name="bgp reports")
             group.create_task(self._warn(), name="bgp warnings")

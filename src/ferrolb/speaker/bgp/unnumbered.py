@@ -68,12 +68,12 @@ class Discovery:
         return tuple(ip for ip in (six, other_end(link.preferred())) if ip is not None)
 
     def problem(self, interface: str) -> str:
-        """Return why there is no address; empty while an answer can still be expected."""
+        """Return why no router was found on an interface; empty while one may still answer."""
         cause = _obstacle(self._links.get(interface)) or self._problems.get(interface, "")
         return cause and f"interface {quote_short(interface)} {cause}"
 
     def follow(self, links: Mapping[str, Link | None], group: asyncio.TaskGroup) -> None:
-        """Search on exactly these interfaces; None is an interface that does not exist."""
+        """Search for routers on exactly these interfaces; None is one that does not exist."""
         before, self._links = self._links, links
         for name in list(self._tasks):
             if _identity(links.get(name)) != _identity(before[name]):

@@ -1,4 +1,4 @@
-"""The connections component: publishes which addresses this node serves, and writes the rules.
+"""Keeps TCP connections when addresses move: nftables passes packets to the node that has them.
 
 The kernel's rules for an address stay as long as another node serves its connections. So they are
 in place before any move, and announcing does not wait for them.
@@ -54,23 +54,23 @@ if TYPE_CHECKING:
     from ferrolb.speaker.shared import Shared
 
 RENEW_S: Final = LEASE_S / 5
-"""Unchanged rules are written again this often."""
+"""Seconds after which unchanged nftables rules are written again, so that they do not expire."""
 
 LOOK_S: Final = 2.0
-"""Seconds between two counts of connections, and the longest time between two updates."""
+"""Seconds between two counts of conntrack's connections; also the most between nftables updates."""
 
 CHECK_S: Final = 1.0
-"""Seconds between two checks that the rules still exist: a firewall's reload may remove them."""
+"""Seconds between two checks that our nftables rules exist: a firewall's reload may remove them."""
 
 PROBE_S: Final = 0.5
-"""Seconds between two probes of a node whose speaker is absent."""
+"""Seconds between two checks, by ICMP and TCP, that a node whose speaker is absent is alive."""
 
 REST_TIMES: Final = 9
-"""An update or a count is followed by a pause this many times as long, to limit their CPU time."""
+"""Limits CPU time: the pause after an nftables update or conntrack count, as a multiple of it."""
 
 
 MAX_REST_S: Final = 0.5
-"""The longest pause after an update of the rules."""
+"""The longest pause, to save CPU time, after an update of the nftables rules."""
 
 
 class Connections:
@@ -117,11 +117,11 @@ class Connections:
         return self._facts
 
     def touch(self) -> None:
-        """The members, the links, or the announced Services have changed."""
+        """Schedule an nftables update: speakers, links or announced Services have changed."""
         self._is_due.set()
 
     def reconcile(self, key: ServiceKey, view: View | None) -> None:
-        """Note the addresses of a Service, if they are from one of our pools."""
+        """Note a Service's addresses for the nftables rules, if they are from one of our pools."""
         obj = self._shared.watches.services.get(key)
         self._addresses.pop(key, None)
         if obj is not None and view is not None:
@@ -132,7 +132,7 @@ class Connections:
         self.touch()
 
     async def start(self, view: View | None) -> None:
-        """Find an earlier speaker's connections and write the rules, before any announcement."""
+        """Find an earlier speaker's connections and write nftables rules, before announcing."""
         async for key in in_pieces(list(self._shared.watches.services.keys())):
             self.reconcile(ServiceKey(*key), view)
         try:
@@ -145,7 +145,7 @@ class Connections:
             await self._update()
 
     async def run(self) -> None:
-        """Keep the kernel's rules current until cancelled. They stay for the next speaker."""
+        """Keep the nftables rules current until cancelled. They stay for the next speaker."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._follow_former(), name="count connections")
             group.create_task(self._probe_absent(), name="probe serving nodes")

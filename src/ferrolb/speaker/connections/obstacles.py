@@ -1,4 +1,4 @@
-"""Why a node cannot keep connections, in words for the log and the facts."""
+"""Explains why `--keep-connections` cannot work on a node: its kernel or its service proxy."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _LOOPBACK: Final = IPv4Address("127.0.0.1")
 
 
 def refusal(error: Exception) -> str:
-    """Explain why the kernel refused the rules or the list of connections."""
+    """Explain why the kernel refused the nftables rules or the dump of conntrack."""
     if isinstance(error, PermissionError):
         return "the speaker lacks the capability NET_ADMIN"
     return f"the kernel lacks nf_tables with dup or TEE, or conntrack's netlink ({error})"
@@ -40,7 +40,7 @@ class ProxyCheck:
         self._has_kube_proxy = False
 
     async def obstacle(self, interfaces: Collection[str]) -> str:
-        """Return the obstacle on a node with these interfaces; empty if there is none."""
+        """Return why this node's service proxy rules out keeping connections; else ""."""
         for name, obstacle in _BY_INTERFACE.items():
             if name in interfaces:
                 return obstacle

@@ -1,1 +1,1 @@
-"""What a speaker observes on its node and publishes for the commands."""
+"""What a speaker observes on its node, and publishes in its ConfigurationState for the CLI."""

@@ -1,4 +1,4 @@
-"""Samples the other components, and keeps the condition with the node's facts."""
+"""Samples the node's interfaces, sessions and gossip for a condition of its ConfigurationState."""
 
 from __future__ import annotations
 
@@ -46,19 +46,23 @@ if TYPE_CHECKING:
     from ferrolb.speaker.shared import Shared
 
 SAMPLE_S: Final = 2.0
-"""Seconds between two samples of the facts. Sampling keeps this work out of failover and
-replies."""
+"""Seconds between two samples of the node's state for its ConfigurationState.
+
+Sampling keeps this work out of failover and ARP replies.
+"""
 
 SETTINGS_S: Final = 10.0
 """Seconds between two readings of the links' sysctls, whose changes the kernel does not report."""
 
 UNREACHED_S: Final = 3.0
 UNREACHED_PER_MEMBER_S: Final = 0.25
-"""How long a speaker must be missing to be reported. Every other speaker then writes, so in a
-large cluster the time must exceed that of a restart."""
+"""Extra seconds, per gossip member, that a speaker must be missing before it is reported.
+
+Every other speaker then writes, so in a large cluster the time must exceed that of a restart.
+"""
 
 OTHER_KEY_S: Final = 1.25 * REJOIN_S
-"""How long gossip with another key is reported: beyond the sender's next attempt to join."""
+"""How long undecryptable gossip stays reported: beyond the sender's next attempt to join."""
 
 _OTHER_KEY: Final = (DropReason.UNDECRYPTABLE, DropReason.PLAINTEXT)
 
@@ -91,12 +95,12 @@ class Facts:
         self._claims: Onsets[tuple[IPAddress, MacAddress], datetime] = Onsets()
 
     def conditions(self) -> list[Condition]:
-        """Return the condition to report, once there is a sample."""
+        """Return the ConfigurationState's `nodeFacts` condition; none before the first sample."""
         facts = self._publication.facts
         return [] if facts is None else [facts_condition(facts)]
 
     async def run(self, changed: Callable[[], None], connections: Connections | None) -> None:
-        """Sample until cancelled; call `changed` when the condition should be written."""
+        """Sample the node until cancelled; call `changed` to update its ConfigurationState."""
         while True:
             await self._sessions.scan()
             if self._publication.offer(self._sample(connections), now=self._shared.now()):

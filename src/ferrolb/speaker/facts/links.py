@@ -1,4 +1,4 @@
-"""Facts about the node's interfaces."""
+"""Reads the subnets and settings of the node's interfaces, for its ConfigurationState."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ if TYPE_CHECKING:
     from ferrolb.speaker.interfaces.component import Interfaces
 
 MAX_SUBNETS: Final = 16
-"""The most subnets of one interface that are published in the facts."""
+"""The most subnets of one interface that are published in the node's ConfigurationState."""
 
 _CARD: Final = re.compile(r"(?:eth|bond|team|vlan|en[dopPs])\d|enx")
-"""How the names of cards and their VLANs usually begin, and those of Pods' interfaces do not."""
+"""Name prefixes that tell network cards and their VLANs from the interfaces of Pods."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LinkFacts:
-    """The fields of `NodeFacts` that are read from the kernel."""
+    """The interface settings, read from the kernel, that a node's ConfigurationState shows."""
 
     interfaces: tuple[InterfaceFacts, ...] = ()
     filtering_interfaces: tuple[str, ...] = ()

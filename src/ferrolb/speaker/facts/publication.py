@@ -1,4 +1,4 @@
-"""Decides when changed facts are written. Pure; `now` is monotonic seconds."""
+"""Rate-limits writes of node observations to the ConfigurationState. Pure; `now` is monotonic."""
 
 from __future__ import annotations
 
@@ -11,18 +11,18 @@ if TYPE_CHECKING:
 
 BURST: Final = 10
 INTERVAL_S: Final = 15.0
-"""After `BURST` writes in a row, a node with a flapping link or session writes this often."""
+"""Seconds between two writes of node observations to the ConfigurationState, after `BURST`."""
 
 
 class Publication:
-    """Holds the facts that the ConfigurationState should show."""
+    """Holds the node observations for the ConfigurationState, and limits how often they change."""
 
     def __init__(self) -> None:
         self.facts: NodeFacts | None = None
         self._paid_until = float("-inf")
 
     def offer(self, facts: NodeFacts, *, now: float) -> bool:
-        """Return whether these facts replace the published ones; if not, offer them again later."""
+        """Adopt node observations if changed and the rate limit allows; return whether it did."""
         if self.facts is not None and _essence(facts) == _essence(self.facts):
             return False
         if self._paid_until - now > (BURST - 1) * INTERVAL_S:

@@ -21,7 +21,7 @@ SCAN_UP_S: Final = 300.0
 up."""
 
 SCAN_REST: Final = 200
-"""A search is followed by a pause this many times as long, for nodes with many connections."""
+"""The pause after a search for other BGP programs, as a multiple of the time that it took."""
 
 MAX_MESSAGE_CHARS: Final = 300
 """The longest published error text of a session; a router's own has up to 255 bytes (RFC 9003)."""
@@ -61,7 +61,7 @@ class SessionObserver:
         self._due_at = began + (SCAN_UP_S if all(states.values()) else SCAN_DOWN_S)
 
     def facts(self, wall: datetime) -> tuple[SessionFacts, ...]:
-        """Return the sessions, first those that are down."""
+        """Return the BGP sessions' states for the ConfigurationState, those that are down first."""
         routers = {(router.peer.name, router.record.since): router for router in self._routers()}
         onsets = self._onsets.observe(routers, wall)
         found = (self._facts_of(routers[key], since) for key, since in onsets.items())

@@ -1,4 +1,4 @@
-"""Changes what the announcer holds, in step with the sockets."""
+"""Adds and removes addresses of the ARP and NDP responder, in step with its packet sockets."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AnnouncerHandle:
-    """The announcer, and the sockets that it speaks through."""
+    """Changes the ARP and NDP responder's addresses, and has its sockets announce them at once."""
 
     announcer: Announcer
     now: Callable[[], float]
@@ -28,11 +28,11 @@ class AnnouncerHandle:
     def announce(
         self, key: ServiceKey, addresses: tuple[IPAddress, ...], rule: InterfaceRule
     ) -> None:
-        """Announce exactly these addresses for a Service.
+        """Answer ARP and NDP for exactly these addresses of a Service.
 
-        The node that had one until now answers for it until that node hears of this. So the
-        questions that wait are dealt with first, and the claim goes out at once. Only a question
-        that arrives in between gets two answers; a busy machine makes that likelier.
+        The previous owner answers until it hears of this. So queued requests are handled first, and
+        the gratuitous frame goes out at once. Only a request that arrives in between gets two
+        answers; a busy machine makes that likelier.
         """
         if not self.announcer.addresses.keys() >= set(addresses):
             self.catch_up()

@@ -39,7 +39,7 @@ class Interfaces:
         links_changed: Callable[[], None],
         claimed: Callable[[Claimed], bool],
     ) -> None:
-        """Open nothing before `run`. `claimed` is as `FrameObserver.yields`."""
+        """Open nothing yet. `claimed` returns whether we yield an address that a host claims."""
         options = shared.options
         self._links_changed = links_changed
         self._excluded = read_excluded(options.exclude_file)

@@ -1,4 +1,4 @@
-"""Counts the frame driver's events, and reports missing sockets to the readiness probe."""
+"""Counts ARP and NDP frames in metrics, and reports missing sockets to the readiness probe."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 _FRAMES: Final = "packet sockets"
 _HEALTH_S: Final = 5.0
-"""How often the probes' view of the sockets is renewed; kubelet asks every 10 s."""
+"""Seconds between two updates of readiness from the packet sockets; kubelet asks every 10 s."""
 
 MAX_REPORTED: Final = 1024
 """For at most so many addresses, another host's claim is logged, once each. So a host that
@@ -26,7 +26,7 @@ claims thousands does not fill the log."""
 
 
 class FrameObserver:
-    """Sink of the frame driver. Its methods are on the path of a reply: they only count."""
+    """Counts received and sent ARP and NDP frames in metrics; quickly, as replies wait for it."""
 
     def __init__(
         self,
@@ -43,17 +43,17 @@ class FrameObserver:
         self.gratuitous_sent = metrics.gratuitous_sent
 
     def dropped(self, reason: DropReason) -> None:
-        """A frame was not answered."""
+        """Count an ARP or NDP frame that was not answered, by reason."""
         self._metrics.frame_dropped(reason.value)
 
     def found(self, found: Found) -> None:
-        """Do nothing: the answers to probes go to the announcer's listener."""
+        """Ignore a reply to an ARP or NDP probe: failover gets it from the announcer."""
 
     def stalled(self) -> None:
-        """Do nothing: the records tell what has moved meanwhile."""
+        """Ignore a pause of this process: other speakers tell which addresses have moved."""
 
     def send_failed(self, ip: IPAddress) -> None:
-        """A frame could not be sent."""
+        """Count and log an ARP or NDP frame that could not be sent."""
         self._metrics.send_errors.inc()
         get_logger().debug("frame not sent", ip=str(ip))
 
@@ -63,7 +63,7 @@ class FrameObserver:
         return self._claimed(claim)
 
     def claimed(self, ip: IPAddress, mac: MacAddress) -> None:
-        """Another host claims an address announced here, which stays here."""
+        """Warn once that another host claims an address which this node keeps announcing."""
         if ip not in self._reported and len(self._reported) < MAX_REPORTED:
             self._reported.add(ip)
             get_logger().warning(

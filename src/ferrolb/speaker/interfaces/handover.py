@@ -1,4 +1,4 @@
-"""The end of a speaker: the others are notified, and it answers until its successors do."""
+"""Keeps a stopping speaker answering ARP and NDP until other nodes have taken its addresses."""
 
 from __future__ import annotations
 
@@ -13,8 +13,10 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import Announcer
 
 HANDOVER_S: Final = 1.0
-"""Longest time that a speaker which leaves goes on answering until its successors do. MetalLB's
-manifests grant 2 s in all (C-12)."""
+"""The longest time that a stopping speaker answers ARP and NDP while other nodes take over.
+
+MetalLB's manifests grant 2 s in all (C-12).
+"""
 
 
 class Handover:
@@ -29,7 +31,10 @@ class Handover:
         self._silent = asyncio.Event()
 
     async def run(self, leave: Callable[[], Awaitable[bool]]) -> None:
-        """Answer until the successors do, or for a second; `leave` returns whether any exist."""
+        """Answer ARP and NDP until other nodes have taken all addresses, or for a second.
+
+        `leave` leaves the gossip, and returns whether any other speaker exists.
+        """
         # a successor speaks once within the time that there is
         self._announcer.report_anew()
         self._silent.clear()
@@ -39,7 +44,7 @@ class Handover:
                     await self._silent.wait()
 
     def on_claim(self, ip: IPAddress) -> None:
-        """Another node has begun to announce the address."""
+        """Stop answering for the Services of an address that another node now announces."""
         for key in self._announcer.holders(ip):
             self.release(key)
 

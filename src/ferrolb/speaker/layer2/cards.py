@@ -21,10 +21,10 @@ if TYPE_CHECKING:
     _User = tuple[IPAddress, ServiceKey, EventSubject]
 
 REPORT_S: Final = 1.0
-"""Seconds between two updates of the events, while two cards share a subnet."""
+"""Seconds between two updates of the Services' events about network cards on one segment."""
 
 MAX_REPORTED: Final = 16
-"""Services that get the event for one pair of cards; the cause is the same for all."""
+"""The most Services that get an event about the same two network cards sharing a segment."""
 
 
 class Cards:

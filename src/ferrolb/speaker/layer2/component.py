@@ -1,4 +1,4 @@
-"""The layer 2 component: passes over Services, and what is reported about them."""
+"""The layer 2 component: decides which Services this node answers ARP and NDP for, and reports."""
 
 from __future__ import annotations
 
@@ -118,7 +118,7 @@ class Layer2:
         return self.services.interfaces_of(key)
 
     def _shares_of(self, key: ServiceKey) -> dict[NodeName, Share]:
-        """For a Service with several parts, return the addresses answered here, by their owner."""
+        """For a Service spread over nodes, return the addresses answered here, by owning node."""
         keys, shares = self.services.part_keys(key), dict[NodeName, Share]()
         if len(keys) == 1:
             return shares
@@ -150,7 +150,7 @@ class Layer2:
             await self._unannounced.run()
 
     def recall_owners(self) -> None:
-        """Tell failover which nodes the ServiceL2Status objects name; once, before the passes."""
+        """At the start, tell failover each address's owner as ServiceL2Status objects name it."""
         watches, machine = self._shared.watches, self._speakers.failover.machine
         for status in watches.l2_statuses.values():
             obj = None if status.labels is None else watches.services.get(status.labels.key)
@@ -161,7 +161,7 @@ class Layer2:
                 machine.on_reported(ip, NodeName(status.status.node), now=self._shared.now())
 
     def subscribe(self) -> None:
-        """Follow the Services from now on."""
+        """Have Service changes trigger the checks for unannounced and leftover addresses."""
         self._shared.watches.services.subscribe(self._unannounced.on_service)
         self._shared.watches.services.subscribe(self._leftovers.on_service)
 
@@ -174,11 +174,11 @@ class Layer2:
         return self._leftovers.reported
 
     def hasten(self) -> None:
-        """Retry failed writes soon: the API is back."""
+        """Retry failed ServiceL2Status writes soon: the API server is back."""
         self._statuses.hasten()
 
     def set_view(self, view: View) -> None:
-        """Decide and report by this view from now on."""
+        """Decide and report by this snapshot of pools, advertisements, nodes and speakers."""
         self.cards.rank()
         self.services.set_view(view)
         self._unannounced.set_view(view)
@@ -191,15 +191,15 @@ class Layer2:
         self._unannounced.set_others(speakers)
 
     def on_stand_in(self, key: ServiceKey) -> None:
-        """This node has begun or ceased to answer for a Service in the name of another."""
+        """Update a ServiceL2Status: this node starts or stops answering for an absent speaker."""
         self._statuses.touch(key)
 
     def on_endpoints(self, key: ServiceKey) -> None:
-        """The endpoints of a Service have changed."""
+        """Check again whether any node announces a Service whose endpoints have changed."""
         self._unannounced.on_endpoints(key)
 
     def on_links(self) -> bool:
-        """Follow the node's links; return whether each Service needs a pass."""
+        """Apply the node's changed interfaces; return whether to decide all Services again."""
         interfaces = self._interfaces
         self.cards.rank()
         self.fitness.publish()

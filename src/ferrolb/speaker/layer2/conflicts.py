@@ -71,7 +71,7 @@ class Conflicts:
         return self._watch.confirmed()
 
     def touch(self) -> None:
-        """What is announced here has changed."""
+        """Schedule an update of the addresses watched for conflicts: announcements have changed."""
         self._is_stale = True
         self._wakes.set()
 
@@ -94,7 +94,7 @@ class Conflicts:
         self._wakes.set()
 
     async def run(self) -> None:
-        """Follow what is announced and claimed until cancelled."""
+        """Probe for other hosts with this node's addresses and report them, until cancelled."""
         loop = asyncio.get_running_loop()
         while True:
             self._wakes.clear()

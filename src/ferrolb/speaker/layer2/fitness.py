@@ -75,7 +75,7 @@ class FitnessReporter:
 
     @property
     def awaited(self) -> Awaited | None:
-        """What this speaker waits for before it takes addresses from other nodes."""
+        """What a starting speaker awaits before it takes addresses: Node, proxy or Pod network."""
         return None if self._speakers.members is None else self._reporter.awaited
 
     def set_view(self, view: View) -> None:
@@ -84,14 +84,14 @@ class FitnessReporter:
         self.publish()
 
     def on_members(self) -> None:
-        """The members, or their reports, have changed."""
+        """Read the other speakers' changed readiness reports, and update this node's own."""
         if self._speakers.members is not None:
             self._reporter.on_members(self._speakers.members.reports)
             self._members_changed.set()
             self.publish()
 
     def publish(self) -> None:
-        """Send this node's report to the other speakers if it has changed."""
+        """Gossip this node's readiness and failed interfaces, if they have changed."""
         report = self._reporter.report(None if self._view is None else self._view.index)
         if (members := self._speakers.members) is not None:
             protocol = members.report.protocol

@@ -36,8 +36,11 @@ LOOK_S: Final = 10.0
 """The longest time between two checks: the kernel reports no change of `arp_ignore`."""
 
 MAX_REPORTED: Final = 16
-"""At most so many Services get an event for one interface. The cause is the same for all, and
-with kube-proxy on a thousand nodes the events would fill the API server."""
+"""The most Services that get an event because one interface has their addresses configured.
+
+The cause is the same for all, and with kube-proxy on a thousand nodes the events would fill the API
+server.
+"""
 
 
 class Leftovers:
@@ -52,7 +55,7 @@ class Leftovers:
         recorder: Recorder,
         arp_ignore: Callable[[str], int] = read_arp_ignore,
     ) -> None:
-        """Start without links and view, and so with nothing to report."""
+        """Report no leftover address until the node's links and the pools have been set."""
         self._arp_ignore = arp_ignore
         self._node = node
         self._services = services
@@ -65,15 +68,15 @@ class Leftovers:
         self._logged: set[tuple[IPAddress, str]] = set()
         self._changed = asyncio.Event()
         self.reported: dict[IPAddress, str] = {}
-        """The interface for each address that has an event."""
+        """Each Service address reported as configured on this node, with its interface."""
 
     def set_links(self, links: Mapping[int, Link], interfaces: Mapping[int, Interface]) -> None:
-        """The node has these links; clients are answered through these interfaces."""
+        """Search these links for Service addresses; `interfaces` are those that answer clients."""
         self._links, self._interfaces = links, interfaces
         self._changed.set()
 
     def set_view(self, view: View, *, own: frozenset[str]) -> None:
-        """Decisions rest on this view; `own` are the addresses by which the cluster knows the node.
+        """Search for addresses of this view's pools, except the Node's `own` addresses.
 
         A Service that has one of them was given it on request, and the controller has said so.
         """
@@ -81,7 +84,7 @@ class Leftovers:
         self._changed.set()
 
     def on_service(self, _: Change[AnnouncedServiceObject]) -> None:
-        """Follow the cache of Services."""
+        """Schedule a search for Service addresses on the node's links: a Service has changed."""
         self._changed.set()
 
     async def run(self) -> None:
@@ -95,7 +98,7 @@ class Leftovers:
                     await self._changed.wait()
 
     async def look(self) -> None:
-        """Let the events agree with the node's addresses."""
+        """Start or end the events on Services whose address is configured on a local interface."""
         found = {} if self._view is None else self._of_pools(self._view)
         wanted: list[tuple[EventSubject, EventNote]] = []
         reported: Counter[str] = Counter()

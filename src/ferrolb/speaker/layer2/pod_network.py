@@ -23,7 +23,7 @@ MAX_SAMPLES: Final = 16
 is enough, because a network plugin makes its routes together."""
 
 ECHO_WAITS_S: Final = (0.005, 0.05, 0.25)
-"""How long to wait for replies after each round of echoes to endpoints."""
+"""How long to wait for replies after each round of ICMP echoes to Pods on other nodes."""
 
 
 def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> list[IPAddress]:

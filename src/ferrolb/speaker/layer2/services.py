@@ -87,7 +87,7 @@ class ServiceAnnouncer:
         self._usable_interfaces: frozenset[str] = frozenset()
 
     def set_view(self, view: View | None) -> None:
-        """Decide by this view from now on."""
+        """Decide Services by this snapshot of pools, advertisements, nodes and speakers."""
         self.view = view
 
     def set_interfaces(self, names: Collection[str], *, usable: frozenset[str]) -> bool:
@@ -98,7 +98,7 @@ class ServiceAnnouncer:
 
     @property
     def announced(self) -> Mapping[ServiceKey, Announced]:
-        """What this node announces now."""
+        """The addresses and interfaces that this node announces on layer 2, by Service."""
         return self._announced
 
     def unannounced_reasons(self) -> list[UnannouncedReason]:
@@ -115,11 +115,11 @@ class ServiceAnnouncer:
         return (service_key(key) for key in self._parts if key not in self._passing)
 
     def part_keys(self, key: ServiceKey) -> Sequence[ServiceKey]:
-        """Return the keys of a Service's parts."""
+        """Return a key for each group of a Service's addresses that elects its own node."""
         return self._part_keys.get(key, (key,))
 
     def owned(self, key: ServiceKey) -> Announced | None:
-        """Return what is announced of a Service from here, without what waits for a successor."""
+        """Return a Service's announcement from here, without addresses moving to another node."""
         return self._sum(
             part_key for part_key in self.part_keys(key) if part_key not in self._passing
         )
@@ -187,7 +187,7 @@ class ServiceAnnouncer:
     def _follow_parts(
         self, key: ServiceKey, service: Service | None, view: View
     ) -> Iterable[tuple[ServiceKey, Service | None]]:
-        """Return the parts to decide, also those that the Service has no longer."""
+        """Split a Service into address groups that each elect a node; add emptied former ones."""
         parts = {key: service} if service is None else keyed_parts(service, view)
         before = self._part_keys.pop(key, ())
         if len(parts) > 1:
@@ -203,7 +203,10 @@ class ServiceAnnouncer:
     def _pass(
         self, key: ServiceKey, part: Service | None, view: View, failures: list[EventNote]
     ) -> float | None:
-        """Announce or withdraw a part, and add its warnings; return when to decide it again."""
+        """Announce or withdraw one address group of a Service; return when to decide it again.
+
+        Its warnings are added to `failures`.
+        """
         decision = self._decide(key, part, view)
         self._occupied.discard(key)
         is_kept = isinstance(decision, Announce) and decision.successor is None
@@ -267,7 +270,7 @@ class ServiceAnnouncer:
         return replace(found[0], addresses=tuple(ip for part in found for ip in part.addresses))
 
     def _report(self, key: ServiceKey) -> None:
-        """Let metrics, events and status show what the parts of a Service come to."""
+        """Update a Service's metrics, events and status from all its addresses announced here."""
         before, keys = self._announced.get(key), self._part_keys.get(key)
         now = self._parts.get(key) if keys is None else self._sum(keys)
         if now is not None and (obj := self._services.get(key)) is not None:

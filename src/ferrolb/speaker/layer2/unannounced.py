@@ -40,9 +40,11 @@ if TYPE_CHECKING:
     )
 
 ASKING: Final = Backoff(base_s=5.0, cap_s=300.0)
-"""Waits between lists of the speakers' Pods while a reason depends on who is in the gossip.
-A Pod shows a second or two later that its speaker has ended. Where no speaker hears another,
-every speaker asks, and that may last."""
+"""Backoff for listing speakers' Pods, to confirm that a node absent from the gossip has none.
+
+A Pod shows a second or two later that its speaker has ended. Where no speaker hears another, every
+speaker lists them, and that may last.
+"""
 
 
 class UnannouncedReporter:
@@ -97,7 +99,7 @@ class UnannouncedReporter:
             self._choose()
 
     def set_view(self, view: View) -> None:
-        """Use this view from now on."""
+        """Find unannounced Services by this snapshot of configuration, nodes and speakers."""
         if view.members != self._view.members:
             self._asked, self._ask_at = 0, float("-inf")
         self._view = view
@@ -107,17 +109,17 @@ class UnannouncedReporter:
         self._choose()
 
     def on_service(self, change: Change[AnnouncedServiceObject]) -> None:
-        """Follow the cache of Services."""
+        """Check again whether any node announces a Service that has changed."""
         self._warner.on_service(change)
         self.on_endpoints(ServiceKey(*change.key))
 
     def on_endpoints(self, key: ServiceKey) -> None:
-        """The endpoints of a Service have changed."""
+        """Check again whether any node announces a Service whose endpoints have changed."""
         if self._is_reporter:
             self._warner.look_at([key])
 
     async def run(self) -> None:
-        """Check changed Services and send the warnings, until cancelled."""
+        """Warn about changed Services that no node announces, until cancelled."""
         while True:
             await self._warner.wait(until=self._ask_at if self._lacking_speaker else None)
             await self._warner.look()
@@ -146,7 +148,7 @@ class UnannouncedReporter:
         return replace(self._view, members=None if members is None else members | self._working)
 
     def _choose(self) -> None:
-        """Choose the reporter; if it is this node, all Services are to be looked at."""
+        """Choose the speaker that warns of unannounced Services; if it is this one, check all."""
         speakers = self._view.members
         if speakers is None:
             speakers = frozenset(self._view.nodes)

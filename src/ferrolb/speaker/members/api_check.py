@@ -31,7 +31,7 @@ class ApiCheck:
         self._is_asked = asyncio.Event()
 
     def ask(self) -> None:
-        """Try the API soon."""
+        """Schedule a test of whether the API server is reachable."""
         self._is_asked.set()
 
     async def run(self) -> None:

@@ -51,7 +51,7 @@ class OtherSpeakers:
         stood_in: Callable[[ServiceKey], None],
         withheld: Callable[[], None],
     ) -> None:
-        """`changed` takes new members. The other callbacks are as in `FailoverCallbacks`."""
+        """`changed` takes the new live speakers; other callbacks are as in `FailoverCallbacks`."""
         self._shared = shared
         self._changed = changed
         self._interfaces = interfaces
@@ -76,11 +76,11 @@ class OtherSpeakers:
         self.failover: Final = Failover(shared, interfaces, self.members, callbacks)
         self._machine = self.failover.machine
         self.stand_ins: Final = self.failover.stand_ins
-        """The Services, or parts, that this node answers for in another's name; a live view."""
+        """The Services that this node answers for with an absent speaker's MAC; a live view."""
         follow_stand_ins(shared.registry, self.stood_in_for)
 
     def stood_in_for(self) -> list[NodeName]:
-        """Return each node in whose name this one answers, once for each Service."""
+        """Return the absent speakers' nodes that this one answers ARP for, once per Service."""
         pairs = {(service_key(key), stand_in.owner) for key, stand_in in self.stand_ins.items()}
         return [owner for _, owner in pairs]
 
@@ -115,7 +115,7 @@ class OtherSpeakers:
                 group.create_task(self.members.follow_address(self._is_local), name="own address")
 
     def on_links(self) -> None:
-        """The node's interfaces or addresses have changed."""
+        """Tell failover and the gossip that the node's interfaces or addresses have changed."""
         self.failover.follow_ports()
         if self.members is not None:
             self.members.on_links()
@@ -129,7 +129,7 @@ class OtherSpeakers:
             await self.members.find()
 
     async def wait_for_members(self) -> None:
-        """Wait until the others and their records are known, or have had their time."""
+        """Wait until the other speakers and the addresses' owners are known, or a timeout."""
         if self.members is not None:
             await self.members.joined.wait()
             self.follow_members()
@@ -138,7 +138,7 @@ class OtherSpeakers:
         await self.failover.has_records.wait()
 
     async def leave(self) -> bool:
-        """Say goodbye; return whether there is another speaker that can take over."""
+        """Leave the gossip; return whether another speaker can take over the addresses."""
         self._machine.on_leaving()
         if self.members is None or len(self.members.names) <= 1:
             return False
@@ -184,14 +184,17 @@ class OtherSpeakers:
         return (self.members and self.members.speaker_at(ips)) or next(found, None)
 
     def foreign_hosts(self, *, is_replaceable: bool = False) -> dict[IPAddress, MacAddress]:
-        """Return the withheld addresses with their hosts: all, or those that may be replaced."""
+        """Return the addresses not announced because a foreign host has them, with its MAC.
+
+        With `is_replaceable`, only those that may be replaced.
+        """
         pairs = (pair for hosts in self._machine.foreign_hosts.values() for pair in hosts.items())
         return {ip: host.mac for ip, host in pairs if host.is_replaceable or not is_replaceable}
 
     def decide(
         self, key: ServiceKey, service: Service | None, endpoints: Endpoints, view: View
     ) -> Announce | Withhold:
-        """Return what this node does about a part of a Service; log it, and time its failover."""
+        """Decide if this node announces a Service's address group; log it and time its failover."""
         decision = self.failover.decide(key, service, endpoints, view)
         seconds, held, now = None, self._announcer.addresses, self._shared.now()
         for seconds in self._outages.on_decision(key, decision, held=held, now=now):
@@ -242,7 +245,7 @@ class OtherSpeakers:
             self._log_members()
 
     def _reassert(self) -> None:
-        """Repeat all gratuitous frames under the plain rule; with records, owners are told to."""
+        """Repeat all gratuitous frames if speakers elect as MetalLB does; else failover does it."""
         if self._machine.is_plain:
             self._handle.reassert()
 
@@ -280,6 +283,9 @@ class OtherSpeakers:
         self.failover.act()
 
     def _on_suspected(self) -> None:
-        """Under the plain rule, recover as from a partition: up to 0.5, suspects are replaced."""
+        """Recover as from a partition if others suspected this node and elect as MetalLB does.
+
+        Speakers up to 0.5 take over the addresses of a suspect.
+        """
         if self._machine.is_plain:
             self.recovery.on_merged()

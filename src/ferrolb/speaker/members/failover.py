@@ -1,4 +1,4 @@
-"""Runs `Ownership`: brings it events and the time, and carries out its actions."""
+"""Runs `Ownership`, the state machine that decides which node has each layer-2 address."""
 
 from __future__ import annotations
 
@@ -44,13 +44,13 @@ class FailoverCallbacks:
     """What failover asks of the rest of the speaker, and reports to it."""
 
     wake: Callable[[Collection[ServiceKey] | None], None]
-    """Make passes over these Services first; None: over all."""
+    """Queues these Services to be decided before the others; None queues all."""
     node_at: Callable[[MacAddress], NodeName | None]
     """Return the node that the kernel knows at a MAC address."""
     stood_in: Callable[[ServiceKey], None]
-    """The entry of a Service in `stand_ins` has changed."""
+    """Called when this node's answering for a Service in an absent speaker's name changes."""
     withheld: Callable[[], None]
-    """The machine's `foreign_hosts` have changed."""
+    """Called when the addresses change that are withheld because a foreign host has them."""
     silent: Callable[[NodeName, float], None]
     """A node has been silent since this time, for longer than the failover time."""
     claimed: Callable[[IPAddress], None]
@@ -58,12 +58,12 @@ class FailoverCallbacks:
 
 
 class Failover:
-    """Connects the machine to the gossip and the sockets. Call `act` after giving it an event."""
+    """Connects the address-ownership machine to gossip and sockets. Call `act` after each input."""
 
     def __init__(
         self, shared: Shared, interfaces: Interfaces, members: Members | None, on: FailoverCallbacks
     ) -> None:
-        """Without gossip, `members` is None, and the machine follows its plain rule."""
+        """Without gossip, `members` is None, and the election alone decides, as in MetalLB."""
         self._interfaces = interfaces
         self._members = members
         self._on = on
@@ -81,7 +81,7 @@ class Failover:
             self.machine.on_members({shared.node: Speaker(protocol=0)}, now=now())
         self.has_records: Final = asyncio.Event()
         self.stand_ins: Final[dict[ServiceKey, StandIn]] = {}
-        """The parts that this node reports as answered for in the name of an absent speaker."""
+        """The Services' address groups that this node answers for with an absent speaker's MAC."""
         self._checks = NodeChecks(shared, members, self.machine, act=self.act) if members else None
         self._api = ApiCheck(shared.client, self._on_api)
         self._timer = Timer(self.act)
@@ -91,7 +91,7 @@ class Failover:
         interfaces.announcer.set_listener(self)
 
     async def run(self) -> None:
-        """Make the checks that the machine asks for, until cancelled."""
+        """Check whether the API server and other nodes are alive, as needed, until cancelled."""
         try:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._api.run(), name="API check")
@@ -103,7 +103,7 @@ class Failover:
     def decide(
         self, key: ServiceKey, service: Service | None, endpoints: Endpoints, view: View
     ) -> Announce | Withhold:
-        """Return what this node does about a part of a Service."""
+        """Return whether this node announces or withholds one address group of a Service."""
         hosts = self.machine.foreign_hosts.get(key)
         decision = self.machine.decide(key, service, endpoints, view, now=now())
         if hosts != self.machine.foreign_hosts.get(key):
@@ -118,7 +118,7 @@ class Failover:
         self.act_soon()
 
     def follow_ports(self) -> None:
-        """Let the machine use the interfaces and gateways that the node has now."""
+        """Give the ownership machine the node's current interfaces, MACs and gateways."""
         if (macs := self._interfaces.macs()) != self._macs:
             self._macs = macs
             self.machine.set_macs(macs)
@@ -133,7 +133,7 @@ class Failover:
     def on_request(
         self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
     ) -> MacAddress | None:
-        """Return the MAC address to give a client as a stand-in, if any."""
+        """Return the MAC with which to answer ARP or NDP for an absent speaker's node, if any."""
         machine = self.machine
         mac = machine.on_request(interface, ip, client=client, is_broadcast=is_broadcast, now=now)
         if machine.has_news:
@@ -143,7 +143,7 @@ class Failover:
     def on_frame(
         self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
     ) -> None:
-        """Another host has an address. What it has taken is withdrawn before the next frame."""
+        """Handle another host's ARP or NDP claim; an address it has taken is withdrawn at once."""
         self.machine.on_frame(interface, ip, mac, is_answer=is_answer, now=now)
         if not is_answer:
             self._on.claimed(ip)
@@ -152,13 +152,13 @@ class Failover:
             self.act_soon()
 
     def act_soon(self) -> None:
-        """Call `act` in the next turn of the loop, and wake it: frames are read while it sleeps."""
+        """Schedule pending failover actions, and wake the loop: it sleeps while frames are read."""
         if not self._is_scheduled:
             self._is_scheduled = True
             asyncio.get_running_loop().call_soon_threadsafe(self._act_as_scheduled)
 
     def act(self) -> None:
-        """Do what the machine wants, and set the timer for its next deadline."""
+        """Carry out the ownership machine's pending actions, such as probes, and set its timer."""
         for action in self.machine.take_actions(now=now()):
             self._carry_out(action)
         if self._checks is not None:

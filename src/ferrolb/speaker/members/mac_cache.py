@@ -27,7 +27,7 @@ class MacCache(Generic[T]):
         self._until = float("-inf")
 
     def get(self, mac: MacAddress) -> T:
-        """Return what `look_up` says, or has said lately."""
+        """Return the lookup's result for a MAC address, from the cache if it is recent."""
         if now() >= self._until or len(self._known) >= MAX_KNOWN:
             self._known.clear()
             self._until = now() + self._keep_s

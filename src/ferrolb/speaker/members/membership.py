@@ -142,9 +142,9 @@ class MemberCallbacks:
     described: Callable[[bytes], None]
     """Takes this speaker's new mark (its metadata), which may be too long for the gossip."""
     whole_mark: Callable[[NodeName], bytes]
-    """Returns the mark that a member has published with its records, or nothing."""
+    """Returns a member's untruncated gossip metadata, sent with ownership records, or nothing."""
     suspected: Callable[[], None]
-    """This node was suspected, and has refuted it."""
+    """Called when this node has refuted the gossip's suspicion that it is dead."""
 
 
 class Members:
@@ -172,16 +172,16 @@ class Members:
         settings = _settings(gossip)
         self.port: Final = gossip.bind_port
         self.is_fast = _is_fast(gossip, settings)
-        """Whether this speaker keeps records and watches nodes, or has MetalLB's timing."""
+        """Whether this speaker uses fast failover rather than MetalLB's gossip timing."""
         self._indexed: tuple[Member, ...] = ()
         self._by_name: dict[NodeName, Member] = {}
         self._loses_words = False
         self._lost = self._sessions = frozenset[str]()
         self._offer = STARTING if options.keeps_connections else ""
         self.grace_s = gossip.restart_grace_s if self.is_fast else 0.0
-        """The restart grace; 0 if this speaker stands in for no other."""
+        """Seconds that a node keeps its addresses without a speaker; 0 without fast failover."""
         self.report = Report(is_starting=True, protocol=PROTOCOL if self.is_fast else 0)
-        """What this speaker says about its node."""
+        """What this speaker gossips about its node's readiness and failed interfaces."""
         keyring = _keyring(gossip)
         self.is_encrypted = keyring is not None
         self._membership = self._make_membership(settings, bind, keyring)
@@ -241,12 +241,12 @@ class Members:
 
     @property
     def reports(self) -> dict[NodeName, Report]:
-        """What the members say about their nodes, if they know how to."""
+        """Each member's gossiped readiness and failed interfaces, if it publishes them."""
         return reports_of(self._marks())
 
     @property
     def fitness(self) -> Fitness:
-        """What the members report about their nodes, as far as all of them elect by it.
+        """The nodes' gossiped readiness and subnets, as far as all members elect by them.
 
         It has the last known subnets of absent speakers too: failover elects with and without them.
         """
@@ -262,7 +262,7 @@ class Members:
         return replace(fitness, subnets=self._subnets)
 
     def publish_report(self, report: Report) -> None:
-        """Gossip a new report; at once if it can move addresses."""
+        """Gossip this node's readiness and failed interfaces; at once if addresses may move."""
         before, self.report = self.report, report
         moves = (before.is_starting, before.failed) != (report.is_starting, report.failed)
         self._describe(is_urgent=moves)
@@ -308,7 +308,7 @@ class Members:
         self._warn_of_lost_words()
 
     def _reads_whole_marks(self) -> bool:
-        """Return whether all members read untruncated marks; all must elect by the same data."""
+        """Return whether all members read untruncated metadata; all must elect by the same data."""
         return all(protocol_of(member.meta) for member in self._membership.members)
 
     def _marks(self) -> dict[NodeName, bytes]:
@@ -325,13 +325,13 @@ class Members:
             self._log.warning(_LOST_WORDS, left_out=len(lost))
 
     def on_whole_marks(self) -> None:
-        """The result of `MemberCallbacks.whole_mark` has changed for some member."""
+        """Report a change of members if any has truncated metadata: a full copy has changed."""
         if any(is_shortened(member.meta) for member in self._membership.members):
             self._notify_soon()
 
     @property
     def speakers(self) -> dict[NodeName, Speaker]:
-        """The members as failover sees them."""
+        """Each member's failover protocol version, and whether it is suspected or starting."""
         reports = ((member, read_report(member.meta)) for member in self._membership.members)
         return {
             member.name: Speaker(
@@ -344,7 +344,7 @@ class Members:
 
     @property
     def suspects(self) -> frozenset[NodeName]:
-        """Members that are suspected."""
+        """The members that the gossip suspects of being dead."""
         members = self._membership.members
         return frozenset(member.name for member in members if member.state is MemberState.SUSPECT)
 
@@ -424,7 +424,7 @@ class Members:
         return len(self._membership.lifelines)
 
     def drops(self) -> Mapping[str, int]:
-        """Return how much of what came in was dropped, by reason."""
+        """Return the counts of dropped incoming gossip messages, by reason."""
         return {reason.value: count for reason, count in self._membership.drops.items()}
 
     async def run(self) -> None:
@@ -440,7 +440,7 @@ class Members:
             raise StartupError(str(error)) from error
 
     async def find(self) -> None:
-        """Find and join the others, again and again, until cancelled."""
+        """Keep listing the other speakers' Pods and joining their gossip, until cancelled."""
         async with asyncio.TaskGroup() as group:
             await self._list_until_answered()
             await self._driver.listening.wait()
@@ -451,7 +451,7 @@ class Members:
                 await self._list_peers()
 
     def on_node(self, change: Change[NodeObject]) -> None:
-        """Follow the addresses of the Nodes."""
+        """Note a Node's changed addresses, so that the gossip can follow a renumbered node."""
         name, old, new = NodeName(change.key.name), change.old, change.new
         if new is None:
             self._renumbering.forget(name)
@@ -460,7 +460,7 @@ class Members:
             self.on_links()
 
     def on_links(self) -> None:
-        """The addresses of this node may have changed."""
+        """Schedule a check whether the gossip must move to another address of this node."""
         self._is_renumbered.set()
 
     async def follow_address(self, is_local: Callable[[IPAddress], bool]) -> None:
@@ -631,7 +631,7 @@ def _peers(pods: Iterable[PodObject], port: int) -> Iterator[SocketAddress]:
 
 
 def _is_fast(gossip: GossipOptions, settings: GossipSettings) -> bool:
-    """Return whether the fast profile runs: asked for, or by default with memberlist's timing."""
+    """Return whether to use fast failover: if asked for, or by default with untuned memberlist."""
     profile = gossip.failover_profile
     if profile is None:
         profile = DEFAULT_FAILOVER_PROFILE if settings == LAN else FailoverProfile.METALLB

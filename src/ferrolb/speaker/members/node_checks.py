@@ -24,7 +24,7 @@ CHECK_S: Final = 0.4
 
 
 class NodeChecks:
-    """Sends the machine's echoes, checks its `absent_owners`, and gives it the results.
+    """Pings other nodes for failover, and checks if those without a speaker are shutting down.
 
     A kubelet that shuts its node down gracefully marks the Node as not ready before it stops any
     Pod. Otherwise the kubelet stops before the Pods do, and its port closes. A cordoned node is
@@ -34,7 +34,7 @@ class NodeChecks:
     def __init__(
         self, shared: Shared, members: Members, machine: Ownership, *, act: Callable[[], None]
     ) -> None:
-        """`act` is called when the machine has news."""
+        """`act` is called when a check's result gives the failover machine something to do."""
         self._nodes = shared.watches.nodes
         self._members = members
         self._machine = machine
@@ -44,7 +44,7 @@ class NodeChecks:
         self._is_touched = asyncio.Event()
 
     def touch(self) -> None:
-        """The absent owners may have changed."""
+        """Schedule a shutdown check: the nodes with addresses but no speaker may have changed."""
         self._is_touched.set()
 
     async def run(self) -> None:

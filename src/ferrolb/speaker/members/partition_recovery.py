@@ -17,9 +17,11 @@ if TYPE_CHECKING:
     from ferrolb.speaker.life import Life
 
 SETTLED_S: Final = 2.0
-"""Seconds without another recovery after which events name the announcer. By then a node that has
-lost an address has withdrawn it and says nothing more of it, and the times of events, which
-have whole seconds, show which of two is the newer one."""
+"""Seconds after the last healed partition until events name each Service's node again.
+
+By then a node that has lost an address has withdrawn it, and the times of events, which have whole
+seconds, show which of two is newer.
+"""
 
 
 class PartitionRecovery:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Renumbering:
-    """Knows the Nodes that have given up the address of their speaker."""
+    """Tracks Nodes that have lost their speaker's gossip address, and what can replace it."""
 
     def __init__(self) -> None:
         self._addresses: dict[NodeName, list[IPAddress]] = {}
@@ -34,7 +34,7 @@ class Renumbering:
             self._addresses[name] = after
 
     def forget(self, name: NodeName) -> None:
-        """A Node has been deleted."""
+        """Drop the stored addresses of a Node that has been deleted."""
         self._addresses.pop(name, None)
 
     def successors(self, name: NodeName, ip: IPAddress) -> list[IPAddress]:

@@ -32,7 +32,7 @@ Answer: TypeAlias = Callable[[], bool]
 _Ts = TypeVarTuple("_Ts")
 
 POLL_EVERY_S: Final = 0.001
-"""How often a busy loop looks for questions between callbacks; each look is one system call."""
+"""How often a busy loop polls for ARP and NDP requests between callbacks; one system call each."""
 
 _MAX_EVENTS: Final = 64
 """The most events that one call of epoll returns; the others come at the next call."""
@@ -47,7 +47,7 @@ BEAT_S: Final = 0.5
 
 
 class Beat:
-    """Detects stalls, by recording when the event loop last ran."""
+    """Detects that the process was frozen, by recording when the event loop last ran."""
 
     __slots__ = ("at", "is_stall", "on_stall")
 
@@ -79,11 +79,11 @@ class AnsweringLoop(asyncio.SelectorEventLoop):
         self._answering.answer(source, answer)
 
     def ignore(self, source: FileDescriptorLike) -> None:
-        """Undo `answer`; to be called before `source` is closed."""
+        """Stop calling a socket's reply callback; to be called before `source` is closed."""
         self._answering.ignore(source)
 
     def keep(self, beat: Beat) -> None:
-        """Note in `beat` from now on that the program runs."""
+        """Record each turn of the loop in `beat` from now on, to detect a frozen process."""
         beat.at = monotonic()
         self._answering.beat = beat
 
@@ -91,7 +91,7 @@ class AnsweringLoop(asyncio.SelectorEventLoop):
     def call_soon(
         self, callback: Callable[[*_Ts], object], *args: *_Ts, context: Context | None = None
     ) -> asyncio.Handle:
-        """Schedule a callback, such as a task's next step; questions are answered after it."""
+        """Schedule a callback; waiting ARP and NDP requests are answered after it has run."""
         return super().call_soon(self._call_then_answer, callback, args, context=context)
 
     def _call_then_answer(self, callback: Callable[..., object], args: tuple[object, ...]) -> None:
@@ -169,7 +169,7 @@ class _Selector(BaseSelector):
 
     @override
     def select(self, timeout: float | None = None) -> list[tuple[SelectorKey, int]]:
-        """Answer until the loop has something to do, or `timeout` seconds have passed."""
+        """Answer ARP and NDP requests until the loop has work, or `timeout` seconds have passed."""
         wait_s = -1.0 if timeout is None else max(timeout, 0.0)
         end = monotonic() + wait_s
         answers, keys = self._answers, self._keys
@@ -191,7 +191,7 @@ class _Selector(BaseSelector):
                     return ready
 
     def answer_waiting(self) -> None:
-        """Answer what has arrived, at most once in `POLL_EVERY_S`.
+        """Answer the queued ARP and NDP requests, at most once in `POLL_EVERY_S`.
 
         What arrived during a stall is left to `select`, which reports the stall first.
         """

@@ -1,4 +1,4 @@
-"""Runs the machine of one BGP peer on TCP."""
+"""Runs the state machine of one BGP peer on TCP connections."""
 
 from __future__ import annotations
 
@@ -102,7 +102,7 @@ class BgpSession:
         self._error: BaseException | None = None
 
     def wake(self) -> None:
-        """Have the task look at the routes again."""
+        """Wake the session's task, so that it sends the changed routes to the peer."""
         self._woken.set()
 
     @property
@@ -180,7 +180,7 @@ class BgpSession:
                 stream.transport.abort()
 
     async def _sleep(self) -> None:
-        """Wait for something to do; other tasks have their turn in any case."""
+        """Wait for the session's next event or timer; always yield to other tasks."""
         await asyncio.sleep(0)
         with suppress(TimeoutError):
             async with asyncio.timeout_at(self.peer.next_deadline()):
@@ -294,7 +294,7 @@ class BgpSession:
 
 
 class _Stream(asyncio.Protocol):
-    """One connection: what came on it waits here for the session's task."""
+    """One TCP connection to a BGP peer; buffers received bytes for the session's task."""
 
     transport: asyncio.Transport
     local: IPAddress

@@ -47,7 +47,7 @@ or does not know the VLAN."""
 
 
 class FilterError(NetError):
-    """A program is wrong; a defect of the code that wrote it."""
+    """A BPF program cannot be assembled; a defect of the code that wrote it."""
 
 
 @unique
@@ -96,7 +96,7 @@ class Return:
 
 @dataclass(frozen=True, slots=True)
 class Label:
-    """A name for the line that follows."""
+    """A jump target in a BPF program: names the instruction that follows."""
 
     name: str
 

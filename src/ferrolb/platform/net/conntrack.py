@@ -79,7 +79,7 @@ async def count_connections(
 
 
 def _deletion(entry: bytes, ip: IPAddress) -> bytes:
-    """Return the request that deletes this entry. Without a tuple it would delete them all."""
+    """Return the netlink request to delete a conntrack entry. Without a tuple it deletes all."""
     fields = dict(decode_attributes(entry, 0))
     return request(
         _DELETE,

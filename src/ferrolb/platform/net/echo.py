@@ -24,7 +24,7 @@ _SEND_BUFFER_BYTES: Final = 1_048_576
 """Echoes to dead nodes wait for ARP in this buffer, and must leave room for those to others."""
 
 _MAX_REPLIES: Final = 256
-"""The most replies that one call reads from a socket."""
+"""The most ICMP echo replies that one call reads from a socket."""
 
 _MAX_CONFIRMED: Final = 1024
 
@@ -45,7 +45,7 @@ class Echoes:
         """The open raw ICMP sockets, by IP version."""
 
     def send(self, ip: IPAddress) -> None:
-        """Send one request. If the kernel refuses, it is like a lost one."""
+        """Send one ICMP echo request. If the kernel refuses, it counts as lost."""
         version, packed = ip.version, ip.packed
         head, body = bytes([_REQUEST[version], 0]), self._identifier + packed
         checksum = -int.from_bytes(head + body) % 0xFFFF  # RFC 1071; the kernel writes ICMPv6's

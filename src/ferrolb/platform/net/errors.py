@@ -30,4 +30,4 @@ class MissingCapabilityError(PacketSocketError):
 
 
 class NetlinkError(NetError):
-    """The kernel's answer cannot be used; the state must be read again."""
+    """A netlink message from the kernel is unusable; the state must be read again."""

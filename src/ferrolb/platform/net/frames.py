@@ -54,7 +54,7 @@ MAX_SINGLES: Final = 16
 """After so many wake-ups in a row that read only one frame, the next checks for more."""
 
 MAX_STALE: Final = 4096
-"""Frames read at once after a stall: more than a receive buffer holds of the shortest."""
+"""The most frames drained after the process was frozen: more than a receive buffer can hold."""
 
 MIN_RETRY_S: Final = 0.5
 MAX_RETRY_S: Final = 30.0
@@ -74,10 +74,10 @@ class FrameObserver(Protocol):
         """A host asked for an address announced here, and the answer is on its way."""
 
     def gratuitous_sent(self, ip: IPAddress) -> None:
-        """One unsolicited frame is on its way."""
+        """A gratuitous ARP or unsolicited neighbour advertisement has been sent."""
 
     def dropped(self, reason: DropReason) -> None:
-        """A frame was not answered."""
+        """A received ARP or NDP frame was not answered, for this reason."""
 
     def send_failed(self, ip: IPAddress) -> None:
         """A frame could not be sent."""
@@ -120,7 +120,7 @@ class FrameHealth:
 
 @with_old_methods
 class FrameDriver:
-    """Opens a socket for each kind of frame and interface, answers, announces, joins groups.
+    """Answers and sends ARP and NDP on each interface's packet sockets; joins NDP's groups.
 
     Runs in an `AnsweringLoop`.
     """
@@ -152,7 +152,7 @@ class FrameDriver:
         return self._dropped + sum(sock.statistics().dropped for sock in self._sockets.values())
 
     async def run(self) -> None:
-        """Answer and announce until cancelled; then close the sockets.
+        """Answer and send ARP and NDP frames until cancelled; then close the sockets.
 
         Raises:
             MissingCapabilityError: the process may not open packet sockets.
@@ -176,7 +176,7 @@ class FrameDriver:
         self.wake()
 
     def wake(self) -> None:
-        """The announcer has changed: send, join and set the timer again, soon."""
+        """Schedule gratuitous frames, multicast joins and the timer after addresses changed."""
         if not self._is_woken:
             self._is_woken = True
             asyncio.get_running_loop().call_soon(self._serve)
@@ -190,7 +190,7 @@ class FrameDriver:
             reader.catch_up()
 
     def announce(self) -> None:
-        """The announcer has changed: send what is due at once, before frames are read."""
+        """Send the due gratuitous ARP and NDP frames at once, before more frames are read."""
         self._sync_groups()  # first: only then does a switch forward solicitations
         self._send_gratuitous(monotonic())
         self.wake()
@@ -200,7 +200,7 @@ class FrameDriver:
         self._send(self._announcer.probes_held(ip))
 
     def probe_unheld(self, ip: IPAddress) -> None:
-        """Probe for an address that is sought; answers go to the observer."""
+        """Ask by ARP or NDP who has an address not announced here; the observer gets replies."""
         self._send(self._announcer.probes_unheld(ip))
 
     def probe_unicast(self, ip: IPAddress, mac: MacAddress) -> None:
@@ -208,22 +208,22 @@ class FrameDriver:
         self._send(self._announcer.probes_unicast(ip, mac))
 
     def probe(self, ip: IPAddress) -> None:
-        """Probe for a new address; answers go to the observer."""
+        """Check by ARP or NDP that a new address is free; the observer gets replies."""
         self._send(self._announcer.probes(ip))
 
     def probe_through(
         self, name: str, ip: IPAddress, mac: MacAddress | None, *, is_ordinary: bool
     ) -> None:
-        """Send `Announcer.probes_through`; answers go to the announcer's listener."""
+        """Ask for an address by ARP or NDP on one interface; replies go to the announcer."""
         self._send(self._announcer.probes_through(name, ip, mac, is_ordinary=is_ordinary))
 
     def greet(self, *, now: float) -> None:
-        """Send the announcer's greetings that are due, and what follows from the earlier ones."""
+        """Send the due test broadcasts, which detect this node's interfaces on one segment."""
         self._send(self._announcer.greetings(now=now))
         self.wake()
 
     def notice_stalls(self) -> None:
-        """From now on, answer no request that was queued while this program stalled."""
+        """From now on, answer no ARP or NDP request queued while this process was frozen."""
         self._beat.on_stall = self._observer.stalled
         answering_loop().keep(self._beat)
 
@@ -273,7 +273,7 @@ class FrameDriver:
             self._timer = asyncio.get_running_loop().call_at(deadline, self._serve)
 
     def _open_missing(self) -> None:
-        """Open what is wanted, and let the announcer use the interfaces with an open socket."""
+        """Open missing packet sockets, and let the announcer use the interfaces that have one."""
         failures: dict[tuple[int, FrameKind], SocketFailure] = {}
         for index, interface in self._interfaces.items():
             for kind in _kinds(interface):
@@ -334,7 +334,7 @@ class FrameDriver:
         sock.close()
 
     def _on_trouble(self) -> None:
-        """A socket reported that its interface went down or away, or a frame changed something."""
+        """Wake the driver after a socket error or a state change; have dead sockets reopened."""
         if self._retry_at is None and any(not sock.is_alive() for sock in self._sockets.values()):
             self._retry_at = monotonic()
         self.wake()
@@ -424,7 +424,7 @@ class _Reader:
         return is_eventful
 
     def _take_stale(self, now: float) -> None:
-        """Read the frames queued during a stall: handle claims, but answer no requests."""
+        """Read frames queued while the process was frozen: note address claims, answer nothing."""
         self._observer.stalled()
         for _ in range(MAX_STALE):
             try:

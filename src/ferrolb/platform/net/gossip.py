@@ -1,4 +1,4 @@
-"""Runs the gossip's machine on its sockets: UDP and TCP of one address and port, and one timer."""
+"""Runs the memberlist state machine on UDP and TCP of one address and port, with one timer."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ kernel grants what `net.core.rmem_max` allows, doubled."""
 DATAGRAM_MAX_BYTES: Final = 65_535
 
 LEAVE_S: Final = 1.0
-"""How long leaving may take. The machine gives itself as much; this ends it even if that fails."""
+"""Time limit for leaving the gossip, in case the state machine's own equal limit fails."""
 
 TIMER_MIN_S: Final = 0.001
 """The shortest delay of the gossip's timer, so that an overdue deadline causes no busy loop."""

@@ -31,7 +31,7 @@ class GroupReport:
     joined: int = 0
     left: int = 0
     failed: Mapping[Group, int] = field(default_factory=dict)
-    """Wanted and not joined, each with its errno; the next `sync` tries again."""
+    """Multicast groups that could not be joined, each with its errno; the next `sync` retries."""
 
 
 class _GroupSocket:
@@ -46,7 +46,7 @@ class _GroupSocket:
 
 
 class GroupMemberships:
-    """Keeps exactly the wanted memberships, spread over as many sockets as they need."""
+    """Keeps exactly the wanted IPv6 multicast groups joined, on as many sockets as they need."""
 
     def __init__(self) -> None:
         self._by_group: dict[Group, _GroupSocket] = {}

@@ -36,10 +36,10 @@ if TYPE_CHECKING:
 
 
 class NamePattern(Protocol):
-    """What the names of excluded interfaces have in common; `re.Pattern` is one."""
+    """A pattern that matches the names of excluded interfaces, such as an `re.Pattern`."""
 
     def search(self, name: str, /) -> object:
-        """Return something true if it is found anywhere in the name."""
+        """Return a true value if the pattern matches anywhere in an interface's name."""
 
 
 _UNUSABLE: Final = IFA_F_TENTATIVE | IFA_F_DADFAILED
@@ -82,7 +82,7 @@ class Link:
     subnets: frozenset[IPNetwork] = frozenset()
     """The networks of its addresses, without link-local ones and single hosts."""
     incarnation: int = 0
-    """Differs when an index was given up and taken again: sockets of the older one are dead."""
+    """Changes when a new interface reuses this index: sockets of the older one are dead."""
     assigned: tuple[AddressMessage, ...] = ()
     """All addresses as the kernel describes them, also unusable ones."""
     kind: str = ""

@@ -35,7 +35,7 @@ MAX_DATAGRAMS: Final = 64
 """The most datagrams read in one wake-up: a storm of changes must not keep frames waiting."""
 
 RESTART_S: Final = 0.05
-"""Pause before everything is read again: a bound on the work that a storm of changes can cause."""
+"""Pause before links and addresses are dumped again; it bounds the work in a storm of changes."""
 
 _DUMPS: Final = (MessageType.GET_LINK, MessageType.GET_ADDRESS)
 _GROUPS: Final = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR
@@ -52,7 +52,7 @@ class LinkMonitor:
         self._sequence = 0
         self._dumps_left: list[MessageType] = []
         self.restarts = 0
-        """How often everything had to be read again."""
+        """How often all links and addresses had to be dumped again, as after a lost message."""
 
     @property
     def links(self) -> Mapping[int, Link]:

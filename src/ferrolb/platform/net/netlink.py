@@ -50,7 +50,7 @@ NO_MAC: Final = MacAddress(b"")
 
 @unique
 class MessageType(IntEnum):
-    """Message types that matter here."""
+    """The rtnetlink message types that this codec sends or decodes."""
 
     NOOP = 1
     ERROR = 2
@@ -156,7 +156,7 @@ class RouteMessage:
 
 @dataclass(frozen=True, slots=True)
 class DumpDone:
-    """The answer to a request is complete; `error` is 0 or an errno."""
+    """The end of a netlink dump; `error` is 0 or an errno."""
 
     sequence: int
     error: int = 0

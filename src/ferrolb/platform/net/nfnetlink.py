@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 MAX_DATAGRAM_BYTES: Final = 32 * 1024
-"""The kernel fills no more than this in a dump."""
+"""The receive size for a netfilter netlink datagram; the kernel sends no more in one."""
 
 _NETLINK_NETFILTER: Final = 12
 _SOL_NETLINK: Final = 270
@@ -26,7 +26,7 @@ _GENERAL: Final = struct.Struct("!BxH")  # nfgenmsg: family, version, resource
 
 
 def open_netfilter() -> socket.socket:
-    """Return a socket that does not block, and whose errors do not quote the request."""
+    """Open a non-blocking netfilter netlink socket whose errors do not quote the request."""
     kind = socket.SOCK_RAW | socket.SOCK_NONBLOCK
     sock = socket.socket(socket.AF_NETLINK, kind, _NETLINK_NETFILTER)
     sock.setsockopt(_SOL_NETLINK, _NETLINK_CAP_ACK, 1)

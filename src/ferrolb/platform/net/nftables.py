@@ -54,7 +54,7 @@ INTERFACE_INDEX: Final = DataType(20, 4, byte_order=1)
 
 
 class Header(IntEnum):
-    """Where the offset of `payload` counts from."""
+    """The packet header from which the offset of an nftables `payload` expression counts."""
 
     LINK = 0
     NETWORK = 1
@@ -62,7 +62,7 @@ class Header(IntEnum):
 
 
 class Meta(IntEnum):
-    """What `meta` can load."""
+    """The packet properties that an nftables `meta` expression can load."""
 
     INPUT = 4
     INPUT_TYPE = 8
@@ -71,7 +71,7 @@ class Meta(IntEnum):
 
 
 class Is(IntEnum):
-    """The operators of `compare`."""
+    """The comparison operators of an nftables `cmp` expression."""
 
     EQUAL = 0
     UNEQUAL = 1

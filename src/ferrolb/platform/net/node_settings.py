@@ -20,7 +20,7 @@ def read_rp_filter(interface: str) -> int:
 
 
 def forwards_ipv4(interface: str) -> bool:
-    """Return whether packets that arrive on it are forwarded; True if that is unreadable."""
+    """Return whether IPv4 forwarding is on for an interface; True if that is unreadable."""
     try:
         return int((_SETTINGS / interface / "forwarding").read_bytes()) != 0
     except (OSError, ValueError):
@@ -28,5 +28,5 @@ def forwards_ipv4(interface: str) -> bool:
 
 
 def is_wireless(interface: str) -> bool:
-    """Return whether it is Wi-Fi. A Pod in the node's network has the node's `/sys/class/net`."""
+    """Return whether an interface is Wi-Fi. A hostNetwork Pod has the node's `/sys/class/net`."""
     return os.access(f"/sys/class/net/{interface}/phy80211", os.F_OK)

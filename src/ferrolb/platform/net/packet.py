@@ -33,13 +33,15 @@ MAX_FRAME_BYTES: Final = 1514
 unknown options, and what is cut off makes the codec refuse it."""
 
 RECEIVE_BUFFER_BYTES: Final = 2 * 1024 * 1024
-"""About 5,000 requests wait here while the event loop is busy: 250 ms of 20,000/s. The kernel takes
-only what `net.core.rmem_max` allows; more costs memory during a flood alone."""
+"""A packet socket's receive buffer: about 5,000 ARP requests, or 250 ms at 20,000/s.
+
+The kernel takes only what `net.core.rmem_max` allows; more costs memory only during a flood.
+"""
 
 
 @unique
 class FrameKind(Enum):
-    """What a socket carries: one for all kinds would run its filter on every packet of the node."""
+    """ARP or NDP. Each has its own socket: one for both would filter every packet of the node."""
 
     ARP = "ARP"
     ND = "ND"

@@ -80,11 +80,14 @@ class PassingRules:
         """
 
     def are_intact(self) -> bool:
-        """Return whether the kernel still has what was written."""
+        """Return whether the kernel still has the nftables rules that were last written."""
         return all(self._read(version) == count for version, count in self._rules.items())
 
     def write(self, passing: Passing, versions: Iterable[int]) -> None:
-        """Install the rules of `passing` for `LEASE_S`, for these IP versions. This may block."""
+        """Install nftables rules that pass unknown connections to other nodes, for `LEASE_S`.
+
+        They cover the given IP versions. This may block.
+        """
         self._rules = {}
         for version in versions:
             self._read(version)
@@ -158,7 +161,7 @@ def _table(
 def _by_dup(
     table: nft.Transaction, family: _Family, name: str, hops: Mapping[bytes, Hop]
 ) -> Iterator[bytes]:
-    """Add maps to the table, and yield what sends a copy of a packet to its hop."""
+    """Add nftables maps, and yield the `dup` expressions that copy a packet to another node."""
     key = family.address
     nodes = {ip: hop.ip.packed for ip, hop in hops.items()}
     table.set(f"{name}-node", nodes, key=key, value=key, timeout_s=LEASE_S)

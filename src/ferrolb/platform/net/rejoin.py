@@ -17,7 +17,7 @@ this is what ends a partition."""
 
 
 class Rejoin:
-    """Joins, at the start, on demand and at intervals, all peers that are no members."""
+    """Joins the speakers missing from the gossip: at the start, on demand and at intervals."""
 
     def __init__(
         self,
@@ -43,7 +43,7 @@ class Rejoin:
         self._poked.set()
 
     async def run(self) -> None:
-        """Begin a round at once, at each interval and at each poke, until cancelled."""
+        """Try to join missing speakers now, at each interval and on `poke`, until cancelled."""
         while True:
             self._poked.clear()
             self._round()

@@ -76,7 +76,7 @@ async def _has_rules(host: str, *, used: Set[int], of_node: Set[int]) -> bool:
 
 
 async def _get(host: str, port: int, path: str) -> AsyncGenerator[bytes]:
-    """Yield the answer in pieces of whole lines; nothing if the port is closed."""
+    """Yield an HTTP GET's response in chunks of whole lines; nothing if the port is closed."""
     if (streams := await _connect(host, port)) is None:
         return
     reader, writer = streams

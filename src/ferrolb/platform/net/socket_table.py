@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 MAX_SOCKETS: Final = 100_000
-"""Lines read from one table; a node with more gets an incomplete answer."""
+"""The most lines read from a TCP table in `/proc/net`; further sockets are missed."""
 
 _PIECE: Final = 100
 """After so many lines of a socket table, other tasks get their turn."""
@@ -28,7 +28,7 @@ _LISTEN: Final = "0A"
 
 @dataclass(frozen=True, slots=True)
 class ForeignSocket:
-    """A listener or an established connection."""
+    """Another program's TCP listener or established connection on this node."""
 
     local_port: int
     remote: IPAddress | None

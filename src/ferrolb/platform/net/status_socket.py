@@ -25,19 +25,19 @@ ANSWER_S: Final = 10.0
 
 _NAME: Final = "\0ferrolb-speaker"
 _CREDENTIALS: Final = struct.Struct("iII")
-"""Process, user and group of the other end."""
+"""The layout of SO_PEERCRED: process, user and group at the Unix socket's other end."""
 _PAUSE_S: Final = 1.0
 """The pause after `accept` has failed, as when no file descriptor is left."""
 
 
 class NoStatusError(NetError):
-    """No program answers; the message says why."""
+    """No status could be read from the local Unix socket; the message says why."""
 
 
 async def serve_status(pieces: Callable[[], Iterable[bytes]]) -> None:
-    """Answer root and the own user with these pieces, until cancelled.
+    """Serve the status in chunks on a Unix socket, to root and the own user, until cancelled.
 
-    Between two of them every other task has a turn, so each should cost little to make.
+    Between two chunks every other task has a turn, so each should cost little to make.
     """
     with socket.socket(socket.AF_UNIX) as listener:
         try:
@@ -52,7 +52,7 @@ async def serve_status(pieces: Callable[[], Iterable[bytes]]) -> None:
 
 
 def read_status() -> bytes:
-    """Return all that the speaker of this node says.
+    """Return the whole status that this node's speaker serves on its Unix socket.
 
     Raises:
         NoStatusError: there is none, or it does not answer this user.

@@ -1,4 +1,4 @@
-"""The gossip's TCP connections: opened and accepted for the machine, which says what to write."""
+"""Opens, accepts and writes the gossip's TCP connections, as its state machine directs."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ smallest usual limit of 1,024."""
 
 
 class StreamInputs(Protocol):
-    """What happens on connections; the driver hands it to the machine."""
+    """Callbacks that pass events of TCP connections to the gossip's state machine."""
 
     def on_accepted(self, source: SocketAddress) -> StreamId | None:
         """Return the stream id for an incoming connection; None refuses it."""
@@ -61,7 +61,7 @@ class StreamInputs(Protocol):
 
 
 class Streams:
-    """All connections of one member. TCP_NODELAY is on: asyncio sets it on every one."""
+    """All TCP connections of one gossip member. asyncio sets TCP_NODELAY on each."""
 
     def __init__(
         self, inputs: StreamInputs, *, local: SocketAddress, linger_s: float = LINGER_S
@@ -91,14 +91,14 @@ class Streams:
         )
 
     def connect(self, requests: Iterable[StreamRequest]) -> None:
-        """Open connections."""
+        """Start opening the requested TCP connections to other speakers, each in a task."""
         loop = asyncio.get_running_loop()
         for request in requests:
             task = loop.create_task(self._connect(request), name=f"gossip to {request.to}")
             self._connecting[request.stream] = task
 
     def write(self, writes: Iterable[StreamWrite]) -> None:
-        """Write, and close where that is asked; connections that are gone are passed over."""
+        """Write to gossip connections, closing those that ask for it; skip those that are gone."""
         for write in writes:
             transport = self._open.get(write.stream)
             if transport is not None:
@@ -155,12 +155,12 @@ class Streams:
             self._inputs.on_bytes(stream, data)
 
     def ended(self, stream: StreamId) -> None:
-        """Report a FIN, unless the connection is done."""
+        """Report a peer's FIN to the gossip, unless it has closed the connection already."""
         if stream in self._open:
             self._inputs.on_ended(stream)
 
     def lost(self, stream: StreamId | None, transport: asyncio.Transport) -> None:
-        """Forget a connection, and report it if it was not done."""
+        """Forget a lost TCP connection, and tell the gossip unless it had closed it."""
         timer = self._lingering.pop(transport, None)
         if timer is not None:
             timer.cancel()

@@ -30,7 +30,7 @@ _MAX_READ_DELAY_S: Final = 0.05
 
 
 class Daemon:
-    """Keeps the sessions equal to the speaker's last order. It never waits for the speaker."""
+    """Runs the BFD sessions that the speaker last asked for. It never waits for the speaker."""
 
     def __init__(self, channel: socket.socket) -> None:
         self._channel = channel

@@ -53,7 +53,7 @@ left for sending together with another session."""
 
 
 class Driver:
-    """One session; `configure` opens its sockets."""
+    """Runs one BFD session's state machine on its sockets, which `configure` opens."""
 
     def __init__(
         self, path: BfdPath, profile: BfdProfile, *, receiver: Receiver, changed: Callable[[], None]
@@ -62,7 +62,7 @@ class Driver:
         self.path = path
         self.profile = profile
         self.deadline = inf
-        """When to call `on_deadline`."""
+        """When the BFD session's next timer expires, and `on_deadline` must be called."""
         self._receiver = receiver
         self._changed = changed
         settings = settings_of(profile, is_multihop=path.is_multihop)
@@ -82,7 +82,7 @@ class Driver:
 
     @property
     def is_finished(self) -> bool:
-        """Whether it can be closed after `shut_down`."""
+        """Whether the BFD session has completed its shutdown, so its sockets can be closed."""
         return self._session.is_finished
 
     @property
@@ -125,7 +125,7 @@ class Driver:
         self._route = self._sender = self._echo_sender = None
 
     def on_deadline(self, *, read_until: float, now: float) -> None:
-        """Judge the timers as of `read_until`, and send what is due or nearly due."""
+        """Check for a BFD timeout as of `read_until`, and send the packets due or nearly due."""
         session, route = self._session, self._route
         session.on_deadline(now=read_until)
         for packet in session.packets_to_send(now=now, early=True):
@@ -139,7 +139,7 @@ class Driver:
         self._schedule()
 
     def report(self) -> BfdReport:
-        """Return the current state."""
+        """Return the BFD session's state, counters and last failure, for the speaker."""
         is_multihop = self._is_multihop
         status = status_of(self._session, self._packets, is_multihop=is_multihop, error=self._error)
         return BfdReport(

@@ -29,11 +29,11 @@ class BfdPath(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Order(msgspec.Struct, frozen=True, kw_only=True):
-    """All sessions that the speaker wants."""
+    """The speaker's message to the BFD process, listing all sessions that it should run."""
 
     sessions: list[tuple[BfdPath, BfdProfile]]
     valid_s: float
-    """The process ends if no other order comes within this time."""
+    """The BFD process exits if the speaker sends no further message within this time."""
     frr_removed_at: float | None = None
     """Monotonic time at which MetalLB's FRR was removed from the node."""
 

@@ -23,7 +23,7 @@ _TABLES: Final = {4: ("udp", "udp6"), 6: ("udp6",)}
 
 
 class Port(NamedTuple):
-    """What a listener is bound to."""
+    """The local address, interface and UDP port that a BFD listener is bound to."""
 
     local: IPAddress
     device_index: int

@@ -1,4 +1,4 @@
-"""The speaker's end of the BFD process."""
+"""Starts the BFD child process, sends it the wanted sessions, and reads their states."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ if TYPE_CHECKING:
     from ferrolb.platform.net.bfd.messages import BfdPath
 
 REPEAT_S: Final = 1.0
-"""Seconds between two orders to the BFD process. They show that the speaker works, and the
-replies refresh the counters."""
+"""Seconds between two sends of the wanted sessions to the BFD process.
+
+They show that the speaker works, and the replies refresh the counters.
+"""
 
 HUNG_S: Final = 30.0
 """A speaker that is silent for so long loses its sessions; its liveness probe allows as much."""
@@ -73,7 +75,7 @@ class BfdProcess:
                 await child.wait()
 
     async def _read(self, channel: socket.socket) -> bool:
-        """Hand on reports until no session is left; False if the process ends before."""
+        """Pass on the BFD process's session states until none is left; False if it ends first."""
         with suppress(ConnectionError):
             while data := await asyncio.get_running_loop().sock_recv(channel, MAX_MESSAGE_BYTES):
                 reports = msgspec.json.decode(data, type=list[BfdReport])

@@ -56,7 +56,7 @@ class Receiver:
 
     @contextmanager
     def listen(self, route: Route, port: int, *, handler: Handler) -> Iterator[None]:
-        """Receive what the route's peer sends to a port.
+        """Within this context, pass the BFD peer's packets for a UDP port to `handler`.
 
         Raises:
             OSError: the port is not available.

@@ -1,4 +1,4 @@
-"""The parts that assign addresses and report on them: first as a standby, then for one term."""
+"""Wires up the controller's address assignment: first as a standby, then for one term as leader."""
 
 from __future__ import annotations
 
@@ -188,7 +188,7 @@ class Assigner:
             self._wake(keys)
 
     def stand_by(self, group: asyncio.TaskGroup) -> None:
-        """Follow the assignments, and the last valid form of each pool, until a takeover."""
+        """Track the Services' addresses and each pool's last valid form, ready to become leader."""
         self._subscribe_to_configuration()
         self._rules.stand_by()
         self._pools.load()
@@ -196,7 +196,7 @@ class Assigner:
         group.create_task(self._adoption.run(), name="adoption")
 
     async def lead(self, group: asyncio.TaskGroup, term: Term) -> None:
-        """Start in order: fence, configuration, adoption, and only then the passes."""
+        """Start as leader: block the old leader's writes, adopt existing addresses, then assign."""
         services = self.watches.services
         fenced = await fence_services(term, services, self._writer, lb_class=self._options.lb_class)
         await check_pool_definition(self._client, self.watches)
@@ -222,7 +222,7 @@ class Assigner:
         )
 
     def _adopt_again(self) -> None:
-        """Adopt what the lists after a lost connection have shown, before anything is assigned."""
+        """After a reconnection, reload the pools and adopt the addresses in Services' statuses."""
         if self._term is None:
             return
         self._pools.load()
@@ -242,7 +242,7 @@ class Assigner:
         return self._term
 
     def _start_reports(self, group: asyncio.TaskGroup) -> None:
-        """Start the tasks that only send events."""
+        """Start the tasks that warn of unannounced Services, bad configuration or other classes."""
         group.create_task(self._coverage.run(), name="coverage")
         group.create_task(self._reviewer.run(), name="configuration review")
         classes = report_other_classes(
@@ -283,7 +283,7 @@ class Assigner:
         return await self._pools.reconcile(key)
 
     def _urgency(self, key: tuple[str, str]) -> int:
-        """Return the rank of a Service in the queue."""
+        """Return a Service's priority in the work queue, by the address that it has or requests."""
         obj = self.watches.services.get(key)
         if obj is None:
             return Urgency.DELETED
@@ -333,7 +333,10 @@ class Assigner:
             self.reload()
 
     def _on_own_service(self, change: Change[ServiceObject]) -> None:
-        """Reload if a Service of the own namespace comes or goes: it may be the webhooks'."""
+        """Reload the configuration if a Service in our namespace is created or deleted.
+
+        It may be the webhooks' Service.
+        """
         is_there_as_before = change.old is not None and change.new is not None
         if change.key.namespace == self._options.namespace and not is_there_as_before:
             self.reload()
@@ -351,7 +354,7 @@ class Assigner:
             self._service_queue.add((key[0], key[1]))
 
     def samples(self) -> list[PoolSample]:
-        """Return the usage of each pool; a standby does not know it."""
+        """Return the metrics of each pool's address usage; a standby does not know them."""
         if self._term is None:
             return []
         return [

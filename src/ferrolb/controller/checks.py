@@ -21,23 +21,23 @@ class Checks:
     """Blocks assignments until the caches have been listed again after a lost connection."""
 
     def __init__(self, caches: Sequence[Cache[Any]], on_checked: Callable[[], None]) -> None:
-        """`on_checked` is called when all have been listed again, before any pass goes on."""
+        """`on_checked` is called once all caches are relisted, before assignments resume."""
         self._caches = caches
         self._on_checked = on_checked
         self._checked = asyncio.Event()
         self._checked.set()
         self.losses = 0
-        """How often the connection was lost."""
+        """How often the connection to the API server was lost."""
         for cache in caches:
             cache.subscribe_to_checks(self._update)
 
     async def wait(self) -> None:
-        """Return once a decision may be made; at once unless a connection was lost."""
+        """Wait until the caches are relisted after a lost API connection; else return at once."""
         while not self._checked.is_set():
             await self._checked.wait()
 
     def require_unchanged(self, losses: int) -> None:
-        """Refuse a write that was decided when the count was `losses`, if it has grown since.
+        """Refuse a write if the API connection was lost since it was decided, at count `losses`.
 
         Raises:
             ConflictError: the decision has to be made again.

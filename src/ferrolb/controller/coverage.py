@@ -68,7 +68,7 @@ class CoverageReporter:
         speakers: Speakers | None = None,
         gauge: UnannouncedGauge | None = None,
     ) -> None:
-        """`view` holds the flags' settings. Without `speakers`, speakers are assumed to run."""
+        """`view` holds the flags that affect announcing. Without `speakers`, assume they run."""
         self._watches = watches
         self._speakers = speakers
         self._gauge = gauge
@@ -92,7 +92,7 @@ class CoverageReporter:
         self._is_stale = True
 
     def subscribe(self) -> None:
-        """Follow the caches from now on."""
+        """Subscribe to changes of Services, pools and advertisements."""
         watches = self._watches
         watches.services.subscribe(self._on_service)
         watches.l2_advertisements.subscribe(self._on_object)
@@ -101,19 +101,19 @@ class CoverageReporter:
         watches.legacy_pools.subscribe(self._on_pool)
 
     def set_pools(self, pools: PoolSet) -> None:
-        """Use these pools from now on."""
+        """Use these pools from now on to check whether addresses can be announced."""
         if pools != self._pools:
             self._pools = pools
             self._reload()
 
     def set_review(self, review: Review) -> None:
-        """Use this review of advertisements and BGPPeers from now on."""
+        """Take the latest findings on which advertisements and BGPPeers are invalid or useless."""
         if review != self._review:
             self._review = review
             self._reload()
 
     async def run(self) -> None:
-        """Check changed Services and send the warnings, until cancelled."""
+        """Warn about Services whose address no node may announce, until cancelled."""
         with nullcontext() if self._gauge is None else self._gauge.following(self._warner.reasons):
             await self._follow()
 
@@ -131,7 +131,7 @@ class CoverageReporter:
                 self._warner.tell()
 
     async def _wait(self) -> bool:
-        """Wait for work; return False if warnings should wait because a speaker may be back."""
+        """Wait for Services to check; return False to delay warnings, as a speaker may be back."""
         if self._speakers is None:
             await self._warner.wait()
             return True
@@ -160,7 +160,7 @@ class CoverageReporter:
         self._has_work.set()
 
     def _load(self) -> None:
-        """Rebuild all that follows from the configuration; all Services are to be checked."""
+        """Recompute which nodes may announce each pool, and have all Services checked again."""
         self._is_stale = False
         watches = self._watches
         self._is_blind = any(cache.is_absent for cache in watches.for_coverage())

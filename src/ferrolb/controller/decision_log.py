@@ -60,7 +60,7 @@ class DecisionLogger:
         self._pools: PoolSet | None = None
 
     def on_pools(self, pools: PoolSet) -> None:
-        """Record the pools that have changed; the first call is the start of the term."""
+        """Log each created, changed, invalid or deleted pool; the first call logs only a start."""
         before, self._pools = self._pools, pools
         if before is None:
             self._log.add("controller", state="started")
@@ -93,7 +93,7 @@ class DecisionLogger:
         self._log.add_service(service.key, ips, lambda: fields)
 
     def on_outcome(self, service: Service, outcome: Outcome) -> None:
-        """Record new addresses or a new refusal, once the status is written."""
+        """Log a Service's new addresses, or why it got none, once its status is written."""
         is_refused = outcome.verdict.text and not outcome.addresses and not outcome.is_repeat
         is_moved = outcome.is_changed and set(outcome.addresses) != set(addresses_of(service))
         if self._pools is None or not (is_refused or is_moved):
@@ -112,7 +112,7 @@ class DecisionLogger:
 
 
 def _why_ended(old: ServiceObject, new: ServiceObject | None) -> str:
-    """Return why a Service stopped being this load balancer; empty if it still is.
+    """Return why a Service is no longer ours (deleted, other type or class); "" if it still is.
 
     After a lost connection, one change can stand for several.
     """

@@ -1,4 +1,4 @@
-"""Tells the engine which addresses Nodes and other hosts use; it assigns those last."""
+"""Tells the allocator which addresses Nodes and other hosts use; it assigns those last."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class NodeAddresses:
-    """Follows the Nodes' addresses. If Nodes may not be read, the engine avoids none."""
+    """Passes the Nodes' own IPs to the allocator, which avoids them; none if RBAC hides Nodes."""
 
     def __init__(self, nodes: Cache[NodeObject], engine: Engine, signals: Signals) -> None:
         self._nodes = nodes
@@ -22,12 +22,12 @@ class NodeAddresses:
         self._signals = signals
 
     def load(self) -> None:
-        """Pass all Nodes to the engine; to be called before anything is assigned."""
+        """Pass all Nodes' IPs to the allocator; to be called before anything is assigned."""
         for obj in self._nodes.values():
             self._set(obj.metadata.name, obj.addresses)
 
     def on_change(self, change: Change[NodeObject]) -> None:
-        """Notify the engine of a Node that came, went, or has other addresses."""
+        """Notify the allocator of a Node that came, went, or has other addresses."""
         before = () if change.old is None else change.old.addresses
         after = () if change.new is None else change.new.addresses
         if before != after:
@@ -39,7 +39,7 @@ class NodeAddresses:
 
 
 def apply_report(change: Change[RawObject], engine: Engine) -> set[ServiceKey]:
-    """Apply what changed in a speaker's ConfigurationState; return the Services to wake."""
+    """Tell the allocator which IPs a speaker saw other hosts use; return Services to requeue."""
     before, after = (
         {} if state is None else read_used_addresses(state.content)
         for state in (change.old, change.new)

@@ -25,7 +25,7 @@ CONFIGURATION_NAME: Final = "metallb-webhook-configuration"
 def left_webhook_remarks(
     configurations: Iterable[Json], *, namespace: str, services: Cache[ServiceObject]
 ) -> Iterator[ConfigRemark]:
-    """Yield remarks on configurations that no server can answer.
+    """Yield a warning for each ValidatingWebhookConfiguration whose Service is gone.
 
     Only those count that call a Service of the own namespace: others belong to another
     installation.

@@ -20,7 +20,7 @@ _WEBHOOK_SERVICE: Final = "metallb-webhook-service"
 
 
 def misplaced_remarks(watches: Watches) -> list[ConfigRemark]:
-    """Return a remark for each object in a namespace that no controller seems to read.
+    """Return a warning for each pool or advertisement in a namespace that no controller reads.
 
     A second installation is recognised by the status of its pools or by its webhooks' Service.
     """

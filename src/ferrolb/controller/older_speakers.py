@@ -1,4 +1,4 @@
-"""Tells the engine which speakers cannot follow several addresses of a family.
+"""Finds speakers too old to announce several addresses of one IP family for a Service.
 
 It asks only before a pass over a Service that may want them, so other clusters pay nothing.
 """
@@ -24,7 +24,10 @@ PODS_S: Final = 5.0
 
 
 class OlderSpeakers:
-    """Finds speakers too old for several addresses, by comparing their reports with the Pods."""
+    """Finds speakers too old to announce several addresses of one IP family for a Service.
+
+    It compares their ConfigurationStates with the running Pods.
+    """
 
     def __init__(
         self, client: ApiClient, watches: Watches, *, engine: Engine, signals: Signals
@@ -38,7 +41,7 @@ class OlderSpeakers:
         self._are_known = False
 
     async def check(self, obj: ServiceObject | None) -> None:
-        """Tell the engine which speakers are too old, if this Service may want several addresses.
+        """Tell the allocator which speakers are too old, if the Service may want several IPs.
 
         Raises:
             ApiError: the Pods could not be listed; try again.
@@ -51,7 +54,7 @@ class OlderSpeakers:
         self._update()
 
     def on_state(self, change: Change[RawObject]) -> None:
-        """Follow a speaker that has come, gone, or been replaced."""
+        """When a speaker comes, goes or is replaced, requeue Services that wait for newer ones."""
         if self._are_known and _identity(change.old) != _identity(change.new):
             self._list_at = float("-inf")
             self._signals.wake(self._engine.waiting_for_speakers())

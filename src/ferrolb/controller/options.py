@@ -31,7 +31,7 @@ class ControllerOptions:
     health_probe_host: str = ""
     """The address for probes. Empty: every interface, since the kubelet connects from the node."""
     lb_class: str = ""
-    """The classes to serve, as `served_classes` reads them; empty: only Services without one."""
+    """The loadBalancerClasses to serve, as in `--lb-class`; empty: only Services without one."""
     ignores_exclude_label: bool = False
     """Speakers announce also from nodes labelled exclude-from-external-load-balancers."""
     ml_secret_name: str = ""

@@ -1,4 +1,4 @@
-"""Keeps the four counters in the status of each IPAddressPool current, at a bounded rate."""
+"""Keeps each IPAddressPool's counts of assigned and available addresses current, rate-limited."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ burst of Services."""
 
 
 class PoolStatusReconciler:
-    """Writes the counters of a pool where they differ; reverts what others write there.
+    """Writes a pool's address counts to its status, and reverts what others write there.
 
     A client that keeps overwriting them, as a second controller does, is answered with growing
     delay.
@@ -45,7 +45,7 @@ class PoolStatusReconciler:
         self._overwrites: Overwrites[str] = Overwrites()
 
     async def reconcile(self, name: str) -> RequeueAfter | None:
-        """Write one pool's counters if they differ; return a delay if it is too soon."""
+        """Update the address counts in a pool's status; return a delay if it is too soon."""
         obj = self._pools.get((self._namespace, name))
         if obj is None:
             self._written.pop(name, None)

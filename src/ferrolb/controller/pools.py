@@ -1,4 +1,4 @@
-"""The pool reconciler: loads the pools, passes them to the engine, and reports their errors."""
+"""The pool reconciler: loads the pools, passes them to the allocator, and reports their errors."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class PoolReport:
         other_remarks: Callable[[], Sequence[ConfigRemark]],
         rules: RuleReports,
     ) -> None:
-        """`other_remarks` returns remarks whose events are sent elsewhere."""
+        """`other_remarks` returns warnings to list in the ConfigurationState without an event."""
         self._other_remarks = other_remarks
         self._rules = rules
         self._state = state
@@ -66,7 +66,7 @@ class PoolReport:
         remarks: Sequence[ConfigRemark],
         missing: Sequence[str] = (),
     ) -> RequeueAfter | None:
-        """Report the current state; return when to retry, if that failed.
+        """Publish pool errors and warnings as events and conditions; return any retry delay.
 
         Raises:
             ApiError: the API failed; retry.
@@ -118,7 +118,7 @@ class PoolReconciler:
         )
 
     def load(self) -> PoolConfig:
-        """Parse the cached pools, pass them to the engine, and return the result."""
+        """Parse the cached pools, pass them to the allocator, and return the result."""
         self._metrics.updates.inc()
         config = self._watches.configuration_objects().load_pools(
             self._accepted,
@@ -146,7 +146,7 @@ class PoolReconciler:
 
 
 async def check_pool_definition(client: ApiClient, watches: Watches) -> None:
-    """Mark the pools' CRD as replaced if no pool exists and an assigned Service is older."""
+    """Detect pools lost with a recreated CRD: none exists, and an assigned Service predates it."""
     if watches.pools:
         return
     created = [

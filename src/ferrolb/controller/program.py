@@ -117,7 +117,7 @@ class _Controller:
         self._assigner.reload()
 
     async def run(self) -> None:
-        """Serve, and be a standby and the leader in turn."""
+        """Serve probes, metrics and webhooks, and alternate between standby and leader."""
         self._decisions.add("controller", state="standby")  # so its log shows no gap
         with hold_identity(self._options.pod_name) as identity, closing(self._decisions):
             leadership = Leadership(
@@ -172,7 +172,10 @@ class _Controller:
                 self._assigner = self._make_assigner()
 
     async def _assign(self, leadership: Leadership, lasting: asyncio.TaskGroup) -> None:
-        """List, stand by, and lead once elected; `lasting` is for tasks that outlast the term."""
+        """Fill the caches, wait to be elected, then assign addresses for one term as leader.
+
+        `lasting` is for tasks that outlast the term.
+        """
         assigner, watches = self._assigner, self._assigner.watches
 
         def on_return() -> None:

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 class ConfigurationReviewer:
-    """Reviews the configuration after each change, in a task of its own."""
+    """Looks for invalid or ineffective advertisements and BGPPeers after each change."""
 
     def __init__(
         self,
@@ -41,7 +41,7 @@ class ConfigurationReviewer:
         on_review: Callable[[Review], None],
         on_remarks: Callable[[], None],
     ) -> None:
-        """`on_review` gets each result at once; `on_remarks` is called when `remarks` change."""
+        """`on_review` gets each validation result; `on_remarks` is called if warnings change."""
         self._watches = watches
         self._annotated = ((NODES, watches.nodes), (NAMESPACES, watches.namespaces))
         self._events = ObjectEvents([*watches.sources(), *self._annotated], recorder)
@@ -52,11 +52,11 @@ class ConfigurationReviewer:
         self._node_labels: frozenset[str] = frozenset()  # that the last review has read
 
     def remarks(self) -> Sequence[ConfigRemark]:
-        """Return the remarks for ConfigurationState. The errors are in those of the speakers."""
+        """Return the configuration warnings for our ConfigurationState; speakers report errors."""
         return self._remarks
 
     async def run(self) -> None:
-        """Review until cancelled; pools and nodes must have been listed."""
+        """Recheck the configuration on changes until cancelled; pools and nodes must be listed."""
         watches = self._watches
         watches.nodes.subscribe(self._on_node)
         watches.nodes.subscribe(self._on_annotated)
@@ -95,7 +95,7 @@ class ConfigurationReviewer:
             self._changed.set()
 
     def _stray_annotations(self) -> list[ConfigRemark]:
-        """Return the remarks on Nodes and Namespaces; those on our own kinds are in the review."""
+        """Return warnings for misspelt or misplaced FerroLB annotations on Nodes and Namespaces."""
         return [
             ConfigRemark(
                 object=ObjectRef(resource.kind, "", obj.metadata.name),

@@ -1,4 +1,4 @@
-"""What the controller keeps and reports for the rules of pools: freed addresses, and breaches."""
+"""Stores freed addresses whose reuse is delayed; reports Services that break pool annotations."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 class RuleReports:
-    """A standby collects freed addresses; the leader writes them down for its successor."""
+    """Carries freed addresses over to the next leader, and reports violated pool annotations."""
 
     def __init__(self, watches: Watches, engine: Engine) -> None:
         self._watches = watches
@@ -41,12 +41,12 @@ class RuleReports:
         self._changes = 0
 
     def stand_by(self) -> None:
-        """Follow the caches from now on."""
+        """Start tracking freed addresses, from Services and the controller's ConfigurationState."""
         self._watches.own_state.subscribe(self._on_state)
         self._watches.services.subscribe(self._on_service)
 
     def set_pools(self, pools: PoolSet) -> None:
-        """Use these pools from now on."""
+        """Note whether any of these pools delays the reuse of freed addresses."""
         self._has_delays = any(pool.rules.reuse_after_s for pool in pools.pools.values())
 
     async def wait(self) -> None:
@@ -57,20 +57,20 @@ class RuleReports:
             await self._watches.own_state.synced.wait()
 
     def lead(self) -> None:
-        """Give the engine the last leader's freed addresses, before anything is assigned."""
+        """Give the allocator the last leader's freed addresses, before anything is assigned."""
         self._is_leading = True
         now, wall = clock.now(), datetime.now(UTC)
         for state in (self._deleted_state, *contents(self._watches.own_state)):
             self._engine.restore_freed(read_freed(state, wall=wall, now=now), now=now)
 
     def are_outdated(self) -> bool:
-        """Return whether freed addresses or broken rules have changed since the last report."""
+        """Return whether freed addresses or violated pool annotations need a new report."""
         if self._engine.cooling.changes != self._changes:
             return True
         return bool(self._breaches) and self._engine.breaches() != self._breaches
 
     def remarks(self) -> list[ConfigRemark]:
-        """Return a remark for each rule that Services break."""
+        """Return a warning for each pool annotation, such as a quota, that Services violate."""
         self._breaches, namespace = self._engine.breaches(), self._watches.namespace
         return [
             ConfigRemark(
@@ -82,7 +82,7 @@ class RuleReports:
         ]
 
     def conditions(self) -> list[Condition]:
-        """Return the condition with the freed addresses, if a pool delays their reuse."""
+        """Return the status condition that lists freed addresses, if a pool delays their reuse."""
         cooling, now = self._engine.cooling, clock.now()
         self._changes = cooling.changes
         if not self._has_delays:

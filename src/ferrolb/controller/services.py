@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 
 class ServiceReconciler:
-    """Puts the engine's decision about a Service into effect.
+    """Has the assignment engine choose a Service's addresses, and writes them to its status.
 
     The engine decides in memory, and the status write follows. An address that the Service gives up
     stays reserved until that write has succeeded, so two statuses never show it at the same time.
@@ -51,7 +51,7 @@ class ServiceReconciler:
         guard: Guard = lambda _obj, _outcome: nullcontext(),
         record: Callable[[Service, Outcome], None] = lambda _service, _outcome: None,
     ) -> None:
-        """`guard` encloses each write, and may delay or refuse it."""
+        """`guard` encloses each write of a Service's status, and may delay or refuse it."""
         self._guard = guard
         self._record = record
         self._services = services
@@ -71,7 +71,7 @@ class ServiceReconciler:
         self._resolved = 0
 
     def on_change(self, change: Change[ServiceObject]) -> None:
-        """Ask for a pass over a Service that another client changed."""
+        """Queue a Service for reconciliation after another client changed it."""
         key = ServiceKey(*change.key)
         if change.new is not None and key in self._writing:
             self._writing[key] = change.new.metadata.resourceVersion
@@ -164,7 +164,7 @@ class ServiceReconciler:
     def _record_events(
         self, obj: ServiceObject, outcome: Outcome, unconfirmed: Outcome | None
     ) -> None:
-        """Send the outcome's new events, and keep repeating those that stay true (C-10)."""
+        """Send a Service's new Kubernetes events, and repeat those that stay true (C-10)."""
         subject = subject_of(obj)
         for note in _missed_events(obj, outcome, unconfirmed):
             self._recorder.record(subject, note)
@@ -201,7 +201,7 @@ class ServiceReconciler:
 
 
 def _may_use_addresses(obj: ServiceObject) -> bool:
-    """Return whether a Service names addresses that others should not get, cluster IPs apart."""
+    """Return whether a Service has external IPs, requested IPs, or IPs of a named class."""
     spec = obj.spec
     is_using = spec is not None and (spec.externalIPs or (spec.loadBalancerClass and obj.ingress))
     return bool(is_using or obj.requested_addresses)

@@ -13,11 +13,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Signals:
-    """Given to each reconciler, so that none needs to know the others."""
+    """Callbacks by which a reconciler queues Services or pools without knowing the others."""
 
     wake: Callable[[Iterable[ServiceKey]], None]
     """Queues these Services for reconciliation."""
     pools_touched: Callable[[Iterable[PoolName]], None]
-    """Queues these pools, whose counters may have changed."""
+    """Queues these pools for a status update, since their address counts may have changed."""
     overruled: Callable[[], None] = lambda: None
     """Called when a controller outside the election has overwritten our assignments."""

@@ -1,4 +1,4 @@
-"""Adopts assignments while the controller is a standby, so that a takeover has few left to adopt.
+"""Loads the Services' existing addresses into a standby's allocator, to make takeover fast.
 
 The result is that of adopting the final list at once. A standby adopts only legal assignments, and
 drops each again when its Service or its pool changes. Which of two Services keeps an address that
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 
 
 class StandbyAdoption:
-    """Keeps the engine's assignments equal to the cached statuses, until `finish`."""
+    """Keeps a standby's allocator in step with the addresses in Services' statuses."""
 
     def __init__(self, services: Cache[ServiceObject], engine: Engine) -> None:
-        """The cache must still be empty."""
+        """The cache of Services must still be empty, so that no change is missed."""
         self._services = services
         self._engine = engine
         # each Service is in one of these, or is adopted as the cache has it
@@ -37,18 +37,18 @@ class StandbyAdoption:
         services.subscribe(lambda change: self.invalidate([change.key]))
 
     def invalidate(self, keys: Iterable[tuple[str, str]]) -> None:
-        """Have these Services adopted again, because they or their pools have changed."""
+        """Have these Services' addresses reloaded, because they or their pools have changed."""
         if not self._is_finished:
             self._changed.update(ServiceKey(*key) for key in keys)
             self._has_changes.set()
 
     async def run(self) -> None:
-        """Follow the changes until cancelled."""
+        """Keep loading changed Services' addresses into the allocator, until cancelled."""
         while await self._has_changes.wait():
             await self.adopt_changed()
 
     async def adopt_changed(self) -> None:
-        """Adopt the Services that have changed; other tasks run in between."""
+        """Load changed Services' addresses into the allocator; other tasks run in between."""
         self._has_changes.clear()
         async for key in in_pieces(sorted(self._changed)):
             if self._is_finished:
@@ -60,7 +60,10 @@ class StandbyAdoption:
                 self._illegal.add(key)
 
     def finish(self) -> int:
-        """Adopt all that is left, after the list and the fence; return how many Services."""
+        """At takeover, load the remaining Services into the allocator; return how many.
+
+        Call it after the Services are listed and fenced.
+        """
         left, self._changed, self._illegal = self._changed | self._illegal, set(), set()
         self._is_finished = True
         services = [*filter(None, map(self._drop, sorted(left)))]
@@ -70,7 +73,7 @@ class StandbyAdoption:
         return len(services)
 
     def _drop(self, key: ServiceKey) -> Service | None:
-        """Undo the adoption of a Service; return it as it is now, None if it is deleted."""
+        """Remove a Service from the allocator; return it as it is now, None if it is deleted."""
         self._engine.undo_adoption(key)
         obj = self._services.get(key)
         return None if obj is None else service_from(obj)

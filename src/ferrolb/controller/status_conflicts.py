@@ -32,7 +32,10 @@ REASON: Final = "StatusOverwritten"
 _SETTLED: Final = EventNote(
     EventType.NORMAL, "StatusSettled", "no other program has overwritten the status for 15 minutes"
 )
-"""The event that tells `ferrolb explain` that a conflict is over; its Warning may stay an hour."""
+"""The event that says that another program has stopped overwriting a Service's status.
+
+`ferrolb explain` needs it, because the earlier Warning may stay an hour.
+"""
 
 _ADVICE: Final = {
     WrittenField.ADDRESSES: "writes the status of this Service too, so what FerroLB writes there "
@@ -44,7 +47,7 @@ _ADVICE: Final = {
 
 
 ASKING_S: Final = 2.0
-"""Time limit for looking up the other writer's name, which delays our status write."""
+"""Time limit for finding out which program overwrote a Service's status; our write waits."""
 
 MAX_SAID: Final = 8
 """How many sent events are remembered for a Service, so that they are not repeated. A write
@@ -58,7 +61,7 @@ class _Quarrel:
     subject: EventSubject
     uid: str
     name: str
-    """The other writer's field manager; empty while unknown."""
+    """The field manager of the program that overwrites the status; empty while unknown."""
     said: tuple[EventNote, ...] = ()
     """The events sent with the last writes, which the next write does not repeat."""
 
@@ -73,7 +76,10 @@ class StatusConflicts:
         self._quarrels: dict[ServiceKey, _Quarrel] = {}
 
     async def admit(self, obj: ServiceObject, outcome: Outcome) -> Outcome | RequeueAfter:
-        """Return the outcome to write now, without repeated events, or else how long to wait."""
+        """Rate-limit writes of a Service status that another program keeps overwriting.
+
+        Return the outcome to write now, without repeated events, or else how long to wait.
+        """
         key, need, now = outcome.key, _need(obj, outcome), _now()
         wait_s = self._overwrites.wait_s(key, need, now=now)
         if wait_s:
@@ -90,7 +96,7 @@ class StatusConflicts:
         return is_undone and await self._ask(obj, WrittenField.ADDRESSES) in CONTROLLER_MANAGERS
 
     def written(self, obj: ServiceObject, outcome: Outcome, written: ServiceObject) -> None:
-        """Note that the outcome was written over what `obj` shows."""
+        """Remember our write of a Service's status, to detect another program undoing it."""
         need = _need(obj, outcome)
         self._overwrites.written(outcome.key, need, left=_shown(written), now=_now())
         quarrel = self._quarrels.get(outcome.key)
@@ -99,7 +105,7 @@ class StatusConflicts:
             self._quarrels[outcome.key] = replace(quarrel, said=said)
 
     def rest(self, key: ServiceKey) -> RequeueAfter | None:
-        """End the Warning if our status has lasted; otherwise return when to check again."""
+        """End a Service's conflict Warning if nobody overwrites its status; else return a delay."""
         if key not in self._quarrels:
             return None
         calm_in_s = self._overwrites.calm_in_s(key, now=_now())
@@ -110,13 +116,13 @@ class StatusConflicts:
         return None
 
     def forget(self, key: ServiceKey) -> None:
-        """Drop a Service that is gone, or is ours alone again."""
+        """Stop tracking a Service that is deleted, or whose status nobody else writes any more."""
         self._overwrites.forget(key)
         if self._quarrels.pop(key, None) is not None:
             self._recorder.end((key, REASON))
 
     async def _name(self, obj: ServiceObject, outcome: Outcome) -> _Quarrel:
-        """Report the other writer once; while it is unknown, look it up before each write."""
+        """Look up which program overwrites a Service's status, and name it in one Warning."""
         uid = obj.metadata.uid
         known = self._quarrels.get(outcome.key)
         if known is not None and known.uid != uid:

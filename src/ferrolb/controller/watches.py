@@ -51,7 +51,9 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Watches(ConfigurationCaches):
-    """The caches; custom resources only of the own namespace, except for `elsewhere`.
+    """The controller's caches of API objects.
+
+    Custom resources are those of the own namespace, except in `elsewhere`.
 
     Advertisements, BGPPeers and BFDProfiles only supply events, so nothing waits for them. If the
     advertisements may not be read, no Service is reported as unannounced.
@@ -70,11 +72,14 @@ class Watches(ConfigurationCaches):
             for resource in (IP_ADDRESS_POOLS, L2_ADVERTISEMENTS, BGP_ADVERTISEMENTS)
         }
     )
-    """Objects in other namespaces, only to report them. Not BGPPeers: they may hold passwords."""
+    """Configuration objects in other namespaces, watched only to report them as misplaced.
+
+    BGPPeers are left out: they may hold passwords.
+    """
     former_configuration: Cache[RawObject] = field(default_factory=Cache)
     """ConfigMaps, to find the one that MetalLB read before 0.13; not waited for."""
     left_webhooks: Cache[RawObject] = field(default_factory=Cache)
-    """MetalLB's registration of its webhooks; not waited for."""
+    """MetalLB's ValidatingWebhookConfiguration, to report a leftover one; not waited for."""
     speaker_states: Cache[RawObject] = field(default_factory=Cache)
     """The speakers' ConfigurationStates, for addresses that other hosts use; not waited for."""
 
@@ -86,7 +91,7 @@ class Watches(ConfigurationCaches):
         metrics: ClientMetrics,
         on_return: Callable[[], None],
     ) -> Follower:
-        """Start every reflector in `group`; `on_return` as for `Follower`."""
+        """Start all watches in `group`; `on_return` is called when the API server is back."""
         follower = Follower(
             client, group, metrics=metrics, on_return=on_return, checks_first=self.for_assignment()
         )

@@ -1,4 +1,4 @@
-"""Runs the election on one object: the requests and timers of `LeaderElection`."""
+"""Runs the leader election on one Lease or Secret: the API requests and the timers."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class Candidate:
         on_step: Callable[[], None],
         on_write: Callable[[], None] = lambda: None,
     ) -> None:
-        """`on_step` is called when attributes may have changed, `on_write` before each write."""
+        """`on_step` is called when the election's state may change, `on_write` before a write."""
         self.store = store
         self._identity = identity
         self._on_step = on_step
@@ -69,11 +69,11 @@ class Candidate:
         self._has_left = False
         self.term: Term | None = None
         self.error: Exception | None = None
-        """Why the last try failed."""
+        """Why the last try to read or write the Lease failed."""
         self.decided = asyncio.Event()
-        """Set once the object has been seen, or its use refused."""
+        """Set once the Lease or Secret has been seen, or the API has refused access to it."""
         self.joined = asyncio.Event()
-        """Set once the object has been seen. From then on a refusal counts as an outage."""
+        """Set once the Lease or Secret has been seen. Later, denied access counts as an outage."""
 
     @property
     def holder(self) -> str:
@@ -91,7 +91,7 @@ class Candidate:
         self._wake.set()
 
     async def is_still_refused(self, *, since: float) -> bool:
-        """Return whether the object's use is refused, by a try that began at `since` or later."""
+        """Return whether access to the Lease is denied, by a try begun at `since` or later."""
         if self._refused_at < since and not self.joined.is_set():
             self.hasten()
         while self._refused_at < since and not self.joined.is_set():
@@ -185,7 +185,7 @@ class Candidate:
         self._on_answer()
 
     async def _write(self, proposal: LeaseRecord) -> bool:
-        """Write the record. If another client was first, read the object and return False."""
+        """Write the Lease. If another client wrote first, read it again and return False."""
         self._is_known = False
         self._on_write()
         sent_at, before = clock.now(), self._election.record

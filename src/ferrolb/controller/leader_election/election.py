@@ -19,9 +19,9 @@ class InFlight:
 
     all: bool = False
     waiting: bool = False
-    """Whether all Services without an address are included."""
+    """Whether a leader's late write may change any Service that has no address yet."""
     services: frozenset[str] = frozenset()
-    """The Services that are included by name, as `namespace/name`."""
+    """Individual Services that a leader's late write may change, as `namespace/name`."""
 
     def covers(self, name: str, *, is_waiting: bool) -> bool:
         """Return whether a late write may still change this Service."""
@@ -37,7 +37,7 @@ class LeaseRecord:
     duration_s: int = 0
     in_flight: InFlight = InFlight(all=True)
     is_challenged: bool = False
-    """A standby asks for a renewal."""
+    """Whether a standby has asked the idle leader to prove it is alive by renewing the Lease."""
     is_edited: bool = False
     """The holder was not written by a controller, so the last leader may still be active."""
     version: str = ""
@@ -77,7 +77,7 @@ class LeaderElection:
         return self.term is not None and now < self._renewed_at + self.deadline_s
 
     def is_declared(self, name: str, *, is_waiting: bool) -> bool:
-        """Return whether a successor is sure to fence this Service."""
+        """Return whether the Lease tells the next leader to block our writes to this Service."""
         return all(declared.covers(name, is_waiting=is_waiting) for declared in self._declared)
 
     def on_read(self, record: LeaseRecord, *, now: float, is_holder_dead: bool = False) -> None:
@@ -113,7 +113,7 @@ class LeaderElection:
             self.term = None
 
     def next_deadline(self) -> float:
-        """Return when a write is due if nothing happens."""
+        """Return when this candidate must next write the Lease, if nothing else happens."""
         record = self.record
         if record is None:
             return -math.inf
@@ -128,7 +128,7 @@ class LeaderElection:
         return self._seen_at + max(self._duration_s, min(record.duration_s, MAX_DURATION_S))
 
     def propose(self, *, now: float) -> LeaseRecord | None:
-        """Return what a standby writes now, if anything."""
+        """Return the Lease record by which a standby takes over or asks for a renewal, if due."""
         record = self.record
         if now < self.next_deadline():
             return None

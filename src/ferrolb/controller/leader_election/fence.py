@@ -24,14 +24,19 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import Cache, ServiceObject, StatusWriter
 
 PATIENCE_S: Final = 60.0
-"""How long failing writes may hold up all assignments. An API server abandons a request after that
-time, so also those of the earlier leader."""
+"""How long a new leader may delay assignments while it fails to block its predecessor's writes.
+
+An API server abandons a request after that time, so also those of the earlier leader.
+"""
 
 
 async def fence_services(
     term: Term, services: Cache[ServiceObject], writer: StatusWriter, *, lb_class: str
 ) -> int:
-    """Fence the Services with inherited writes; return how many. `services` must be current."""
+    """Annotate the Services that the last leader may still write, so its late writes fail.
+
+    Return how many there are. `services` must be current.
+    """
     left = _exposed(term.inherited, services, lb_class)
     count = len(left)
     # not the term's number, which a new Lease repeats: writing the same value changes no version

@@ -98,7 +98,7 @@ class Leadership:
         await self._elect((self._lease, self._secret) if self._options.leader_elect else ())
 
     async def on_listed(self) -> None:
-        """The roles allow the lists; return when it is known whether they allow the Lease too."""
+        """After the first API lists succeed, wait to learn whether RBAC allows an election too."""
         if not self._may_list.is_set():
             await self._are_all_refused(since=clock.now())
             self._may_list.set()
@@ -116,7 +116,7 @@ class Leadership:
             candidate.hasten()
 
     async def _elect(self, candidates: Sequence[Candidate]) -> None:
-        """Run the first candidate, and the others for as long as its object is refused."""
+        """Elect by the first of Lease and Secret that RBAC allows; with neither, lead alone."""
         if not candidates:
             await self._lead_alone()
             return

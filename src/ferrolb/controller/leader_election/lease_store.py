@@ -58,7 +58,7 @@ class LeaseStore:
         )
 
     async def watch(self, on_version: Callable[[str], None]) -> None:
-        """Report each new version, and "" for a deletion or a lost connection, until cancelled."""
+        """Report each new resourceVersion of the Lease; "" on deletion or a lost connection."""
         cache: Cache[RawObject] = Cache()
         cache.subscribe(
             lambda change: on_version(change.new.metadata.resourceVersion if change.new else "")
@@ -72,7 +72,7 @@ class LeaseStore:
         ).run()
 
     async def read(self) -> LeaseRecord | None:
-        """Return the current record; None if there is no object."""
+        """Read the election record from the Lease or Secret; None if that does not exist."""
         try:
             answer = await self._client.get(self.resource.path(self._namespace, self._name))
         except NotFoundError:
@@ -81,7 +81,7 @@ class LeaseStore:
         return self._decode(answer)
 
     async def write(self, record: LeaseRecord) -> LeaseRecord:
-        """Store the record, unless the object has changed since it was last read or written."""
+        """Write the election record, unless the Lease or Secret changed since we last saw it."""
         body = self._encode(record)
         if self._last is None:
             request = self._client.create(self.resource.path(self._namespace), body)

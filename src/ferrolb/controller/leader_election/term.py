@@ -20,11 +20,13 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ServiceObject
 
 MAX_NAMED: Final = 128
-"""The most Services that the Lease names as in flight (17 kB). With more, it says "all"."""
+"""The most Services with unfinished writes that the Lease names (17 kB); beyond, it says "all"."""
 
 
 class Term:
-    """Lets a write pass while the Lease is valid and a successor would fence its Service.
+    """One period as leader; permits a Service write only if the next leader could block it.
+
+    The Lease must be valid, and declare the Service as one to fence.
 
     The Lease always declares the Services without an address. Any other is named there before its
     addresses are changed: a successor cannot work out what was decided on an older configuration.
@@ -38,7 +40,7 @@ class Term:
         renew: Callable[[], None] = lambda: None,
         may_write: Callable[[], Awaitable[bool]] | None = None,
     ) -> None:
-        """Without `election` every write passes, unless `may_write` returns False for it.
+        """Without `election`, every Service write is allowed unless `may_write` returns False.
 
         `renew` asks for a write of the Lease.
         """
@@ -56,26 +58,29 @@ class Term:
         self._failed: dict[ServiceKey, ServiceObject] = {}
 
     def on_fenced(self, services: Cache[ServiceObject]) -> None:
-        """No write of a predecessor can land any more. Own writes will show in `services`."""
+        """Note that the last leader's late writes are blocked. Ours will show in `services`."""
         self._is_fenced, self._services = True, services
 
     def start_over(self) -> None:
-        """Treat the own unfinished writes as those of a predecessor."""
+        """Treat our unfinished Service writes as an earlier leader's, to be fenced again."""
         self.inherited = self.in_flight()
         self._is_fenced, self._services = False, Cache()
 
     def on_renewed(self) -> None:
-        """Let the waiting writes check again."""
+        """Wake the Service writes that wait for a renewal of the Lease."""
         self._renewed.set()
         self._renewed = asyncio.Event()
 
     def end(self) -> None:
-        """Refuse all writes from now on."""
+        """End this period as leader: refuse all Service writes from now on."""
         self.ended.set()
         self._renewed.set()
 
     def in_flight(self) -> InFlight:
-        """Return what the Lease must declare; after the end, only the unfinished writes."""
+        """Return the Services that late writes may still change, to be listed in the Lease.
+
+        After the term has ended, these are only the ones with unfinished writes.
+        """
         is_open = not self.ended.is_set()
         if not self._is_fenced:
             inherited = self.inherited or InFlight(waiting=True)
@@ -92,7 +97,7 @@ class Term:
         return InFlight(waiting=waiting, services=names)
 
     async def permit(self, name: str = "") -> None:
-        """Wait until the Lease is valid, and declares the Service if one is named.
+        """Wait until the Lease is valid and lists the named Service, if any, as being written.
 
         Raises:
             ConflictError: the term has ended.
@@ -112,7 +117,7 @@ class Term:
 
     @asynccontextmanager
     async def writing(self, obj: ServiceObject, outcome: Outcome) -> AsyncIterator[None]:
-        """Enclose the write of an outcome over `obj`; waits and raises like `permit`."""
+        """Track a Service's status write as in flight; first wait and raise like `permit`."""
         if self._election is None or not _changes_addresses(obj, outcome):
             await self.permit()
             yield

@@ -82,7 +82,7 @@ class WebhookApp:
         self._held_bytes = 0
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer one request."""
+        """Answer one HTTP request that carries an AdmissionReview or ConversionReview."""
         path = scope["path"]
         if path != CONVERT_PATH and path not in RULES:
             await _send(send, 404, b"Not Found", "text/plain")

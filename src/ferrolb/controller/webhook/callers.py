@@ -46,13 +46,13 @@ CONFIGURATION: Final = "metallb-webhook-configuration"
 """MetalLB's ValidatingWebhookConfiguration, in all its manifests."""
 
 DEFINITIONS: Final = ("bgppeers.metallb.io", "addresspools.metallb.io")
-"""Definitions whose versions are converted by a webhook, each in some of MetalLB's versions."""
+"""The CRDs that have a conversion webhook, each in some of MetalLB's versions."""
 
 MAX_PAUSE_S: Final = 60.0
 """The longest pause between patches while another client keeps overwriting the `caBundle`."""
 
 _FORMER_SERVICES: Final = {"metallb-webhook-service": "webhook-service"}
-"""The Service's default name, and the one in MetalLB 0.13's manifests, which pass no flag."""
+"""Maps the webhook Service's default name to that in MetalLB 0.13, which passes no flag."""
 
 _SERVICE_HOST: Final = re.compile(r"([^.]+)\.([^.]+)\.svc(?:\..*)?")
 
@@ -71,13 +71,13 @@ class ClientConfig(msgspec.Struct, frozen=True, rename={"bundle": "caBundle"}):
 
     @property
     def host(self) -> str:
-        """The name that the certificate has to have."""
+        """The host name that the API server calls, which the webhook's certificate must have."""
         if self.service is not None:
             return f"{self.service.name}.{self.service.namespace}.svc"
         return urlsplit(self.url or "").hostname or ""
 
     def leads_to(self, options: WebhookOptions, *, namespace: str) -> bool:
-        """Return whether it names the Service of the controller with these options.
+        """Return whether this webhook `clientConfig` points at our controller's Service.
 
         A URL that names no Service is for a controller outside the cluster; only its port tells
         which one.
@@ -116,7 +116,7 @@ class _Definition(msgspec.Struct, frozen=True):
 
 
 class Call(msgspec.Struct, frozen=True):
-    """One place in an object that says how to reach a webhook."""
+    """One webhook `clientConfig`, and its place in a ValidatingWebhookConfiguration or CRD."""
 
     path: str
     """JSON pointer of the `clientConfig`."""
@@ -178,7 +178,7 @@ def decode_definition(data: bytes | msgspec.Raw) -> Caller:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Watched:
-    """One object that may make the API server call us."""
+    """A watched ValidatingWebhookConfiguration or CRD that may point at our webhooks."""
 
     resource: Resource
     name: str
@@ -207,7 +207,7 @@ class Callers:
         self._patched_at = float("-inf")
         self._pause_s = 0.0
         self.changed = asyncio.Event()
-        """Set whenever a watched object changes; other code may set it to end `wait`."""
+        """Set when the webhook configuration or a CRD changes; others may set it to end `wait`."""
 
     async def run(self) -> None:
         """Watch the webhook configuration and the CRDs until cancelled."""
@@ -227,7 +227,7 @@ class Callers:
                 group.create_task(reflector.run(), name=f"reflector {watched.name}")
 
     async def wait(self, longest_s: float | None = None) -> None:
-        """Wait until `changed` is set, for at most `longest_s`."""
+        """Wait until the webhook configuration or a CRD changes, for at most `longest_s`."""
         with suppress(TimeoutError):
             async with asyncio.timeout(longest_s):
                 await self.changed.wait()
@@ -252,7 +252,7 @@ class Callers:
         self.changed.set()
 
     async def trust(self, authorities: bytes) -> None:
-        """Make the API server trust these authorities, and no others.
+        """Write these CAs, and no others, into each `caBundle` that is used to call us.
 
         Raises:
             ApiError: not all objects could be updated.

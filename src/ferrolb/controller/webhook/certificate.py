@@ -43,7 +43,7 @@ LOOK_S: Final = 2.0
 check costs no request."""
 
 PATIENCE_S: Final = 60.0
-"""Seconds until a step is retried that RBAC has refused."""
+"""Seconds until a write of the certificate's Secret or a `caBundle` is retried if RBAC refused."""
 
 SPREAD_S: Final = 1.0
 """Seconds between publishing a new CA and serving its first certificate, so API servers know it."""
@@ -131,7 +131,7 @@ class CertificateKeeper:
         self._log_failures(failures)
 
     async def _try(self, step: Coroutine[object, object, None]) -> list[str]:
-        """Run one step, and return its API error as text, so that the next step still runs."""
+        """Await one step of certificate upkeep; return an API error as text, so the next runs."""
         try:
             await step
         except ApiError as error:

@@ -45,7 +45,7 @@ _RESOURCES: Final[Mapping[str, Resource]] = MappingProxyType(
 )
 
 PATIENCE_S: Final = 4.0
-"""Time limit for reading the objects; by default an API server waits 10 s for our response."""
+"""Time limit for reading the objects that a new one is validated against; the API waits 10 s."""
 
 _RETRY_S: Final = 0.2
 
@@ -55,7 +55,7 @@ class ExistingError(Exception):
 
 
 class ExistingObjects:
-    """Reads objects of the own namespace."""
+    """Lists the objects in our namespace that the webhook validates a new object against."""
 
     def __init__(self, client: ApiClient, *, namespace: str) -> None:
         self._client = client
@@ -85,7 +85,7 @@ class ExistingObjects:
             raise ExistingError(f"{cause}\nfailed to get existing {kind} objects") from error
 
     async def _list(self, resource: Resource) -> list[Json]:
-        """Return the objects; none where the resource is not defined, or the roles lack it."""
+        """List one resource's objects; none if its CRD is missing or RBAC forbids the list."""
         path = resource.path(self._namespace if resource.namespaced else None)
         try:
             items = parse_object(await self._client.list_page(path)).get("items")

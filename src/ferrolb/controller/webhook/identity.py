@@ -81,7 +81,7 @@ _KEYS: Final = {
 
 
 def identity_from(data: Mapping[str, str]) -> Identity | None:
-    """Decode the `data` of a Secret, without validating it; None if a part is missing."""
+    """Decode certificate, keys and CAs from a Secret, unvalidated; None if one is missing."""
     try:
         parts = {
             name: base64.b64decode(data.get(key, ""), validate=True) for name, key in _KEYS.items()
@@ -92,12 +92,12 @@ def identity_from(data: Mapping[str, str]) -> Identity | None:
 
 
 def secret_data(identity: Identity) -> dict[str, str]:
-    """Encode an identity as the `data` of a Secret."""
+    """Encode the webhooks' certificate, keys and CAs as the `data` of a Secret."""
     return {key: base64.b64encode(getattr(identity, name)).decode() for name, key in _KEYS.items()}
 
 
 def renewed(identity: Identity | None, names: Iterable[str], *, now: datetime) -> Identity:
-    """Return the identity if it is good for long enough; else a renewed one.
+    """Return the webhooks' certificate and keys, renewed unless they stay valid long enough.
 
     The authority stays as long as it can; a new one stands beside those before it, so that both the
     old certificate and the new one are trusted meanwhile.

@@ -1,4 +1,4 @@
-"""Values of BGP: communities, routers to talk to, how they are watched, and their routes."""
+"""Value types for BGP: communities, peers, BFD profiles, advertisements and routes."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ class BgpPeer:
     is_graceful_restart: bool = False
     is_ebgp_multihop: bool = False
     is_dual_stack: bool = False
-    """Both families on one session."""
+    """Whether one BGP session carries both IPv4 and IPv6 routes."""
     is_mp_disabled: bool = False
     """`disableMP`, which frr-k8s obeyed up to v0.0.18; our own BGP has no use for it."""
 

@@ -36,7 +36,7 @@ def is_served(load_balancer_class: str | None, lb_class: str) -> bool:
 
 
 def describe_classes(classes: Collection[str]) -> str:
-    """Return the words that follow "Services": `with loadBalancerClass "a" or without one`."""
+    """Describe loadBalancerClasses for a message: `with loadBalancerClass "a" or without one`."""
     named = " or ".join(quote(name) for name in sorted(classes) if name)
     if not named:
         return "without loadBalancerClass"

@@ -1,4 +1,4 @@
-"""What a decision reports to the user."""
+"""The content of a Kubernetes Event, as a value that decision code can return."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from enum import StrEnum
 
 
 class EventType(StrEnum):
-    """`Event.type`."""
+    """The type of a Kubernetes Event: Normal or Warning."""
 
     NORMAL = "Normal"
     WARNING = "Warning"

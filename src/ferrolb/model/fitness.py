@@ -30,7 +30,7 @@ class FailedInterface:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Fitness:
-    """The reports of all speakers, as far as the election uses them. Empty while all is well."""
+    """Node health and speaker features that affect which node announces a layer-2 address."""
 
     starting: frozenset[NodeName] = frozenset()
     """Nodes whose speaker waits for its Node, its service proxy or the Pod network."""
@@ -40,15 +40,15 @@ class Fitness:
     segments: Mapping[NodeName, frozenset[str]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """For each node, its working segments on which some node has a failed interface."""
+    """For each node, its working subnets (as checksums) in which some node's interface failed."""
     has_earlier_release: bool = False
     """An older FerroLB speaker does not support health reports, so they are ignored."""
     knows_failback: bool = False
-    """All speakers let an address stay with its holder, where an advertisement says so."""
+    """Whether all speakers support delaying an address's return to a recovered node."""
     without_placement: frozenset[NodeName] = frozenset()
-    """Members that elect one node for all addresses of a Service, and ignore placement."""
+    """Nodes whose older speakers ignore placement annotations, and elect one node per Service."""
     subnets: Mapping[NodeName, frozenset[str]] = field(default_factory=lambda: MappingProxyType({}))
-    """All segments of each node, while every speaker knows placement."""
+    """Checksums of each node's subnets; empty unless all speakers support placement annotations."""
 
     @staticmethod
     def of(
@@ -59,7 +59,7 @@ class Fitness:
         knows_failback: bool = False,
         without_placement: frozenset[NodeName] = frozenset(),
     ) -> Fitness:
-        """Build a `Fitness` without details that affect no election, so they cause no passes."""
+        """Build a `Fitness` without details that affect no node choice, to avoid recomputing."""
         concerned = {
             name
             for failures in failed.values()

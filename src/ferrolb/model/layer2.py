@@ -1,4 +1,4 @@
-"""Values of announcing: nodes, endpoints, advertisements, the interfaces that they allow."""
+"""Value types for layer-2 announcing: nodes, endpoints, advertisements, allowed interfaces."""
 
 from __future__ import annotations
 

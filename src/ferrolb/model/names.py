@@ -1,4 +1,4 @@
-"""Names of things, each a type of its own so that two of them cannot be mixed."""
+"""Distinct types for the names of nodes, pools, Services and other API objects."""
 
 from __future__ import annotations
 

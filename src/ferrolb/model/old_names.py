@@ -21,7 +21,7 @@ OLD_NAMES: Final = {
     "ferrolb.platform.runtime.SilenceTeller": "ferrolb.platform.runtime:UnannouncedWarner",
     "ferrolb.platform.runtime.settle": "ferrolb.platform.runtime:freeze_loaded_objects",
 }
-"""The old name, with its package, and today's module and name."""
+"""Maps each renamed class or function's old dotted name to its current module and name."""
 
 OLD_METHODS: Final = {
     "ferrolb.decisions.announce.unannounced.WarningDelays": {"judge": "update"},
@@ -49,7 +49,7 @@ def with_old_methods(cls: _Class) -> _Class:
 
 
 def find_old_name(package: str, name: str) -> object:
-    """Return what an old name stands for; for the `__getattr__` of a package.
+    """Return a renamed class or function by its old name; for a package's `__getattr__`.
 
     Raises:
         AttributeError: the package never had that name.

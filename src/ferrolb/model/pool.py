@@ -1,4 +1,4 @@
-"""Address pools as the configuration leaves them: parsed, resolved, in order."""
+"""Value types for parsed and validated address pools."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ class PoolSet:
     withheld: tuple[Withheld, ...] = ()
     """Addresses in pool objects that cannot be assigned; used only to explain refusals."""
     is_incomplete: bool = False
-    """Pools may have been deleted together with their definition."""
+    """Whether pools may be missing only because the IPAddressPool CRD was deleted."""
 
     @property
     def is_frozen(self) -> bool:

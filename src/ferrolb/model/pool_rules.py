@@ -1,4 +1,4 @@
-"""The rules that annotations add to a pool. They limit new assignments, and take nothing away."""
+"""Pool annotations such as exclusions and quotas. They limit new assignments, and revoke none."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class PoolRule(StrEnum):
 _BANS: Final = frozenset(
     {PoolRule.EXCLUDE, PoolRule.MAX_PER_NAMESPACE, PoolRule.RETIRED, PoolRule.CLASSES}
 )
-"""The rules that forbid assignments. The others only order addresses, or allow something."""
+"""The pool annotations that forbid assignments; others only order addresses, or allow more."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,19 +42,19 @@ class PoolRules:
     """Most distinct addresses of each IP family for one namespace; None for no limit."""
     is_retired: bool = False
     classes: frozenset[str] | None = None
-    """The classes that may use the pool, "" for Services without one; None: all."""
+    """The loadBalancerClasses that may use the pool, "" for Services without one; None: all."""
     takes_external_ips: bool = False
-    """An address of the pool in a Service's `spec.externalIPs` is a request."""
+    """Whether a Service can request an address of the pool through `spec.externalIPs`."""
     announced_classes: frozenset[str] = frozenset()
-    """Classes whose own controllers write the status, and whose addresses we announce."""
+    """Other loadBalancerClasses whose addresses we announce; their controllers assign them."""
     written: frozenset[PoolRule] = frozenset()
-    """The annotations that have a value in force."""
+    """The pool's `ferrolb.io/` annotations that are set, with a usable current or earlier value."""
     unreadable: frozenset[PoolRule] = frozenset()
     """The annotations that cannot be read and have no earlier value."""
 
     @property
     def unreadable_bans(self) -> frozenset[PoolRule]:
-        """The unreadable rules that close the pool, because any assignment might break them."""
+        """Malformed restricting annotations; the pool assigns nothing, lest it violate them."""
         return self.unreadable & _BANS
 
     @property
@@ -63,7 +63,7 @@ class PoolRules:
         return self.is_retired or bool(self.unreadable_bans)
 
     def excludes(self, ip: IPAddress) -> bool:
-        """Return whether the address is excluded, by a linear search."""
+        """Return whether the pool's `ferrolb.io/exclude` covers the address, by a linear search."""
         return any(ip in prefix for prefix in self.excluded)
 
     def covered_versions(self, prefixes: Iterable[IPNetwork]) -> list[int]:

@@ -127,14 +127,14 @@ class Service:
     """It has a deletionTimestamp, and finalizers keep it from disappearing."""
 
     def annotation_name(self, name: Annotation) -> str:
-        """Return the full name as the user wrote it; if absent, with the prefix of the others."""
+        """Return an annotation's full name as written; if absent, with the others' prefix."""
         is_legacy = name.stable not in self.annotations and any(
             written.startswith(_LEGACY_PREFIX) for written in self.annotations
         )
         return name.legacy if is_legacy else name.stable
 
     def annotation(self, name: Annotation) -> str:
-        """Return the value: the stable name wins, even with an empty value; absent is ""."""
+        """Return an annotation's value or ""; `metallb.io/` beats the old prefix, even if empty."""
         if name.stable in self.annotations:
             return self.annotations[name.stable]
         return self.annotations.get(name.legacy, "")

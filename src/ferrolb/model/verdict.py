@@ -1,4 +1,4 @@
-"""Why a decision came out as it did: one value for events and logs."""
+"""Why a Service got its addresses or was refused: one value for events and logs."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class Reason(StrEnum):
-    """What happened to a request, or ruled a pool out."""
+    """Why a Service got, kept or was refused an address, or why a pool was ruled out for it."""
 
     CHOSEN = "chosen"
     KEPT = "kept"
@@ -49,31 +49,31 @@ class Reason(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class PoolVerdict:
-    """One pool that was considered, and what ruled it out or in; `text` is a short sentence."""
+    """Why one pool was chosen or ruled out for a Service's address; `text` is a short sentence."""
 
     pool: PoolName
     reason: Reason
     text: str
     cause: str = field(default="", compare=False)
-    """What `text` leaves out, or the remedy."""
+    """More detail on why the pool was ruled out for the Service, or the remedy."""
 
     @property
     def explanation(self) -> str:
-        """The sentence, then the cause."""
+        """Why the pool was chosen or ruled out for the Service, as `text: cause`."""
         return f"{self.text}: {self.cause}" if self.cause else self.text
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Verdict:
-    """The outcome for one Service: addresses, the deciding reason, its text, each pool in order."""
+    """The result of address allocation for one Service, with the reason, overall and per pool."""
 
     reason: Reason
     text: str = ""
-    """The error as MetalLB words it; empty on success."""
+    """The allocation error as MetalLB words it; empty on success."""
     explanation: str = field(default="", compare=False)
     """MetalLB's error text with our cause and remedy, as in the refusal's event."""
     cause: str = field(default="", compare=False)
-    """The cause and remedy that we add to MetalLB's text; may be empty."""
+    """The cause and remedy that we add to MetalLB's allocation error; may be empty."""
     addresses: tuple[IPAddress, ...] = ()
     pool: PoolName | None = None
     pools: tuple[PoolVerdict, ...] = ()

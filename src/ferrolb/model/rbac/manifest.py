@@ -35,7 +35,7 @@ _FOLLOW: Final = ("get", "list", "watch")
 
 
 class _Reading(NamedTuple):
-    """A rule of the roles for people. `watch` is for `status --watch` and `ui`."""
+    """A read-only RBAC rule in the roles for people. `watch` is for `status --watch` and `ui`."""
 
     use: str
     group: str

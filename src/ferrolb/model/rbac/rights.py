@@ -29,12 +29,12 @@ class Right:
 
     @property
     def scope(self) -> str:
-        """Where the right is needed, in words."""
+        """The namespace or cluster scope in which the RBAC right is needed, worded for messages."""
         return f"namespace {self.namespace}" if self.namespace else "cluster"
 
     @property
     def role_kind(self) -> str:
-        """In what kind of role the right is to be granted."""
+        """Whether a Role or a ClusterRole has to grant the right."""
         return "Role" if self.namespace else "ClusterRole"
 
     @property

@@ -18,7 +18,7 @@ _FOLLOW: Final = ("list", "watch")
 _ELECT: Final = ("create", "get", *_FOLLOW, "update")
 
 _ALSO_ELSEWHERE: Final = ("ipaddresspools", "l2advertisements", "bgpadvertisements")
-"""The controller needs these in its own namespace; in other namespaces they are optional."""
+"""Resources that the controller must read in its own namespace, and may read in others."""
 
 
 class Program(StrEnum):
@@ -37,9 +37,9 @@ class Rule:
     resource: str
     verbs: tuple[str, ...]
     names: tuple[str, ...] = ()
-    """Only these objects; empty: all."""
+    """The RBAC rule's `resourceNames`; empty: all objects."""
     is_namespaced: bool = True
-    """In the programs' own namespace only."""
+    """Whether the right is granted only in the programs' own namespace, not cluster-wide."""
     use: str
     """What the program needs the right for."""
     without: str
@@ -519,7 +519,7 @@ _INSTEAD: Final = {
     (METALLB, "ipaddresspools/status", "update"): ("ipaddresspools/status", "patch"),
     (METALLB, "ipaddresspools", "get"): ("ipaddresspools/status", "patch"),
 }
-"""Maps each fallback request to the missing right that caused it and should be granted (C-1)."""
+"""Maps the RBAC right of a fallback API request to the preferred right to grant instead (C-1)."""
 
 
 def is_spare(program: Program, right: Right) -> bool:
@@ -533,7 +533,7 @@ def is_spare(program: Program, right: Right) -> bool:
 
 
 def stands_for(program: Program, right: Right) -> Right:
-    """Return the right to grant: this one, or the one in place of which it was tried.
+    """Return the RBAC right to grant for a denied one: for a fallback request, the preferred one.
 
     Its namespace is empty where the program needs it everywhere.
     """
@@ -545,7 +545,7 @@ def stands_for(program: Program, right: Right) -> Right:
 
 
 def effect_of(program: Program, right: Right) -> str:
-    """Return what a user sees without the right; empty where no rule speaks of it."""
+    """Return the symptom that users see when a program lacks this RBAC right; "" if unknown."""
     rule = _rule(program, right)
     return "" if rule is None else rule.without
 

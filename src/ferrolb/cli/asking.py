@@ -108,7 +108,7 @@ class Asking:
 
     @asynccontextmanager
     async def open(self) -> AsyncIterator[Survey]:
-        """Open the cluster or the files; raise `SurveyError` if there are none."""
+        """Open the live cluster or saved files for diagnosis; raise `SurveyError` if neither."""
         if self.saved is not None:
             yield Survey(open_saved(self.saved), lb_namespace=self.lb_namespace)
             return
@@ -116,7 +116,7 @@ class Asking:
             yield Survey(ApiSource(client), lb_namespace=self.lb_namespace)
 
     def about_installation(self) -> Asking:
-        """Return the options of a command without names, where `-n` means the installation."""
+        """Return a copy in which `-n` names FerroLB's own namespace, unless that is given."""
         return replace(self, lb_namespace=self.lb_namespace or self.namespace)
 
     def connect(self) -> ApiClient:
@@ -144,7 +144,7 @@ def _usual_kubeconfig() -> Path | None:
 
 
 def asking_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Add the shared options; the function gets them as `asking`."""
+    """Add the cluster and output options to a diagnostic command, which gets them as `asking`."""
     return _with_options(function, _OPTIONS)
 
 
@@ -154,7 +154,7 @@ def cluster_options(function: Callable[..., None]) -> Callable[..., None]:
 
 
 def live_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Like `cluster_options`, without `--from`."""
+    """Add the options that choose a live cluster to a command; no `--from` for saved files."""
     return _with_options(function, _LIVE_OPTIONS)
 
 
@@ -174,7 +174,7 @@ def _with_options(
 
 
 def pipeline_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Add `ignore: tuple[str, ...]` and `fail_on: Severity`."""
+    """Add `--ignore` and `--fail-on`, which choose the findings that make a command fail."""
     ignore = click.option(
         "--ignore", multiple=True, metavar="CODE", help="Leave out findings with this code."
     )
@@ -195,7 +195,7 @@ def respond(
     *,
     fail_on: Severity = Severity.ERROR,
 ) -> NoReturn:
-    """Run `question` on the cluster or files, print the answer, and exit with its status."""
+    """Run a diagnosis on the cluster or saved files, print the result, and exit with its status."""
 
     async def ask() -> Answer:
         async with asking.open() as survey:
@@ -210,7 +210,7 @@ def respond(
 
 
 def for_same_cluster(asking: Asking, answer: Answer) -> Answer:
-    """Return the answer with commands that address the cluster that was asked."""
+    """Return a diagnosis whose suggested shell commands carry the user's cluster options."""
     return replace(
         answer,
         do=_for_same_cluster(asking, answer.do),
@@ -221,7 +221,7 @@ def for_same_cluster(asking: Asking, answer: Answer) -> Answer:
 
 
 def print_answer(asking: Asking, answer: Answer) -> None:
-    """Print an answer in the chosen format."""
+    """Print a diagnostic command's result in the format that `-o` selects."""
     answer = for_same_cluster(asking, answer)
     if asking.output in {"json", "yaml"}:
         print_object(render_json(answer), asking.output)

@@ -128,7 +128,7 @@ def _print_routes(routes: Sequence[dict[str, Any]]) -> None:
 
 
 def _age(time: str) -> str:
-    """Return how long ago it was, as kubectl writes it."""
+    """Return the time since a timestamp, formatted like kubectl's AGE column."""
     seconds = max(0, round((datetime.now(UTC) - datetime.fromisoformat(time)).total_seconds()))
     for unit, size in (("d", 86400), ("h", 3600), ("m", 60)):
         if seconds >= 2 * size:

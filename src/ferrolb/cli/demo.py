@@ -1,4 +1,4 @@
-"""`ferrolb demo`."""
+"""`ferrolb demo`: shows Services getting addresses, answering, and surviving faults."""
 
 from __future__ import annotations
 

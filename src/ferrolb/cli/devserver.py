@@ -1,4 +1,4 @@
-"""`ferrolb devserver`."""
+"""`ferrolb devserver`: runs FerroLB's own Kubernetes API server for development and tests."""
 
 from __future__ import annotations
 

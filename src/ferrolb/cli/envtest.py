@@ -1,4 +1,4 @@
-"""`ferrolb envtest`."""
+"""`ferrolb envtest`: runs a real Kubernetes API server without nodes, for tests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`ferrolb explain`."""
+"""`ferrolb explain`: says why a Service, address, pool, node or peer works or not."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ KINDS: Final = {
     }.items()
     for word in (kind, *others)
 }
-"""The kind that each accepted word means."""
+"""Maps each word that `ferrolb explain` accepts for a kind, such as `svc`, to that kind."""
 
 _NAME: Final = re.compile(r"[a-z0-9][a-z0-9.-]{0,252}")
 _LIKE_ADDRESS: Final = re.compile(r"\d+\.\d+\.[\d./]*|.*:.*")

@@ -1,4 +1,4 @@
-"""Whether the libraries of an extra are installed, and the command that installs them."""
+"""Checks that optional Python dependencies are installed, and says how to install them."""
 
 from __future__ import annotations
 

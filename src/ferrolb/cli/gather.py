@@ -1,4 +1,4 @@
-"""`ferrolb gather`."""
+"""`ferrolb gather`: saves objects, logs and BGP sessions in an archive for a bug report."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`ferrolb lab`: up, down, status, exec, fault."""
+"""`ferrolb lab`: starts, inspects, breaks and stops a test network on this machine."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`ferrolb lab measure`."""
+"""`ferrolb lab measure`: runs measurements in a test network that it creates for them."""
 
 from __future__ import annotations
 

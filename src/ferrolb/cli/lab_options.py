@@ -23,12 +23,12 @@ _API: Final = click.option(
 
 
 def api_option(command: Callable[..., Any]) -> Callable[..., Any]:
-    """Add `--api`."""
+    """Add `--api`, which chooses the lab's Kubernetes API server, to a command."""
     return _API(command)
 
 
 def keep_connections_option(command: Callable[..., Any]) -> Callable[..., Any]:
-    """Add `--keep-connections`."""
+    """Add `--keep-connections`, by which the lab's connections survive an address's move."""
     text = "Speakers keep TCP connections open when addresses move."
     return click.option("--keep-connections", is_flag=True, help=text)(command)
 

@@ -1,4 +1,4 @@
-"""The type of `--listen`."""
+"""Parses the host and port of `--listen`, as a click parameter type."""
 
 from __future__ import annotations
 

@@ -28,7 +28,7 @@ _PLAIN: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9./:-]*")
 
 
 def complete_name(context: click.Context, kind: str, incomplete: str) -> list[str]:
-    """Return the names of a kind; `address` stands for the addresses of the Services."""
+    """Return shell completions for object names of a kind, or for `address` the Services' IPs."""
     resource = SERVICES if kind == "address" else find_kind(kind)
     if resource is None:
         return []
@@ -55,7 +55,7 @@ def complete_node(context: click.Context, _option: click.Parameter, incomplete: 
 
 
 def complete_target(context: click.Context, _option: click.Parameter, incomplete: str) -> list[str]:
-    """Complete `KIND/NAME`."""
+    """Return shell completions for a `KIND/NAME` argument, from the cluster's objects."""
     kind, slash, name = incomplete.partition("/")
     if not slash:
         return matching((f"{planned.lower()}/" for planned in PLANNED), incomplete)

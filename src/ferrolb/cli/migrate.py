@@ -1,4 +1,4 @@
-"""`ferrolb migrate`."""
+"""`ferrolb migrate`: prepares the switch from MetalLB to FerroLB, and the way back."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def try_flags(
     program: str, arguments: Sequence[str], variables: Mapping[str, str]
 ) -> tuple[str, list[str]]:
-    """Return why the program would not start, or "", and the flags that it would ignore."""
+    """Parse controller or speaker flags; return the start-up error or "", and the ignored flags."""
     command = speaker.command if program == "speaker" else controller.command
     # a Pod gets these two from the kubelet
     words = ["--namespace=any", *(["--node-name=any"] if program == "speaker" else [])]

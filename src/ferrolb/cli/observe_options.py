@@ -1,4 +1,4 @@
-"""`--observe`, which controller and speaker both take."""
+"""`--observe`, which runs controller or speaker read-only beside MetalLB."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def observe_options(function: Callable[..., None]) -> Callable[..., None]:
 
 
 def observe_if_asked(component: str, flags: ProgramFlags, *, node: str = "") -> None:
-    """With `--observe`, run the observer and exit; otherwise return.
+    """With `--observe`, run read-only beside MetalLB and then exit; otherwise return.
 
     Raises:
         click.UsageError: `--observe-summary` is malformed, or lacks `--observe`.

@@ -1,4 +1,4 @@
-"""The option `--at` of `explain` and `status`."""
+"""`--at` of `explain` and `status`: shows the state at a past time, from the decision logs."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ async def _ask(
 
 
 def _find_zone(name: str) -> tzinfo | None:
-    """Return a zone of the IANA database, or the local one by its abbreviation."""
+    """Return a time zone by its IANA name, or the local one by its abbreviation."""
     for local, west_s in zip(time.tzname, (time.timezone, time.altzone), strict=True):
         if name.upper() == local:
             return timezone(timedelta(seconds=-west_s), local)

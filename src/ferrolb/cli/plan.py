@@ -1,4 +1,4 @@
-"""`ferrolb plan`."""
+"""`ferrolb plan`: previews how a change would affect the Services' addresses and nodes."""
 
 from __future__ import annotations
 

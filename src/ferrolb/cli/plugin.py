@@ -15,7 +15,7 @@ _NAME: Final = "kubectl ferrolb"
 _FILES: Final = ":0"
 _NO_SPACE: Final = ":6"
 _NO_FILES: Final = ":4"
-"""The last line of a completion: Cobra's `ShellCompDirective`."""
+"""The last line of a kubectl completion: Cobra's directive not to offer file names."""
 
 
 def main() -> None:

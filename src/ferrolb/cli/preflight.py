@@ -1,4 +1,4 @@
-"""`ferrolb preflight`."""
+"""`ferrolb preflight`: finds problems in the cluster and its network, each with its remedy."""
 
 from __future__ import annotations
 

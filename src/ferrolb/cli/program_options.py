@@ -53,7 +53,7 @@ _OPTIONS: Final = (
 
 
 def program_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Add the options that every program has."""
+    """Add the command-line options that controller and speaker share to a click command."""
     function = metrics_options(function)
     for option in reversed(_OPTIONS):
         function = option(function)

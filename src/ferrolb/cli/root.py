@@ -26,7 +26,7 @@ _PROGRAMS: Final[dict[str, tuple[str, str]]] = {
     "bgp": ("ferrolb.cli.bgp", "Show the BGP sessions of the speaker on this node."),
     "demo": ("ferrolb.cli.demo", "Show the main job from end to end."),
 }
-"""Programs: the module that holds the click command `command`, and its line in the help."""
+"""Non-diagnostic subcommands: the module with each click `command`, and its line in the help."""
 
 _QUESTIONS: Final[dict[str, tuple[str, str]]] = {
     "explain": ("ferrolb.cli.explain", "Explain why a Service works or not, and what to do."),
@@ -43,12 +43,12 @@ _COMMANDS: Final = _QUESTIONS | _PROGRAMS
 
 
 def _is_installed(program: str) -> bool:
-    """Return whether a program is there: the container image lacks the sandbox."""
+    """Return whether a subcommand's module is installed; the container image lacks some."""
     return importlib.util.find_spec(_COMMANDS[program][0]) is not None
 
 
 def _only_on_linux(program: str) -> click.Command:
-    """Return a stand-in for a program, whose modules cannot even be imported on this system."""
+    """Return a placeholder subcommand that fails with the message that it runs only on Linux."""
 
     def refuse() -> None:
         raise click.ClickException(f"ferrolb {program} runs only on Linux.")
@@ -63,7 +63,7 @@ def _only_on_linux(program: str) -> click.Command:
 
 
 class _Group(click.Group):
-    """Loads a program's command, and with it the program, only when it is asked for."""
+    """A click group that imports a subcommand's module only when that subcommand is needed."""
 
     @override
     def list_commands(self, ctx: click.Context) -> list[str]:

@@ -1,4 +1,4 @@
-"""`ferrolb status`."""
+"""`ferrolb status`: shows current problems, controllers, speakers, Services and pools."""
 
 from __future__ import annotations
 
@@ -84,14 +84,14 @@ def command(
 
 
 def _show_progress(done: int, total: int) -> None:
-    """Count the attempts in one line of a terminal, and blank that line after the last."""
+    """Show on a terminal how many Services have had a test connection; erase that at the end."""
     if sys.stderr.isatty():
         line = f"Connecting: {done} of {total} Services tried"
         click.echo(f"{line if done < total else ' ' * len(line)}\r", nl=False, err=True)
 
 
 class _Display:
-    """Appends each new answer to the output, so that earlier ones stay readable."""
+    """Prints each changed result of `ferrolb status --watch` below the earlier ones."""
 
     def __init__(self, asking: Asking) -> None:
         self._asking = asking

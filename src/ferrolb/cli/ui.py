@@ -1,4 +1,4 @@
-"""`ferrolb ui`."""
+"""`ferrolb ui`: serves a live web page of problems, pools, nodes and address moves."""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ class AdvertisementDraft:
     """`preferredNodeSelectors`, as pairs of weight and node selector."""
     failback_s: float = 0.0
     asks_for_failback: bool = False
-    """The failback annotation is set and is not `never`. Only then is a spread rebalanced."""
+    """Whether `ferrolb.io/failback` is set and not `never`; only then are addresses rebalanced."""
     is_spread: bool = False
     is_in_subnet: bool = False
 
@@ -123,7 +123,7 @@ def _preferred(
 
 
 def _preference(raw: Json, path: str) -> ParsedSelectors:
-    """Parse the one selector at `path`; absent, it matches every node."""
+    """Parse the selector of one `preferredNodeSelectors` item; absent, it matches every node."""
     parsed = parse_selectors([{} if raw is None else raw], path=path, field="preference")
     # it stands alone, so there is no index in its path
     invalid = tuple(

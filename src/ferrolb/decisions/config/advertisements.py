@@ -85,7 +85,7 @@ class AdvertisementConfig:
 
     @property
     def is_valid(self) -> bool:
-        """True when nothing is wrong."""
+        """Whether the layer-2 advertisements were parsed without errors."""
         return not self.errors
 
     @property
@@ -112,7 +112,7 @@ class AdvertisementConfig:
 def parse_advertisements(
     objects: AdvertisementObjects, *, accepted: AcceptedAdvertisements
 ) -> AdvertisementConfig:
-    """Parse all objects; an invalid one counts as it was last accepted, the others apply.
+    """Parse all L2Advertisements and match them to pools; invalid ones keep their last valid form.
 
     A name of a pool, node or interface that does not exist is no error. Never raises, whatever the
     objects look like. The order of the objects does not matter.
@@ -145,7 +145,7 @@ def parse_advertisements(
 def _annotated(
     draft: AdvertisementDraft, raw: Json, *, before: AdvertisementDraft
 ) -> AdvertisementDraft:
-    """Return the draft with its annotations; an unreadable one keeps the value of `before`."""
+    """Add failback and placement annotations to an advertisement; bad ones stay as in `before`."""
     failback_s, _ = read_failback(raw)
     is_spread, is_in_subnet, _ = read_placement(raw)
     return replace(
@@ -206,7 +206,7 @@ def _drafts_by_pool(
 
 
 class _Resolver:
-    """Resolves drafts against the nodes, each selector and each combination once."""
+    """Finds the nodes that L2Advertisements select, evaluating each selector only once."""
 
     def __init__(self, nodes: Mapping[NodeName, Node]) -> None:
         self._nodes = LabelIndex("Node", {name: node.labels for name, node in nodes.items()})

@@ -58,7 +58,7 @@ class BgpObjects:
     legacy_pools: Sequence[Json] = ()
     """AddressPools; one of the protocol `bgp` brings its own advertisements."""
     pool_drafts: Mapping[ObjectRef, PoolDraft] = field(default_factory=lambda: MappingProxyType({}))
-    """The pools in force: `AcceptedPools.pools`."""
+    """The parsed address pools in force, which BGPAdvertisements are checked against."""
     communities: Mapping[str, Community] = field(default_factory=lambda: MappingProxyType({}))
     """The BGP communities, by alias."""
     secrets: Sequence[Json] | None = None
@@ -103,7 +103,7 @@ class BgpConfig:
     other_by_pool: Mapping[PoolName, tuple[BgpAdvertisement, ...]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """Like `by_pool`, for valid advertisements that select only other nodes."""
+    """For each pool, the valid BGPAdvertisements that select only other nodes."""
     errors: tuple[ConfigError, ...] = ()
     without_password: tuple[tuple[BgpPeer, str], ...] = ()
     """This node's peers that are not in force because of their Secret, each with the error."""
@@ -124,7 +124,7 @@ class BgpConfig:
 
 
 def parse_bgp(objects: BgpObjects, *, accepted: AcceptedBgp) -> BgpConfig:
-    """Parse all objects; an invalid one counts as it was last accepted, the others apply.
+    """Parse one node's BGP configuration; an invalid object keeps its last valid version.
 
     Never raises, whatever the objects look like. The order of the objects does not matter.
     """
@@ -308,7 +308,7 @@ def _legacy_advertisements(
 
 
 class _Independent:
-    """The ledger for a kind whose objects cannot conflict with each other."""
+    """A no-op conflict checker, for a kind whose objects cannot conflict with each other."""
 
     def conflicts(self, draft: object) -> list[Issue]:
         """Return no issues, since these objects never conflict."""
@@ -325,7 +325,7 @@ class _Independent:
 
 
 class _PeerLedger:
-    """The peers in force so far."""
+    """Collects a node's accepted BGPPeers, to find conflicts with each further one."""
 
     def __init__(self, labels: Mapping[str, str], *, is_frr: bool) -> None:
         self._labels = labels
@@ -340,17 +340,17 @@ class _PeerLedger:
         return [] if found is None else [found]
 
     def add(self, draft: BgpPeer, place: int) -> None:
-        """Put a peer in force; `place` is ignored."""
+        """Record a BGPPeer as accepted, for later conflict checks; `place` is ignored."""
         del place
         self._peers.append(draft)
 
     def covers(self, draft: BgpPeer) -> bool:
-        """Return whether there is a session to this router already."""
+        """Return whether an accepted BGPPeer already has this peer's router."""
         return any(peer.endpoint == draft.endpoint for peer in self._peers)
 
 
 class _AdvertisementLedger:
-    """The advertisements in force so far."""
+    """Collects the accepted BGPAdvertisements, to find conflicts with each further one."""
 
     def __init__(self, pools: list[tuple[PoolDraft, Json]], labels: Mapping[str, str]) -> None:
         self._pools = pools
@@ -362,12 +362,12 @@ class _AdvertisementLedger:
         return pool_issues(draft, self._advertisements, self._pools, [self._labels])
 
     def add(self, draft: BgpAdvertisement, place: int) -> None:
-        """Put an advertisement in force; `place` is ignored."""
+        """Record a BGPAdvertisement as accepted, for later conflict checks; `place` is ignored."""
         del place
         self._advertisements.append(draft)
 
     def covers(self, draft: BgpAdvertisement) -> bool:
-        """Return whether it equals one in force, apart from communities, MED and prepending."""
+        """Return whether an equal advertisement is accepted, ignoring communities, MED, prepend."""
         return any(
             replace(
                 advertisement, communities=draft.communities, med=draft.med, prepend=draft.prepend

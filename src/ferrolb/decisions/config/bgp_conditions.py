@@ -137,7 +137,7 @@ def _condition(faults: Sequence[str], reason: ConditionReason, message: str) -> 
 
 
 def _unread(extras: Sequence[Json]) -> list[str]:
-    """Return a line for each ConfigMap that has a configuration for FRR."""
+    """Return a warning for each ConfigMap with raw FRR configuration, which FerroLB ignores."""
     found = []
     for raw in extras:
         data = object_at(raw).get("data")

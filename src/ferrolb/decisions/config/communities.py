@@ -127,7 +127,7 @@ def _numbers(parts: list[str], text: str, limit: int) -> list[int] | BadCommunit
 
 
 class CommunityLedger:
-    """The aliases in force so far."""
+    """Collects the accepted BGP community aliases, to detect names that are defined twice."""
 
     def __init__(self) -> None:
         self._names: set[str] = set()
@@ -141,10 +141,10 @@ class CommunityLedger:
         ]
 
     def add(self, draft: CommunityDraft, place: int) -> None:
-        """Put the aliases of `draft` in force; `place` is ignored."""
+        """Record a Community object's aliases as accepted; `place` is ignored."""
         del place
         self._names.update(name for name, _ in draft.aliases)
 
     def covers(self, draft: CommunityDraft) -> bool:
-        """Return whether all aliases of `draft` are in force."""
+        """Return whether all aliases of this Community object are already accepted."""
         return all(name in self._names for name, _ in draft.aliases)

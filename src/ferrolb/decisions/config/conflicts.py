@@ -36,21 +36,24 @@ class Ledger(Protocol[_InputT_contra]):
     """Holds the objects accepted so far, and finds their conflicts with another one."""
 
     def conflicts(self, draft: _InputT_contra, /) -> list[Issue]:
-        """Return the conflicts between `draft` and the objects in force."""
+        """Return the conflicts between a parsed configuration object and those accepted so far."""
         ...
 
     def add(self, draft: _InputT_contra, place: int, /) -> None:
-        """Put `draft` in force."""
+        """Accept a parsed configuration object, so that later ones are checked against it."""
         ...
 
     def covers(self, draft: _InputT_contra, /) -> bool:
-        """Return whether the objects in force already claim all that `draft` claims."""
+        """Return whether accepted objects already hold all the names or addresses of `draft`."""
         ...
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Candidate(Generic[DraftT]):
-    """The current version of one object. If it has `issues`, `draft` is the readable part."""
+    """A configuration object as now written, to be checked for conflicts with the others.
+
+    If it has `issues`, `draft` is the readable part.
+    """
 
     ref: ObjectRef
     draft: DraftT
@@ -60,7 +63,7 @@ class Candidate(Generic[DraftT]):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Resolution(Generic[DraftT]):
-    """What is in force, and for each candidate (by index) all that is wrong with it."""
+    """The version of each configuration object that applies, and each one's errors by index."""
 
     in_force: Mapping[ObjectRef, DraftT]
     issues: tuple[list[Issue], ...]
@@ -71,7 +74,9 @@ def resolve_conflicts(
     accepted: Mapping[ObjectRef, DraftT],
     new_ledger: Callable[[], Ledger[DraftT]],
 ) -> Resolution[DraftT]:
-    """Choose the version of each object; the candidates come in the order of their messages.
+    """Choose each configuration object's current or last accepted version so that none conflict.
+
+    The candidates come in the order of their messages.
 
     What is accepted and unchanged goes first, then changes that claim nothing which the accepted
     version did not have, then other changes, then what is new; among equals the older, then the
@@ -118,7 +123,7 @@ class _Resolver(Generic[DraftT]):
     def _round(
         self,
     ) -> tuple[dict[int, DraftT], Ledger[DraftT], dict[int, list[Issue]]]:
-        """Try each object once; return those in force, their ledger, and the rejected changes."""
+        """Check each object for conflicts once; return the accepted, their ledger, the rejected."""
         ledger = self._new_ledger()
         in_force: dict[int, DraftT] = {}
         newly_rejected: dict[int, list[Issue]] = {}
@@ -168,7 +173,7 @@ class _Resolver(Generic[DraftT]):
 def _accepted_by_index(
     candidates: Sequence[Candidate[DraftT]], accepted: Mapping[ObjectRef, DraftT]
 ) -> dict[int, DraftT]:
-    """Give each accepted version to one candidate, also where an object is listed twice."""
+    """Map each object's index in `candidates` to its last valid version; skip repeated objects."""
     first: dict[ObjectRef, int] = {}
     for index, candidate in enumerate(candidates):
         first.setdefault(candidate.ref, index)

@@ -20,13 +20,16 @@ if TYPE_CHECKING:
     from ferrolb.model import AddressEntry, IPNetwork
 
 MAX_EXPLAINED_CHARS: Final = 1024
-"""Longest line that is diagnosed, about thirty ranges. Some twenty patterns scan it."""
+"""Longest line of `spec.addresses` that is searched for typing mistakes, about thirty ranges.
+
+Some twenty patterns scan it.
+"""
 
 _SHORT_CHARS: Final = 40
-"""Longest part of a line that a message quotes."""
+"""Most characters of an invalid address line that an error message quotes."""
 
 _SHOWN: Final = 3
-"""Most entries that a message lists when one line contains several."""
+"""Most address ranges that a message lists when one line of `spec.addresses` has several."""
 
 _PLACEHOLDER: Final = re.compile(
     r"\{\{.*?(?:\}\}|$)|\$\{?\w+\}?|\$\(\w+\)|<[^<>]*>|__\w+?__|%\w+%", re.DOTALL
@@ -41,7 +44,7 @@ _NO_VALUE: Final = frozenset({"", "null", "nil", "none", "~", "auto", "dhcp", "t
 
 @lru_cache(maxsize=1024)
 def explain_line(text: str) -> str:
-    """Return why `parse_entry` refuses this line; empty where there is nothing to say."""
+    """Return why a line of a pool's `spec.addresses` is invalid; "" if no cause is found."""
     if not text.strip():
         return f"it is empty; {_USUAL}"
     if not any(char.isalnum() for char in text):
@@ -69,7 +72,7 @@ def explain_placeholder(text: str) -> str:
 
 
 def intended_prefixes(line: str) -> list[IPNetwork]:
-    """Return what a line that cannot be parsed probably means. Use it for messages only."""
+    """Guess the prefixes that an invalid line of `spec.addresses` means; for messages only."""
     entries = _intended(line) if len(line) <= MAX_EXPLAINED_CHARS else ()
     return [prefix for entry in entries for prefix in entry.prefixes]
 
@@ -144,7 +147,7 @@ def _is_valid(text: str) -> bool:
 
 
 def _repair(text: str) -> tuple[list[Slip], str]:
-    """Return the typing mistakes that need correcting, and the corrected text."""
+    """Return the typing mistakes in an address range or prefix, and the corrected text."""
     slips, mended = _apply(SLIPS, text)
     for slip in list(slips):
         others = [other for other in slips if other is not slip]
@@ -154,7 +157,7 @@ def _repair(text: str) -> tuple[list[Slip], str]:
 
 
 def _apply(slips: Sequence[Slip], text: str) -> tuple[list[Slip], str]:
-    """Fix the text until it is valid; return what was found, and the text without spaces."""
+    """Correct typos in an address range until it parses; return those found, and the new text."""
     found: list[Slip] = []
     is_valid = _is_valid(text)
     for slip in slips:
@@ -168,7 +171,7 @@ def _apply(slips: Sequence[Slip], text: str) -> tuple[list[Slip], str]:
 
 
 def _several(text: str) -> list[str]:
-    """Return the corrected entries of a text, if it is only several entries written as one."""
+    """Split a line that holds several address ranges into corrected ones; else return none."""
     for separator in (r"[,;\r\n]+", r"[,;\s]+"):
         parts = [part for part in re.split(separator, text) if part.strip()]
         # an address and its netmask are no two entries

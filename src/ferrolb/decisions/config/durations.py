@@ -20,7 +20,7 @@ _UNITS: Final = {
 }
 _PART: Final = re.compile(r"(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)", re.ASCII)
 _LIMIT: Final = 2**63
-"""Nanoseconds are a signed 64-bit number: 292 years."""
+"""The bound of a Go duration in nanoseconds, a signed 64-bit number: 292 years."""
 _MAX_CHARS: Final = 100
 
 SECOND: Final = 10**9

@@ -67,7 +67,7 @@ class ConfigError:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ConfigRemark:
-    """Something valid that does not do what its author may expect; it changes no result."""
+    """A warning about configuration that is valid but may not do what its author expects."""
 
     object: ObjectRef
     path: str

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 FACTS_CONDITION: Final = "ferrolb.io/nodeFacts"
 
 MAX_FACTS: Final = 64
-"""Most entries in each list. The controller and the commands hold the facts of every node."""
+"""Most entries in each list of a speaker's node report; readers hold the reports of all nodes."""
 
 _LISTS: Final = (
     "interfaces",
@@ -57,18 +57,18 @@ class _Fact(msgspec.Struct, frozen=True, omit_defaults=True, rename="camel"):
 
 
 class InterfaceFacts(_Fact, frozen=True, kw_only=True):
-    """An interface with a subnet. Those of Pods have none, and are not listed."""
+    """A speaker's report on one network interface with a subnet; Pods' interfaces have none."""
 
     name: str
     mac: str = ""
     subnets: tuple[str, ...] = ()
     has_carrier: bool = True
     can_announce: bool = True
-    """False if it is excluded, down, a tunnel or part of a bridge."""
+    """Whether ARP and NDP can be answered here: not if excluded, down, a tunnel or bridge port."""
     is_excluded: bool = False
     is_wireless: bool = False
     rp_filter: int = 0
-    """The effective value: 0 off, 1 strict, 2 loose."""
+    """The interface's effective reverse-path filter: 0 off, 1 strict, 2 loose."""
     forwards: bool = True
     """Whether the kernel forwards IPv4 packets that arrive on it."""
 
@@ -92,7 +92,7 @@ class UnreachedFacts(_Fact, frozen=True, kw_only=True):
 
     node: str
     was_member: bool = False
-    """It was a member, and went silent."""
+    """Whether the unreachable speaker was in the gossip earlier, and then went silent."""
 
 
 class StandInFacts(_Fact, frozen=True, kw_only=True):
@@ -103,7 +103,7 @@ class StandInFacts(_Fact, frozen=True, kw_only=True):
 
 
 class ClaimantFacts(_Fact, frozen=True, kw_only=True):
-    """A host that is no node and answers for the address of a Service."""
+    """A host outside the cluster that answers ARP or NDP for a Service's address."""
 
     address: str
     mac: str
@@ -113,7 +113,7 @@ class ClaimantFacts(_Fact, frozen=True, kw_only=True):
 
 
 class SessionFacts(_Fact, frozen=True, kw_only=True):
-    """The session with the router of one BGPPeer."""
+    """A speaker's report on the state of its BGP session with one BGPPeer."""
 
     peer: str
     address: str
@@ -122,7 +122,7 @@ class SessionFacts(_Fact, frozen=True, kw_only=True):
     is_up: bool
     since: _Time
     failure: str = ""
-    """A `SessionFailure`; empty while the session is up, and during the first attempt."""
+    """Why the BGP session is down, as a `SessionFailure`; empty if up or on its first attempt."""
     message: str = ""
     """The last error, with the router's words. It stays when the session comes up."""
     source: str = ""
@@ -153,7 +153,10 @@ class KeptFacts(_Fact, frozen=True, kw_only=True):
 
 
 class QuestionFacts(_Fact, frozen=True, kw_only=True):
-    """ARP and NDP requests for an address between `started` and `written`."""
+    """How many ARP or NDP requests for one Service address a speaker has received and answered.
+
+    The counts cover the time between the report's `started` and `written`.
+    """
 
     address: str
     asked: int = 0
@@ -161,24 +164,27 @@ class QuestionFacts(_Fact, frozen=True, kw_only=True):
 
 
 class ConnectionFacts(_Fact, frozen=True, kw_only=True):
-    """The state of `--keep-connections`."""
+    """A speaker's report on `--keep-connections`, which preserves TCP when addresses move."""
 
     carried: int = 0
     """Open connections to addresses that have left this node."""
     obstacle: str = ""
-    """Why this node keeps no connections; empty if it does."""
+    """Why `--keep-connections` does not work on this node; empty if it does."""
     nodes_without: tuple[str, ...] = ()
-    """Nodes whose speakers do not keep connections."""
+    """Nodes whose speakers do not preserve open connections when an address moves."""
     nodes_elsewhere: tuple[str, ...] = ()
-    """Nodes that keep connections but share no subnet with this one."""
+    """Nodes that run `--keep-connections` but share no subnet with this one."""
     nodes_filtered: tuple[str, ...] = ()
     """Nodes that are not on the clients' segment, so strict `rp_filter` may drop what they pass."""
     has_seen_traffic: bool = False
-    """The rules are in place, and have seen a Service's connection that conntrack translates."""
+    """Whether the nftables rules of `--keep-connections` exist and have seen DNATed traffic."""
 
 
 class NodeFacts(_Fact, frozen=True, kw_only=True):
-    """One speaker's report. It has no heartbeat: it is valid while `pod` is ready."""
+    """What a speaker publishes about its node: interfaces, gossip, BGP sessions, IP conflicts.
+
+    It has no heartbeat: it is valid while `pod` is ready.
+    """
 
     node: str
     pod: str = ""
@@ -190,7 +196,7 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     lb_class: str = ""
     ignores_exclude_label: bool = False
     is_frr_k8s: bool = False
-    """frr-k8s has the sessions, so none are listed."""
+    """Whether frr-k8s runs this node's BGP sessions; the report then lists none."""
     gossip: GossipFacts | None = None
     has_ipvs: bool = False
     lacks_strict_arp: bool = False
@@ -203,7 +209,10 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     filtering_interfaces: tuple[str, ...] = ()
     """Usable interfaces with `rp_filter` and no IPv4 address, which makes loose mode strict."""
     awaited: str = ""
-    """What the starting speaker waits for while others are preferred: "node" or "proxy"."""
+    """What a starting speaker waits for: "node" (its Node) or "proxy" (the service proxy).
+
+    Meanwhile, other nodes are preferred for announcing.
+    """
     unreached: tuple[UnreachedFacts, ...] = ()
     stand_ins: tuple[StandInFacts, ...] = ()
     claimants: tuple[ClaimantFacts, ...] = ()
@@ -213,11 +222,14 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     """Addresses that this speaker and another one keep announcing."""
     sessions: tuple[SessionFacts, ...] = ()
     questions: tuple[QuestionFacts, ...] = ()
-    """Addresses that were asked for. Only the first request and the first answer cause a write."""
+    """Counts of ARP and NDP requests and replies for each address that was asked for.
+
+    Only the first request and the first reply cause a write.
+    """
     connections: ConnectionFacts | None = None
     """The state of `--keep-connections`; None without that flag."""
     truncated: tuple[str, ...] = ()
-    """Names of the lists above that are incomplete."""
+    """Names of the lists in this node report that were cut short to limit its size."""
 
     def questions_for(self, ip: IPAddress) -> QuestionFacts | None:
         """Return lower bounds for an address's ARP or NDP requests and replies; None if unknown."""
@@ -226,7 +238,7 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
         return next((counts for counts in self.questions if counts.address == address), unlisted)
 
     def limited(self, entries: int = MAX_FACTS) -> NodeFacts:
-        """Return the facts with at most so many entries in each list."""
+        """Return a copy of the node report with each list cut to the given length."""
         lists = {name: getattr(self, name) for name in _LISTS}
         cut = {name: items[:entries] for name, items in lists.items() if len(items) > entries}
         truncated = tuple(sorted({*self.truncated, *cut}))
@@ -234,7 +246,7 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
 
 
 def facts_condition(facts: NodeFacts) -> Condition:
-    """Return the condition that carries the facts, shortened to what the schema admits."""
+    """Return the status condition with a speaker's node report as JSON, shortened to fit."""
     entries = MAX_FACTS
     while len(data := msgspec.json.encode(facts.limited(entries))) > MAX_CONDITION_CHARS:
         if not entries:
@@ -245,7 +257,7 @@ def facts_condition(facts: NodeFacts) -> Condition:
 
 
 def read_facts(state: Json) -> NodeFacts | None:
-    """Return the facts in a ConfigurationState; None if it has none, or they are malformed."""
+    """Return the speaker's node report in a ConfigurationState; None if absent or malformed."""
     message = next(
         (
             condition.message

@@ -1,4 +1,4 @@
-"""`ferrolb.io/failback`: an annotation of the L2Advertisement, whose CRD has no such field."""
+"""Parses an L2Advertisement's `ferrolb.io/failback`: when addresses return to a recovered node."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ _WORDS: Final = {"immediate": 0.0, "never": inf}
 
 
 def read_failback(raw: Json) -> tuple[float | None, list[Issue]]:
-    """Return the seconds after which an address returns, None if unreadable; and the remarks."""
+    """Return the seconds until an address returns to a recovered node, and any warnings.
+
+    They come from `ferrolb.io/failback`, and are None if that is unreadable.
+    """
     value = str(own_annotations(raw).get(FAILBACK, "immediate"))
     text = "".join(plain(value).lower().split())
     if (seconds := _WORDS.get(text, read_seconds(text))) is not None:
@@ -35,5 +38,5 @@ def read_failback(raw: Json) -> tuple[float | None, list[Issue]]:
 
 
 def asks_for_failback(raw: Json) -> bool:
-    """Return whether the annotation is written, with a valid value other than `never`."""
+    """Return whether `ferrolb.io/failback` is set to a valid value other than `never`."""
     return FAILBACK in own_annotations(raw) and read_failback(raw)[0] not in (None, inf)

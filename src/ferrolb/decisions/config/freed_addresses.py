@@ -45,7 +45,7 @@ def freed_condition(freed: Sequence[Freed], *, wall: datetime, now: float) -> Co
 
 
 def read_freed(state: Json, *, wall: datetime, now: float = 0.0) -> list[Freed]:
-    """Return the addresses in the controller's ConfigurationState, the oldest first."""
+    """Return the recently freed addresses in the controller's ConfigurationState, oldest first."""
     message = next(
         (condition.message for condition in read_conditions(state) if condition.type == _TYPE), ""
     )

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GossipGaps:
-    """What is wrong between speakers whose Pods are ready."""
+    """Blocked gossip paths and probably dead nodes, among speakers whose Pods are ready."""
 
     blocked: tuple[tuple[str, str], ...]
     """Pairs of running speakers, by node; the first does not reach the second."""

@@ -16,7 +16,7 @@ PlacedPrefix: TypeAlias = "tuple[Place, IPNetwork]"
 
 
 class PrefixIndex:
-    """Disjoint prefixes with a place in an order; finds the first that overlaps a given one."""
+    """Disjoint IP prefixes, each with its position in the pools; finds overlaps with another."""
 
     def __init__(self) -> None:
         self._families = {4: _FamilyIndex(), 6: _FamilyIndex()}

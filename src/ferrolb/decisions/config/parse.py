@@ -52,7 +52,7 @@ if TYPE_CHECKING:
 COMMUNITY_KIND: Final = "Community"
 
 MAX_WITHHELD: Final = 1_000
-"""Prefixes remembered only to explain refusals; each refusal looks through them."""
+"""Most unassignable pool prefixes remembered to explain refused allocations; each scans them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,7 +98,7 @@ class PoolConfig:
 
     @property
     def is_valid(self) -> bool:
-        """True when nothing is wrong."""
+        """Whether all pools and Communities were parsed without errors."""
         return not self.errors
 
     @property
@@ -108,7 +108,7 @@ class PoolConfig:
 
 
 def parse_pools(objects: PoolObjects, *, accepted: AcceptedPools) -> PoolConfig:
-    """Parse all objects; an invalid one counts as it was last accepted, the others apply.
+    """Parse all pools and Communities; an invalid one keeps its last valid version.
 
     Never raises, whatever the objects look like. The order of the objects does not matter.
     """

@@ -17,8 +17,10 @@ MED: Final = "ferrolb.io/med"
 PREPEND: Final = "ferrolb.io/as-path-prepend"
 
 _LIMITS: Final = {MED: 2**32 - 1, PREPEND: 10}
-"""The maximum of each annotation. Ten repetitions are FRR's limit for `last-as`; many networks
-filter much longer paths."""
+"""The largest MED and AS-path prepend count that annotations may set.
+
+Ten repetitions are FRR's limit for `last-as`; many networks filter much longer paths.
+"""
 
 _MEANINGS: Final = {MED: "the metric", PREPEND: "how often to repeat the own AS number"}
 _PREFIXES: Final = ("ferrolb.", "metallb.")
@@ -34,7 +36,7 @@ class PathAnnotations:
 
 
 def read_path_annotations(raw: Json) -> PathAnnotations:
-    """Parse the annotations of one BGPAdvertisement."""
+    """Parse the MED and AS-path prepending annotations of one BGPAdvertisement."""
     values: dict[str, int] = {}
     invalid = []
     for key, value in own_annotations(raw).items():

@@ -169,7 +169,7 @@ def _asns(spec: JsonObject, reader: Reader) -> tuple[int, int | DynamicAsn, int 
 
 
 def _interface(spec: JsonObject, reader: Reader) -> str:
-    """Return the interface, and check that there is either one or an address."""
+    """Return a BGPPeer's `interface`, checking that it has either that or a `peerAddress`."""
     interface = reader.text(spec.get("interface"), "spec.interface")
     written = reader.text(spec.get("peerAddress"), "spec.peerAddress")
     if not written and not interface:

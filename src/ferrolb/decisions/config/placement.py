@@ -1,4 +1,7 @@
-"""`ferrolb.io/placement` and `ferrolb.io/nodes`: annotations of the L2Advertisement."""
+"""Parses the L2Advertisement annotations that spread addresses or keep them in their subnet.
+
+These are `ferrolb.io/placement` and `ferrolb.io/nodes`.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +20,14 @@ PLACEMENT: Final = "ferrolb.io/placement"
 NODES: Final = "ferrolb.io/nodes"
 
 _WORDS: Final = {PLACEMENT: ("hash", "spread"), NODES: ("all", "in-subnet")}
-"""The default of each annotation, and its other value."""
+"""The default and the one other value of `ferrolb.io/placement` and of `ferrolb.io/nodes`."""
 
 
 def read_placement(raw: Json) -> tuple[bool | None, bool | None, list[Issue]]:
-    """Return whether `spread` and `in-subnet` are set, each None if unreadable, and the issues."""
+    """Return whether an L2Advertisement is annotated `spread` and `in-subnet`, and the issues.
+
+    Each of the two is None if its annotation is unreadable.
+    """
     annotations = own_annotations(raw)
     remarks = []
     values: dict[str, bool] = {}

@@ -1,4 +1,4 @@
-"""Reads the rules of an IPAddressPool from its annotations; its CRD has no such fields.
+"""Parses an IPAddressPool's annotations for allocation rules, such as exclusions and quotas.
 
 An unreadable rule does not make the pool invalid: speakers would stop announcing its addresses.
 """
@@ -50,7 +50,7 @@ class _Unreadable:
 
 
 def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules, list[Issue]]:
-    """Return the rules in force and the errors; an unreadable rule keeps its `last` value."""
+    """Parse a pool's annotations into allocation rules and errors; bad ones stay as in `last`."""
     annotations, rules, issues = own_annotations(raw), NO_RULES, []
     for rule, (name, read) in _READERS.items():
         if rule not in annotations:
@@ -68,7 +68,7 @@ def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules
 
 
 def exclusion_remarks(draft: PoolDraft) -> Iterator[Issue]:
-    """Yield remarks on exclusions that cover nothing or everything, as typing errors do."""
+    """Yield warnings if `ferrolb.io/exclude` covers none or all of a pool, as typing errors do."""
     excluded, path = draft.rules.excluded, rule_path(PoolRule.EXCLUDE)
     if not excluded:
         return

@@ -65,18 +65,18 @@ class PoolDraft:
     allocation: AllocationDraft | None = None
     legacy: bool = False
     rules: PoolRules = field(default=NO_RULES, compare=False)
-    """The rules from the pool's annotations. Not compared, since they cause no conflicts."""
+    """Allocation limits from the pool's annotations. Not compared, as they cause no conflicts."""
     lines: tuple[int, ...] = field(default=(), compare=False)
     """For each entry its index in `spec.addresses`."""
     bad_lines: tuple[str, ...] = field(default=(), compare=False)
-    """The first lines that cannot be parsed; they only explain refusals."""
+    """The first invalid lines of `spec.addresses`, kept to explain why a Service got no address."""
 
     @override
     def __str__(self) -> str:
         return f"{LEGACY_POOL_KIND if self.legacy else POOL_KIND} {self.name}"
 
     def prefixes(self) -> Iterator[tuple[int, IPNetwork]]:
-        """Yield (index of the entry, prefix), in order."""
+        """Yield each IP prefix of the pool in order, as (index of its address entry, prefix)."""
         for index, entry in enumerate(self.entries):
             for prefix in entry.prefixes:
                 yield index, prefix
@@ -330,7 +330,7 @@ class PoolLedger:
         self._prefixes = PrefixIndex()
 
     def conflicts(self, draft: PoolDraft) -> list[Issue]:
-        """Return the conflicts with the pools in force and of the draft with itself."""
+        """Return a pool's name clashes and address overlaps, with accepted pools and itself."""
         issues: list[Issue] = []
         if draft.name in self._by_name:
             text = f"duplicate definition of pool {quote(draft.name)}"
@@ -360,14 +360,14 @@ class PoolLedger:
         return issues
 
     def add(self, draft: PoolDraft, place: int) -> None:
-        """Put a draft in force; `place` is that of the object in the order of all."""
+        """Reserve an accepted pool's name and prefixes; `place` is its index among all pools."""
         self._by_name[draft.name] = draft
         self._by_place[place] = draft
         for index, prefix in draft.prefixes():
             self._prefixes.add(prefix, (place, index))
 
     def covers(self, draft: PoolDraft) -> bool:
-        """Return whether name and addresses of `draft` are in force."""
+        """Return whether accepted pools already hold this pool's name and addresses."""
         known = ((self._prefixes.first(prefix), prefix) for _, prefix in draft.prefixes())
         return draft.name in self._by_name and all(
             found is not None and found.prefixlen <= prefix.prefixlen for found, prefix in known

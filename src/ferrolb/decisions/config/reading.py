@@ -21,7 +21,7 @@ class Reader:
         self.issues: list[Issue] = []
 
     def report(self, path: str, message: str, *, transient: bool = False, cause: str = "") -> None:
-        """Note that something is wrong at `path`."""
+        """Record a validation issue for the field at `path`."""
         self.issues.append(Issue(path, message, transient, cause))
 
     def mapping(self, value: Json, path: str) -> JsonObject:

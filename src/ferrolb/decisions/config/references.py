@@ -1,4 +1,4 @@
-"""What advertisements and BGPPeers refer to: pools, nodes and interfaces."""
+"""Checks that the pools, nodes and interfaces named by advertisements and BGPPeers can exist."""
 
 from __future__ import annotations
 

@@ -47,9 +47,9 @@ class BgpReach:
 
     advertisement: BgpAdvertisement
     nodes: frozenset[NodeName] = frozenset()
-    """Nodes that it selects and that have one of its peers; empty if none or unknown."""
+    """Nodes that the BGPAdvertisement selects and that have one of its peers, as far as known."""
     obstacle: str = ""
-    """Why it certainly reaches no router, and the remedy."""
+    """Why the BGPAdvertisement certainly reaches no router, and the remedy."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,7 +61,7 @@ class Review:
     reach: Mapping[PoolName, tuple[BgpReach, ...]] = field(default_factory=dict)
     """For each pool, whether each of its BGPAdvertisements can reach a router."""
     node_labels: frozenset[str] = field(default=frozenset(), compare=False)
-    """The keys of the Nodes' labels on which all this depends."""
+    """The Node label keys that advertisements and BGPPeers select by; others need no new review."""
 
 
 def review_configuration(
@@ -70,7 +70,7 @@ def review_configuration(
     node_labels: Mapping[NodeName, Mapping[str, str]],
     incomplete_kinds: Container[str] = (),
 ) -> Review:
-    """Return what is invalid or has no effect. Never raises, whatever the objects look like.
+    """Find invalid or ineffective advertisements, BGPPeers and BFDProfiles. Never raises.
 
     Empty `node_labels` mean that the nodes are unknown. No BGPPeer or BFDProfile is reported as
     missing if its kind is among the `incomplete_kinds`.
@@ -79,7 +79,7 @@ def review_configuration(
 
 
 class _Reviewer:
-    """Collects the findings of one review."""
+    """Collects cluster-wide errors and warnings on advertisements, BGPPeers and BFDProfiles."""
 
     def __init__(
         self,
@@ -101,7 +101,7 @@ class _Reviewer:
         self._remarks: list[ConfigRemark] = []
 
     def review(self) -> Review:
-        """Review every object; call it once."""
+        """Check all advertisements, BGPPeers and BFDProfiles; call it only once."""
         for raw in _oldest_first(self._objects.l2_advertisements):
             draft, issues = read_l2_advertisement(raw)
             remarks = self._pool_remarks(draft) + self._node_remarks(draft)
@@ -194,7 +194,7 @@ class _Reviewer:
     def _reach(
         self, advertisement: BgpAdvertisement, nodes: frozenset[NodeName]
     ) -> tuple[BgpReach, list[Issue]]:
-        """Return the reach of a valid advertisement that selects `nodes`, and remarks on it."""
+        """Return from which of `nodes` a BGPAdvertisement reaches a router, and any warnings."""
         if unmatched := self._node_remarks(advertisement):
             return BgpReach(advertisement, obstacle=unmatched[0].message), unmatched
         if not self._knows_all_peers:
@@ -226,7 +226,10 @@ def _conflicts(
     others: list[BgpAdvertisement],
     pools: list[tuple[PoolDraft, Json]],
 ) -> list[Issue]:
-    """Return conflicts with pools, and with `others`, which are known to share a node with it."""
+    """Return a BGPAdvertisement's conflicts of aggregation length and local preference.
+
+    `others` are the advertisements that are known to share a node with it.
+    """
     differing = [
         replace(other, node_selectors=())
         for other in others

@@ -43,7 +43,7 @@ class ParsedSelectors:
 
     @property
     def is_valid(self) -> bool:
-        """True when nothing is wrong with any of them."""
+        """Whether all label selectors of the list were parsed without errors."""
         return not self.duplicates and not self.invalid
 
 
@@ -72,7 +72,7 @@ class _RawSelector:
 
 
 def parse_selectors(raw: Json, *, path: str, field: str) -> ParsedSelectors:
-    """Parse the list at `path`; `field` names it in messages (`nodeSelectors`, ...).
+    """Parse the label selectors at `path`; `field` names them in messages (`nodeSelectors`, ...).
 
     No selectors means "no restriction", which the caller has to know; a selector without terms
     matches everything. Duplicates are defined as in MetalLB, equal once values are sorted and

@@ -31,7 +31,7 @@ _ALIKE: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Slip:
-    """One kind of mistake: its description ("a blank at the end") and its correction."""
+    """One kind of typo in a pool's address range: its description and its correction."""
 
     what: str
     mend: Callable[[str], str]

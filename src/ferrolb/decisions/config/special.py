@@ -43,7 +43,7 @@ HARDLY_SERVING: Final = (
 
 
 def blocks_in(entry: AddressEntry, blocks: tuple[SpecialBlock, ...]) -> tuple[SpecialBlock, ...]:
-    """Return the blocks that addresses of the entry lie in."""
+    """Return the special-purpose blocks, such as loopback, that a pool's address range overlaps."""
     if not entry.prefixes:
         return ()
     # the prefixes of an entry ascend without a gap, unless something was left out of them
@@ -59,7 +59,7 @@ def blocks_in(entry: AddressEntry, blocks: tuple[SpecialBlock, ...]) -> tuple[Sp
 
 
 def without_never_given(entry: AddressEntry) -> AddressEntry:
-    """Return the entry without the addresses that are never given; it may have no prefix left."""
+    """Return a pool's address range without unassignable blocks such as loopback; may be empty."""
     prefixes = entry.prefixes
     for block in blocks_in(entry, NEVER_GIVEN):
         prefixes = tuple(rest for prefix in prefixes for rest in _without(prefix, block.prefix))

@@ -35,7 +35,7 @@ DEFINITIONS_CONDITION: Final = "ferrolb.io/definitionsInstalled"
 """Type of our own condition that names missing CustomResourceDefinitions."""
 
 REMARK_CONDITION: Final = "ferrolb.io/noRemarks"
-"""Type of our own condition about what is valid and may still surprise."""
+"""Type of the condition that lists warnings about valid but surprising configuration."""
 
 MAX_CONDITION_CHARS: Final = 32_768
 """Longest message of a condition that the schema of ConfigurationState admits."""
@@ -159,7 +159,7 @@ def remark_condition(remarks: Sequence[ConfigRemark]) -> Condition:
 
 
 def rights_condition(lines: Sequence[str]) -> Condition:
-    """Return our own condition about the roles: a line for each right that they lack.
+    """Return the status condition that lists the RBAC rights that the program lacks.
 
     It does not make the result Invalid, which is about the configuration.
     """
@@ -167,7 +167,7 @@ def rights_condition(lines: Sequence[str]) -> Condition:
 
 
 def definitions_condition(lines: Sequence[str]) -> Condition:
-    """Return our own condition with a line for each missing definition."""
+    """Return the status condition that lists the missing CustomResourceDefinitions."""
     return listing_condition(DEFINITIONS_CONDITION, ConditionReason.MISSING_DEFINITIONS, lines)
 
 

@@ -23,7 +23,7 @@ _TYPE: Final = "ferrolb.io/newAddressesFree"
 _LINE: Final = re.compile(r"(\S{1,45}) is used by the host ([0-9a-f]{2}(?::[0-9a-f]{2}){5})")
 
 MAX_REPORTED: Final = 256
-"""Addresses in one report, the newest first; that many lines always fit into a condition."""
+"""Most addresses that a speaker reports as used by other hosts, newest first; they always fit."""
 
 
 def used_addresses_condition(hosts: Mapping[IPAddress, MacAddress]) -> Condition:

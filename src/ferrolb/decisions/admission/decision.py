@@ -21,7 +21,7 @@ _ALLOWED: Final = Decision()
 
 
 def objects_needed(rule: Rule, review: Review, *, namespace: str) -> tuple[str, ...]:
-    """Return the kinds of objects that the caller must read from `namespace` for `decide`."""
+    """Return the kinds of objects to read from `namespace` to validate this admission request."""
     if _decide_alone(rule, review, namespace) is not None:
         return ()
     return rule.users if review.operation == "DELETE" else rule.others
@@ -35,7 +35,7 @@ def decide(
     namespace: str,
     assigned: Mapping[ServiceKey, Sequence[str]] | None = None,
 ) -> Decision:
-    """Admit or refuse a request; `existing` has the kinds that `objects_needed` names.
+    """Allow or deny an admission request; `existing` has the kinds that `objects_needed` names.
 
     `assigned` has the addresses of the Services that have more than one; it only adds warnings.
     """
@@ -76,7 +76,7 @@ def _conflicts_as_warnings(decision: Decision, *, alone: Decision) -> Decision:
 
 
 def _decide_alone(rule: Rule, review: Review, namespace: str) -> Decision | None:
-    """Return the decision if it does not depend on other objects, else None."""
+    """Allow or deny an admission request if that needs no other objects; else return None."""
     if review.operation == "CREATE" and review.namespace != namespace:
         text = f"resource must be created in {namespace} namespace"
         return Decision(refusals=(Refusal("metadata.namespace", text),))

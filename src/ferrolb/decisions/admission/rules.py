@@ -50,11 +50,11 @@ Check: TypeAlias = Callable[[Json, Existing], Decision]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rule:
-    """How objects of one kind are checked."""
+    """How the admission webhook validates writes and deletions of one kind of object."""
 
     kind: str
     others: tuple[str, ...] = ()
-    """Kinds whose objects `check` has to know."""
+    """The kinds of existing objects that a created or updated object is validated against."""
     check: Check
     """Validates an object that is created or updated."""
     users: tuple[str, ...] = ()
@@ -122,7 +122,7 @@ def _uses_profile(peer: Json, name: str) -> bool:
 
 
 def _refusing(issues: Iterable[Issue]) -> Decision:
-    """Return a decision with a refusal for each issue that is not transient."""
+    """Return an admission decision that denies for each issue that no other object can fix."""
     wrong = (issue for issue in issues if not issue.transient)
     return Decision(refusals=tuple(Refusal.of(issue) for issue in wrong))
 
@@ -130,7 +130,7 @@ def _refusing(issues: Iterable[Issue]) -> Decision:
 def _decision(
     kind: str, new: Json, errors: Iterable[ConfigError], remarks: Iterable[ConfigRemark] = ()
 ) -> Decision:
-    """Return a decision made of those errors and remarks that concern the new object."""
+    """Return an admission decision from the errors and warnings that concern the new object."""
     name = _name(new)
 
     def concerns(finding: ConfigError | ConfigRemark) -> bool:
@@ -195,4 +195,4 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
         ),
     }
 )
-"""The rule for each URL path in MetalLB's ValidatingWebhookConfiguration."""
+"""The validation to run for each URL path in MetalLB's ValidatingWebhookConfiguration."""

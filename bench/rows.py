@@ -185,8 +185,8 @@ SECTIONS: Final = {
                 "API traffic after an outage",
                 "kB",
                 max_ratio=2,
-                reason="The speaker [lists everything again](api-client.md#when-the-api-is- "
-                "away). No response tells whether the server was restored from a "
+                reason="The speaker [lists everything again](api-client.md#when-the-api-is-away). "
+                "No response tells whether the server was restored from a "
                 "backup, and after a restore a resumed watch can miss changes for good.",
             ),
             Row("outage_cpu_s", "CPU for that", "s"),

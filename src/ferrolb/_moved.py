@@ -24,7 +24,7 @@ def _into(package: str, folder: str, names: str) -> dict[str, str]:
 
 
 def _renamed(package: str, **names: str) -> dict[str, str]:
-    """Return the moves of modules to other names in their package."""
+    """Return `_MOVED` entries for modules renamed within `package`, given as `old="new"`."""
     return {f"{package}.{old}": f"{package}.{new}" for old, new in names.items()}
 
 
@@ -162,9 +162,12 @@ _MOVED: Final = {
     **_renamed("speaker.layer2", silence="unannounced"),
     **_renamed("speaker.members", reunion="partition_recovery"),
 }
-"""Old and new path below `ferrolb`. A package takes its modules along, so an old path is written
-with today's name of its package. A new path may have moved again. A module that was merged leads
-to the one that took its contents. Never use an old path anew."""
+"""The new path of each moved module or package, by its old path; both omit `ferrolb.`.
+
+An entry for a package covers its modules too, so write an old path with the current name of its
+package. A new path may itself have moved again. A merged module maps to the module that took its
+contents. Never reuse an old path for a new module.
+"""
 
 
 def _current(path: str) -> str:
@@ -176,7 +179,10 @@ def _current(path: str) -> str:
 
 
 class _AliasLoader(SourceFileLoader):
-    """Imports the new module in place of the old one. The base class serves `python -m`."""
+    """Loads a moved module when its old path is imported.
+
+    It inherits from `SourceFileLoader` so that `python -m` works with the old path too.
+    """
 
     @override
     def exec_module(self, module: ModuleType) -> None:

@@ -116,7 +116,7 @@ class Asking:
             yield Survey(ApiSource(client), lb_namespace=self.lb_namespace)
 
     def about_installation(self) -> Asking:
-        """Return a copy in which `-n` names FerroLB's own namespace, unless that is given."""
+        """Return a copy whose `lb_namespace`, where FerroLB is installed, defaults to `-n`."""
         return replace(self, lb_namespace=self.lb_namespace or self.namespace)
 
     def connect(self) -> ApiClient:

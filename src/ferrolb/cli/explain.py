@@ -103,9 +103,10 @@ def command(*, asking: Asking, words: tuple[str, ...], connect: bool, at: str | 
 
 
 def _readings(words: tuple[str, ...], *, namespace: str, has_namespace: bool) -> list[Subject]:
-    """Return the objects that the arguments may name; the first that exists wins, else the last.
+    """Return the objects that the arguments of `ferrolb explain` may mean, best guess first.
 
-    `services/web` is the Service web of the namespace "services", if there is one.
+    The caller explains the first that exists, or else the last. For example, `services/web` is read
+    first as NAMESPACE/NAME, and then as KIND/NAME.
     """
     if len(words) == 2:
         return [_parse(words[1], kind=KINDS[words[0]], namespace=namespace)]

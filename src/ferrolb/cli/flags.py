@@ -29,7 +29,7 @@ class ProgramFlags:
     metrics_host: str | None
     metrics_cert_dir: Path | None
     host: str = ""
-    """The metrics address of MetalLB up to 0.15, which only the speaker has as a flag."""
+    """The speaker's `--host`, by which MetalLB up to 0.15 sets the address that serves metrics."""
     tls_min_version: str
     tls_cipher_suites: str
     tls_curve_preferences: str

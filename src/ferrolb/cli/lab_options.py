@@ -57,10 +57,12 @@ def find_node_programs() -> tuple[Path, Path]:
 
 
 def find_kube_proxy(api: ApiKind, kube_proxy: ProxyKind | None) -> Path | None:
-    """Return the real kube-proxy's path, or None if unused. `kube_proxy=None`: if installed.
+    """Return the path of the real kube-proxy for the lab; None if the lab runs without it.
+
+    If `kube_proxy` is None, it is used only with the real API server, and only if installed.
 
     Raises:
-        click.ClickException: a program that is asked for is not there; the text says what to do.
+        click.ClickException: a required program is missing; the message says how to get it.
     """
     from ferrolb.sandbox.envtest import EnvtestError, find_binaries
     from ferrolb.sandbox.lab import ApiKind, ProxyKind

@@ -1,4 +1,8 @@
-"""The flags for serving metrics. Their defaults follow the manifest's MetalLB version (C-26)."""
+"""The command-line flags for serving metrics.
+
+If the flags are those of a manifest of MetalLB 0.15 or older, metrics are served by plain HTTP, as
+that manifest expects. Otherwise a Pod serves them by HTTPS (C-26).
+"""
 
 from __future__ import annotations
 

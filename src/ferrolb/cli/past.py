@@ -43,10 +43,10 @@ def respond_about_past(
     ignore: tuple[str, ...] = (),
     fail_on: Severity,
 ) -> NoReturn:
-    """Print what the logs show for the time `at`, and exit with the answer's status.
+    """Print what the decision logs show for the time `at`, and exit with the answer's status.
 
-    `readings` takes the default namespace, and returns the objects that the user may mean. The
-    first one that has log records is explained.
+    The user's argument may be ambiguous. Given the default namespace, `readings` returns all
+    objects that it may name. The first one that has log records is explained.
     """
     try:
         answer = asyncio.run(_ask(asking, at, readings, ignore))

@@ -70,7 +70,8 @@ _POOLS_KEY: Final = "configuration"
 class Assigner:
     """Watches the cluster as a standby, and assigns addresses once `lead` is called.
 
-    It is dropped when its term ends or it is `overruled`: its decisions are outdated then.
+    It is discarded when the leadership ends, or when a controller outside the leader election has
+    overwritten its assignments, which sets `overruled`. Its decisions are outdated then.
     """
 
     def __init__(  # noqa: PLR0913 - each is a part that outlasts a term
@@ -335,7 +336,8 @@ class Assigner:
     def _on_own_service(self, change: Change[ServiceObject]) -> None:
         """Reload the configuration if a Service in our namespace is created or deleted.
 
-        It may be the webhooks' Service.
+        Loading also checks for a leftover webhook configuration of MetalLB, and that result depends
+        on whether the webhooks' Service exists.
         """
         is_there_as_before = change.old is not None and change.new is not None
         if change.key.namespace == self._options.namespace and not is_there_as_before:

@@ -21,7 +21,10 @@ class Checks:
     """Blocks assignments until the caches have been listed again after a lost connection."""
 
     def __init__(self, caches: Sequence[Cache[Any]], on_checked: Callable[[], None]) -> None:
-        """`on_checked` is called once all caches are relisted, before assignments resume."""
+        """Create a gate that blocks assignments while `caches` are relisted after an outage.
+
+        `on_checked` is called once all caches are relisted, before assignments resume.
+        """
         self._caches = caches
         self._on_checked = on_checked
         self._checked = asyncio.Event()
@@ -37,7 +40,9 @@ class Checks:
             await self._checked.wait()
 
     def require_unchanged(self, losses: int) -> None:
-        """Refuse a write if the API connection was lost since it was decided, at count `losses`.
+        """Refuse a write if the API connection was lost after the write was decided.
+
+        `losses` is the value that `self.losses` had at the time of the decision.
 
         Raises:
             ConflictError: the decision has to be made again.

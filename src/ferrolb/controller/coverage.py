@@ -1,8 +1,8 @@
-"""Warns about a Service whose address no node may announce (C-25).
+"""Warns about a Service whose address no node may announce (C-25 in docs/conformance.md).
 
-The controller checks pools, advertisements and nodes, and whether any speaker is left. It may not
-read endpoints, so the speakers report what depends on those. A pool with a BGPAdvertisement gets a
-warning only if that certainly reaches no router.
+The controller checks pools, advertisements and nodes, and whether any speaker is left. It has no
+RBAC right to read endpoints, so the speakers report what depends on those. A pool with a
+BGPAdvertisement gets a warning only if the advertisement certainly reaches no router.
 
 The check has low priority: it runs in its own task, a few Services at a time, and skips pools whose
 Services can all be announced.
@@ -56,7 +56,7 @@ leader renews its Lease. A larger value only delays the warning."""
 
 
 class CoverageReporter:
-    """Follows the caches, and records an event once no node may announce an address for 10 s."""
+    """Records a warning event on a Service whose address no node could announce for 10 s."""
 
     def __init__(
         self,
@@ -68,7 +68,11 @@ class CoverageReporter:
         speakers: Speakers | None = None,
         gauge: UnannouncedGauge | None = None,
     ) -> None:
-        """`view` holds the flags that affect announcing. Without `speakers`, assume they run."""
+        """Create the reporter of unannounced Services; `run` starts it.
+
+        `view` holds the command-line flags that affect announcing. Without `speakers`, which polls
+        the speakers' Pods, speakers are assumed to run.
+        """
         self._watches = watches
         self._speakers = speakers
         self._gauge = gauge
@@ -131,7 +135,10 @@ class CoverageReporter:
                 self._warner.tell()
 
     async def _wait(self) -> bool:
-        """Wait for Services to check; return False to delay warnings, as a speaker may be back."""
+        """Wait until there may be Services to check; return whether warnings may be sent now.
+
+        They are held back while the first speaker seems to run again after all were gone.
+        """
         if self._speakers is None:
             await self._warner.wait()
             return True
@@ -151,7 +158,10 @@ class CoverageReporter:
         self._reload()
 
     def _on_pool(self, change: Change[RawObject]) -> None:
-        """Reload if a pool's labels or spec changed; `set_pools` lacks labels and protocol."""
+        """Check all Services again if a pool's labels or spec changed.
+
+        The pools given to `set_pools` do not show every such change: they lack labels and protocol.
+        """
         if is_selected_anew(change):
             self._reload()
 

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
     from ferrolb.platform.runtime import DecisionLog
 
 BYTES_PER_DAY: Final = 1_600_000
-"""The daily budget of the controller's decision log. With a speaker's, a node logs 5 MB."""
+"""The most bytes that the controller's decision log may write per day.
+
+Together with a speaker's limit, this makes 5 MB on a node that runs both.
+"""
 
 _MAX_LISTED: Final = 8
 """The most pools, ranges of a pool, or holders of an address that one log record lists."""
@@ -30,7 +33,10 @@ _LOSSES: Final = frozenset({"ClearAssignment", "AddressReplaced"})
 """Events that say why a Service has lost its address."""
 
 _NONE_FREE: Final = (Reason.NO_FREE_ADDRESS, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
-"""Reasons that mean that a pool is full, unless the Service requests another Service's address."""
+"""Refusal reasons for which the decision log marks a pool as full.
+
+They do not mean that if the Service requests an address that another Service holds.
+"""
 
 _REPEATABLE: Final = frozenset(
     {
@@ -51,7 +57,10 @@ _REPEATABLE: Final = frozenset(
 
 
 class DecisionLogger:
-    """Writes the leader's decisions to the decision log. Adopted addresses are not recorded."""
+    """Writes the leading controller's address decisions and pool changes to the decision log.
+
+    It does not log addresses that a Service already had and merely keeps.
+    """
 
     def __init__(self, log: DecisionLog, engine: Engine, services: Cache[ServiceObject]) -> None:
         self._log = log
@@ -60,7 +69,10 @@ class DecisionLogger:
         self._pools: PoolSet | None = None
 
     def on_pools(self, pools: PoolSet) -> None:
-        """Log each created, changed, invalid or deleted pool; the first call logs only a start."""
+        """Log each pool that was created, changed, made invalid or deleted since the last call.
+
+        The first call logs only that the controller has started.
+        """
         before, self._pools = self._pools, pools
         if before is None:
             self._log.add("controller", state="started")
@@ -76,7 +88,10 @@ class DecisionLogger:
                 self._log.add("pool", name, state=state, text=_cut(", ".join(_ranges(pool))))
 
     def on_service(self, change: Change[ServiceObject]) -> None:
-        """Record that a Service was deleted or is no longer ours; no `Outcome` reports that."""
+        """Log that a Service was deleted, or got another type or loadBalancerClass.
+
+        This needs the watch event, because the allocator reports no result for such a change.
+        """
         if change.old is None or not (reason := _why_ended(change.old, change.new)):
             return
         service = service_from(change.old)
@@ -114,7 +129,7 @@ class DecisionLogger:
 def _why_ended(old: ServiceObject, new: ServiceObject | None) -> str:
     """Return why a Service is no longer ours (deleted, other type or class); "" if it still is.
 
-    After a lost connection, one change can stand for several.
+    `old` and `new` may be several edits apart, because a broken watch misses changes.
     """
     if old.spec is None or old.spec.type != "LoadBalancer":
         return ""

@@ -1,6 +1,7 @@
 """Finds speakers too old to announce several addresses of one IP family for a Service.
 
-It asks only before a pass over a Service that may want them, so other clusters pay nothing.
+The speakers' Pods are listed only before reconciling a Service that may want several such
+addresses, so clusters without one make no extra API requests.
 """
 
 from __future__ import annotations
@@ -54,7 +55,11 @@ class OlderSpeakers:
         self._update()
 
     def on_state(self, change: Change[RawObject]) -> None:
-        """When a speaker comes, goes or is replaced, requeue Services that wait for newer ones."""
+        """Requeue the Services that wait for a speaker upgrade, if the set of speakers changed.
+
+        `change` is that of a ConfigurationState, which shows a speaker that is new, gone or
+        replaced.
+        """
         if self._are_known and _identity(change.old) != _identity(change.new):
             self._list_at = float("-inf")
             self._signals.wake(self._engine.waiting_for_speakers())

@@ -20,7 +20,10 @@ REASON: Final = "OtherLoadBalancerClass"
 async def report_other_classes(
     services: Cache[ServiceObject], recorder: EventRecorder, *, lb_class: str, turn: asyncio.Event
 ) -> None:
-    """Send a Warning after the other load balancer has had 10 s; runs until cancelled."""
+    """Warn of Services with our annotations, another loadBalancerClass and no address.
+
+    The other load balancer has 10 s to assign one before the event is sent. Runs until cancelled.
+    """
 
     def is_other(obj: ServiceObject | None) -> bool:
         spec = None if obj is None else obj.spec

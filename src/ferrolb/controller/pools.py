@@ -54,7 +54,11 @@ class PoolReport:
         other_remarks: Callable[[], Sequence[ConfigRemark]],
         rules: RuleReports,
     ) -> None:
-        """`other_remarks` returns warnings to list in the ConfigurationState without an event."""
+        """Create the reporter of the pools' errors.
+
+        `other_remarks` returns further warnings, which are listed in the ConfigurationState but
+        cause no event here.
+        """
         self._other_remarks = other_remarks
         self._rules = rules
         self._state = state
@@ -146,7 +150,11 @@ class PoolReconciler:
 
 
 async def check_pool_definition(client: ApiClient, watches: Watches) -> None:
-    """Detect pools lost with a recreated CRD: none exists, and an assigned Service predates it."""
+    """Detect that the pools were lost because their CRD was deleted and installed again.
+
+    That is assumed if no IPAddressPool exists, and a Service with an address from one is older than
+    the CRD.
+    """
     if watches.pools:
         return
     created = [

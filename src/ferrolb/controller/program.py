@@ -47,8 +47,11 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ApiClient
 
 GIVE_WAY_S: Final = 0.5
-"""Time for a controller outside the election to finish its writes, which are then adopted. If both
-insisted, they would swap the addresses back and forth for as long as they run."""
+"""Seconds for which the leader pauses on finding that another controller also assigns addresses.
+
+That controller takes no part in the election. The pause lets it finish its writes, and the leader
+then adopts its assignments. Otherwise the two would overwrite each other for as long as they run.
+"""
 
 
 async def run_controller(options: ControllerOptions) -> None:
@@ -174,7 +177,7 @@ class _Controller:
     async def _assign(self, leadership: Leadership, lasting: asyncio.TaskGroup) -> None:
         """Fill the caches, wait to be elected, then assign addresses for one term as leader.
 
-        `lasting` is for tasks that outlast the term.
+        Tasks that must keep running after the term are started in the group `lasting`.
         """
         assigner, watches = self._assigner, self._assigner.watches
 

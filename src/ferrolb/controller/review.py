@@ -41,7 +41,10 @@ class ConfigurationReviewer:
         on_review: Callable[[Review], None],
         on_remarks: Callable[[], None],
     ) -> None:
-        """`on_review` gets each validation result; `on_remarks` is called if warnings change."""
+        """Create a reviewer of the configuration objects in `watches`.
+
+        `on_review` gets each validation result; `on_remarks` is called when the warnings change.
+        """
         self._watches = watches
         self._annotated = ((NODES, watches.nodes), (NAMESPACES, watches.namespaces))
         self._events = ObjectEvents([*watches.sources(), *self._annotated], recorder)
@@ -52,7 +55,10 @@ class ConfigurationReviewer:
         self._node_labels: frozenset[str] = frozenset()  # that the last review has read
 
     def remarks(self) -> Sequence[ConfigRemark]:
-        """Return the configuration warnings for our ConfigurationState; speakers report errors."""
+        """Return the configuration warnings to publish in the controller's ConfigurationState.
+
+        Errors are left out, because the speakers report those.
+        """
         return self._remarks
 
     async def run(self) -> None:

@@ -41,7 +41,10 @@ class RuleReports:
         self._changes = 0
 
     def stand_by(self) -> None:
-        """Start tracking freed addresses, from Services and the controller's ConfigurationState."""
+        """Start tracking when addresses were freed, so that their reuse can be delayed.
+
+        The sources are changes of Services, and the list in the controller's ConfigurationState.
+        """
         self._watches.own_state.subscribe(self._on_state)
         self._watches.services.subscribe(self._on_service)
 
@@ -50,21 +53,27 @@ class RuleReports:
         self._has_delays = any(pool.rules.reuse_after_s for pool in pools.pools.values())
 
     async def wait(self) -> None:
-        """Wait until the last leader's freed addresses are read, if a pool delays their reuse."""
+        """Wait until the controller's ConfigurationState is read, if a pool delays address reuse.
+
+        The previous leader has stored the recently freed addresses there.
+        """
         if any(
             PoolRule.REUSE_AFTER in own_annotations(pool) for pool in contents(self._watches.pools)
         ):
             await self._watches.own_state.synced.wait()
 
     def lead(self) -> None:
-        """Give the allocator the last leader's freed addresses, before anything is assigned."""
+        """On becoming leader, tell the allocator which addresses the previous leader freed.
+
+        Call this before assigning anything, or they could be reused before their pool's delay ends.
+        """
         self._is_leading = True
         now, wall = clock.now(), datetime.now(UTC)
         for state in (self._deleted_state, *contents(self._watches.own_state)):
             self._engine.restore_freed(read_freed(state, wall=wall, now=now), now=now)
 
     def are_outdated(self) -> bool:
-        """Return whether freed addresses or violated pool annotations need a new report."""
+        """Return whether freed addresses or pool-rule violations differ from the last report."""
         if self._engine.cooling.changes != self._changes:
             return True
         return bool(self._breaches) and self._engine.breaches() != self._breaches
@@ -95,7 +104,10 @@ class RuleReports:
             self._deleted_state = change.old.content
 
     def _on_service(self, change: Change[ServiceObject]) -> None:
-        """As a standby, note freed addresses: the leader may die before it stores them."""
+        """While this controller is not the leader, note the addresses that Services lose.
+
+        Their reuse must be delayed even if the leader dies before it has stored them.
+        """
         old, new = change.old, change.new
         if self._is_leading or not self._has_delays or old is None:
             return

@@ -51,7 +51,11 @@ class ServiceReconciler:
         guard: Guard = lambda _obj, _outcome: nullcontext(),
         record: Callable[[Service, Outcome], None] = lambda _service, _outcome: None,
     ) -> None:
-        """`guard` encloses each write of a Service's status, and may delay or refuse it."""
+        """Create a reconciler for the Services in the cache `services`.
+
+        `guard` returns a context manager that encloses each write of a Service's status, and may
+        delay or refuse it.
+        """
         self._guard = guard
         self._record = record
         self._services = services
@@ -201,7 +205,10 @@ class ServiceReconciler:
 
 
 def _may_use_addresses(obj: ServiceObject) -> bool:
-    """Return whether a Service has external IPs, requested IPs, or IPs of a named class."""
+    """Return whether a Service may use or reserve addresses that we have not assigned to it.
+
+    These are external IPs, requested IPs, and those in its status if it has a loadBalancerClass.
+    """
     spec = obj.spec
     is_using = spec is not None and (spec.externalIPs or (spec.loadBalancerClass and obj.ingress))
     return bool(is_using or obj.requested_addresses)
@@ -216,7 +223,11 @@ def _sooner(again: RequeueAfter | None, delay_s: float | None) -> RequeueAfter |
 def _missed_events(
     obj: ServiceObject, outcome: Outcome, unconfirmed: Outcome | None
 ) -> list[EventNote]:
-    """Return the unsent events of an earlier status write that succeeded without a response."""
+    """Return the Kubernetes events still to be sent for an earlier write of a Service's status.
+
+    `unconfirmed` is the decision whose write the API server never confirmed, so its events were not
+    sent. They are returned only if the Service ends up with the addresses of that decision.
+    """
     if unconfirmed is None:
         return []
     standing = tuple(entry.ip for entry in service_from(obj).ingress)

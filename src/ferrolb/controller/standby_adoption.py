@@ -1,8 +1,8 @@
 """Loads the Services' existing addresses into a standby's allocator, to make takeover fast.
 
-The result is that of adopting the final list at once. A standby adopts only legal assignments, and
-drops each again when its Service or its pool changes. Which of two Services keeps an address that
-both show is decided at the takeover.
+A standby controller loads only the assignments that the configuration allows, and reloads each when
+its Service or its pool changes. If two Services show one address, the winner is decided at the
+takeover. So the result is the same as if all Services were loaded at the takeover.
 """
 
 from __future__ import annotations
@@ -26,7 +26,10 @@ class StandbyAdoption:
     """Keeps a standby's allocator in step with the addresses in Services' statuses."""
 
     def __init__(self, services: Cache[ServiceObject], engine: Engine) -> None:
-        """The cache of Services must still be empty, so that no change is missed."""
+        """Create a loader that copies the addresses of `services` into the engine's allocator.
+
+        It subscribes to that cache, which must still be empty so that no Service is missed.
+        """
         self._services = services
         self._engine = engine
         # each Service is in one of these, or is adopted as the cache has it
@@ -62,7 +65,7 @@ class StandbyAdoption:
     def finish(self) -> int:
         """At takeover, load the remaining Services into the allocator; return how many.
 
-        Call it after the Services are listed and fenced.
+        Call it after the Services are listed and the previous leader's late writes are blocked.
         """
         left, self._changed, self._illegal = self._changed | self._illegal, set(), set()
         self._is_finished = True

@@ -67,7 +67,10 @@ class _Quarrel:
 
 
 class StatusConflicts:
-    """Paces status writes, names the program that undoes them, and keeps its Warning alive."""
+    """Handles Services whose status another program keeps overwriting.
+
+    It rate-limits our own writes, and keeps a Warning on the Service that names that program.
+    """
 
     def __init__(self, writer: StatusWriter, recorder: EventRecorder) -> None:
         self._writer = writer
@@ -105,7 +108,10 @@ class StatusConflicts:
             self._quarrels[outcome.key] = replace(quarrel, said=said)
 
     def rest(self, key: ServiceKey) -> RequeueAfter | None:
-        """End a Service's conflict Warning if nobody overwrites its status; else return a delay."""
+        """End a Service's conflict Warning once the other program stops overwriting its status.
+
+        If it is too early to tell, return when to check again.
+        """
         if key not in self._quarrels:
             return None
         calm_in_s = self._overwrites.calm_in_s(key, now=_now())

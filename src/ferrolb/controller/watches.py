@@ -77,11 +77,20 @@ class Watches(ConfigurationCaches):
     BGPPeers are left out: they may hold passwords.
     """
     former_configuration: Cache[RawObject] = field(default_factory=Cache)
-    """ConfigMaps, to find the one that MetalLB read before 0.13; not waited for."""
+    """ConfigMaps, to find MetalLB's configuration from before 0.13.
+
+    Start-up does not wait for this cache.
+    """
     left_webhooks: Cache[RawObject] = field(default_factory=Cache)
-    """MetalLB's ValidatingWebhookConfiguration, to report a leftover one; not waited for."""
+    """MetalLB's ValidatingWebhookConfiguration, to report it if it was left behind.
+
+    Start-up does not wait for this cache.
+    """
     speaker_states: Cache[RawObject] = field(default_factory=Cache)
-    """The speakers' ConfigurationStates, for addresses that other hosts use; not waited for."""
+    """The speakers' ConfigurationStates, which report the addresses that other hosts use.
+
+    Start-up does not wait for this cache.
+    """
 
     def start(
         self,
@@ -127,7 +136,7 @@ class Watches(ConfigurationCaches):
         return follower
 
     def sources(self) -> list[tuple[Resource, Cache[RawObject]]]:
-        """Return the caches of the configuration objects that can get events."""
+        """Return the caches of the configuration objects about which we emit Kubernetes events."""
         return [
             (IP_ADDRESS_POOLS, self.pools),
             (ADDRESS_POOLS, self.legacy_pools),

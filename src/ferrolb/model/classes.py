@@ -23,9 +23,10 @@ def parse_classes(text: str) -> tuple[str, ...]:
 
 @lru_cache(maxsize=16)
 def served_classes(lb_class: str) -> tuple[str, ...]:
-    """Return the classes that a value of `--lb-class` serves; at least one.
+    """Return the loadBalancerClasses that a value of `--lb-class` selects; at least one.
 
-    A single word is always the name of a class, also `none`, as it is for MetalLB.
+    In the result, "" stands for Services without a class, which a list writes as `none`. If the
+    whole value is `none`, it means a class of that name, as it does in MetalLB.
     """
     return (lb_class,) if lb_class.lower() == NO_CLASS else parse_classes(lb_class) or ("",)
 

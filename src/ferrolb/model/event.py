@@ -15,7 +15,7 @@ class EventType(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class EventNote:
-    """Type, reason and message of a Kubernetes Event; source and object are the recorder's."""
+    """Type, reason and message of a Kubernetes Event, without its source and involved object."""
 
     type: EventType
     reason: str

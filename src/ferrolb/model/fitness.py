@@ -24,7 +24,7 @@ class FailedInterface:
     """Prefixes that contain the addresses which the interface served."""
 
     def serves(self, addresses: Collection[IPAddress]) -> bool:
-        """Return whether it served one of these addresses."""
+        """Return whether the interface served one of these addresses before it failed."""
         return any(ip in network for network in self.networks for ip in addresses)
 
 
@@ -40,9 +40,15 @@ class Fitness:
     segments: Mapping[NodeName, frozenset[str]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """For each node, its working subnets (as checksums) in which some node's interface failed."""
+    """For each node, checksums of the subnets in which it has a working interface.
+
+    Only subnets in which an interface of some node has failed are included.
+    """
     has_earlier_release: bool = False
-    """An older FerroLB speaker does not support health reports, so they are ignored."""
+    """Whether some FerroLB speaker is too old to support reports of node health.
+
+    All speakers then ignore these reports, so that they elect the same nodes.
+    """
     knows_failback: bool = False
     """Whether all speakers support delaying an address's return to a recovered node."""
     without_placement: frozenset[NodeName] = frozenset()
@@ -59,7 +65,10 @@ class Fitness:
         knows_failback: bool = False,
         without_placement: frozenset[NodeName] = frozenset(),
     ) -> Fitness:
-        """Build a `Fitness` without details that affect no node choice, to avoid recomputing."""
+        """Build a `Fitness`, leaving out details that cannot affect which node is elected.
+
+        A change in such a detail then gives an equal value, so no election has to be repeated.
+        """
         concerned = {
             name
             for failures in failed.values()

@@ -26,9 +26,9 @@ MacAddress = NewType("MacAddress", bytes)
 
 
 def is_virtual_router(mac: bytes) -> bool:
-    """Return whether several hosts share a MAC address by VRRP (RFC 5798 section 7.3).
+    """Return whether this is a VRRP MAC address, which hosts share (RFC 5798 section 7.3).
 
-    A frame with that source makes the switch send the virtual router's traffic to its sender.
+    If this node sends a frame from it, the switch diverts the virtual router's traffic here.
     """
     return mac.startswith((b"\x00\x00\x5e\x00\x01", b"\x00\x00\x5e\x00\x02"))
 
@@ -65,7 +65,10 @@ class Node:
     is_network_unavailable: bool = False
     """Condition `NetworkUnavailable` is `True`; absent, `False` and `Unknown` are not."""
     is_ready: bool = True
-    """Condition `Ready` is `True` or absent; `Unknown` 40 s after the kubelet's last word."""
+    """Whether the condition `Ready` is `True` or absent.
+
+    Kubernetes sets it to `Unknown` about 40 s after the kubelet's last heartbeat.
+    """
     is_in_maintenance: bool = False
 
     @property
@@ -76,9 +79,10 @@ class Node:
 
 @dataclass(frozen=True, slots=True)
 class Endpoints:
-    """The usable endpoints of one Service, all slices and families together.
+    """The usable endpoints of one Service, from all its EndpointSlices and IP families.
 
-    Usable is an endpoint that is ready, says nothing about it, or is serving (a pod that drains).
+    An endpoint is usable if its condition `ready` is true or unset, or if `serving` is true, as for
+    a Pod that is draining.
     """
 
     has_usable: bool = False
@@ -114,6 +118,9 @@ class L2Advertisement:
     is_spread: bool = False
     """An address that needs a node goes to the one with the fewest addresses."""
     evens_out: bool = False
-    """With `is_spread`: after `failback_s`, addresses move until the nodes have equally many."""
+    """Whether addresses also leave working nodes until all nodes have equally many.
+
+    It applies only with `is_spread`, and the addresses move after `failback_s`.
+    """
     is_in_subnet: bool = False
     """Of `nodes`, only those count that are attached to the address's subnet, if any is."""

@@ -28,7 +28,7 @@ class PoolRule(StrEnum):
 _BANS: Final = frozenset(
     {PoolRule.EXCLUDE, PoolRule.MAX_PER_NAMESPACE, PoolRule.RETIRED, PoolRule.CLASSES}
 )
-"""The pool annotations that forbid assignments; others only order addresses, or allow more."""
+"""The pool annotations that can forbid assigning an address."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -48,9 +48,12 @@ class PoolRules:
     announced_classes: frozenset[str] = frozenset()
     """Other loadBalancerClasses whose addresses we announce; their controllers assign them."""
     written: frozenset[PoolRule] = frozenset()
-    """The pool's `ferrolb.io/` annotations that are set, with a usable current or earlier value."""
+    """The `ferrolb.io/` annotations in effect on the pool.
+
+    That includes malformed ones that keep their last valid value.
+    """
     unreadable: frozenset[PoolRule] = frozenset()
-    """The annotations that cannot be read and have no earlier value."""
+    """The malformed annotations that have no earlier valid value to fall back on."""
 
     @property
     def unreadable_bans(self) -> frozenset[PoolRule]:

@@ -127,7 +127,11 @@ class Service:
     """It has a deletionTimestamp, and finalizers keep it from disappearing."""
 
     def annotation_name(self, name: Annotation) -> str:
-        """Return an annotation's full name as written; if absent, with the others' prefix."""
+        """Return an annotation's full name, with the prefix that this Service uses.
+
+        That is the legacy prefix if any of its annotations has it, unless this one is set under
+        `metallb.io/`.
+        """
         is_legacy = name.stable not in self.annotations and any(
             written.startswith(_LEGACY_PREFIX) for written in self.annotations
         )

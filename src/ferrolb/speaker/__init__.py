@@ -37,7 +37,10 @@ __all__ = [
 
 
 def __getattr__(name: str) -> object:
-    """Load the program only when it is used: `migrate check` needs the options on any system."""
+    """Import `run_speaker` on first use, because it can be imported only on Linux.
+
+    `ferrolb migrate check` imports the speaker's options from this package on any system.
+    """
     if name != "run_speaker":
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from ferrolb.speaker.program import run_speaker  # noqa: PLC0415 - it imports only on Linux

@@ -50,8 +50,11 @@ GUESTS: Final = "guests"
 """The queue key for choosing again which Services of other classes (guests) are announced."""
 
 _EVERY_INTERFACE: Final = "/"
-"""Published as a lost interface by a speaker that has never seen an L2Advertisement. No interface
-has this name, so earlier releases ignore it."""
+"""A marker by which a speaker tells the others that it has never seen an L2Advertisement.
+
+It is gossiped in the list of unusable interfaces. No interface has this name, so earlier releases
+ignore it.
+"""
 
 _ALL_FIT: Final = Fitness()
 
@@ -62,11 +65,12 @@ _NAMES_SHOWN: Final = 10
 class ConfigurationReconciler:
     """Loads the configuration from the caches, and reports its errors.
 
-    An invalid object keeps its last valid version, and the others apply (C-17). An advertisement
-    may name a node or interface that does not exist. The view also holds the configurations that
-    were replaced recently; after a start there are none.
+    An invalid object keeps its last valid version, and the others apply (C-17 in
+    docs/conformance.md). An advertisement may name a node or interface that does not exist.
 
-    `put_in_force` takes each new view and, if nothing but Nodes has changed, their names.
+    The result is a `View`, the input of all announcing decisions. It includes the configurations
+    that this process replaced recently, so that announcing has no gap during a change.
+    `put_in_force` is called with each new view and, if only Nodes have changed, their names.
     """
 
     def __init__(
@@ -79,7 +83,11 @@ class ConfigurationReconciler:
         file_errors: tuple[ConfigError, ...] = (),
         used_addresses: Callable[[], Mapping[IPAddress, MacAddress]] = dict,
     ) -> None:
-        """`file_errors`, from files read at the start, are reported with the objects' errors."""
+        """Create the reconciler, with no configuration loaded yet.
+
+        `file_errors` are errors in the files that the speaker read at its start. They are reported
+        together with the errors in Kubernetes objects.
+        """
         self._options = shared.options
         self._watches = shared.watches
         self._metrics = shared.client_metrics
@@ -160,10 +168,10 @@ class ConfigurationReconciler:
         return errors
 
     def nodes_changed(self) -> bool:
-        """Put the nodes that the cache holds in force; nothing else is read again.
+        """Apply the changes of the cached Nodes; return True if a full `load` is needed instead.
 
-        Return whether the own node's labels changed where BGP is configured: other BGPPeers may
-        select it, which is known, and whether they go together, only after the next `load`.
+        It is needed if BGP is configured and this node's labels changed: other BGPPeers may select
+        the node now, and may conflict with each other.
         """
         if self._bgp is not None and self._bgp.is_outdated():
             return True
@@ -204,10 +212,11 @@ class ConfigurationReconciler:
         fitness: Fitness = _ALL_FIT,
         skips_terminating: bool = False,
     ) -> None:
-        """Set the live speakers among which nodes are elected; None where there is no gossip.
+        """Set the live speakers among which nodes are elected; None if there is no gossip.
 
-        While there are `older` ones among them, every speaker elects as they do. Those that are
-        `foreign` know nothing of maintenance and `lost_interfaces`.
+        `older` are those that may run MetalLB 0.16.1 or earlier; while there are any, all speakers
+        use that release's election rules. `foreign` are all of MetalLB's speakers, which ignore
+        node maintenance and the unusable interfaces in `lost_interfaces`.
         """
         if members and self._members and not members <= self._members:
             self._former = tuple(former.kept_private() for former in self._former)
@@ -232,18 +241,29 @@ class ConfigurationReconciler:
             self._replace(view if is_same else self._with_guests(view))
 
     def _fitness_for(self, view: View) -> Fitness:
-        """Return the speakers' reports about their nodes; without subnets if no rule reads them."""
+        """Return what the speakers gossip about their nodes' readiness and subnets.
+
+        The subnets are left out unless the election depends on them under this configuration or a
+        recently replaced one.
+        """
         views = (view, *view.former_views())
         is_needed = not self._fitness.subnets or any(known.depends_on_subnets() for known in views)
         return self._fitness if is_needed else replace(self._fitness, subnets={})
 
     def unconfigured_interfaces(self) -> frozenset[str]:
-        """Return a wildcard to gossip as unusable interface if no L2Advertisement was ever seen."""
+        """Return `{_EVERY_INTERFACE}` if this speaker has never seen an L2Advertisement.
+
+        It is gossiped with the unusable interfaces, to tell others that this node cannot announce.
+        """
         is_unaware = self._view is not None and not self._has_had_advertisements
         return frozenset({_EVERY_INTERFACE} if is_unaware else ())
 
     def _electable(self) -> frozenset[NodeName] | None:
-        """Return the live speakers, except those started since L2Advertisement's CRD was lost."""
+        """Return the live speakers that may be elected to announce; None without gossip.
+
+        While the L2Advertisement CRD is missing, running speakers use the advertisements that they
+        remember. A speaker that has never seen one cannot announce, so it is left out.
+        """
         if self._members is None or not self._watches.definitions.is_lost(L2_ADVERTISEMENTS):
             return self._members
         lost = self._lost_interfaces
@@ -260,7 +280,10 @@ class ConfigurationReconciler:
             self._pools = pools
 
     def _remember_what_goes(self, advertisements: AdvertisementConfig) -> None:
-        """Keep the outgoing configuration as a former one, if the new one differs from it."""
+        """Remember the pools and L2Advertisements that are being replaced, if the new ones differ.
+
+        Decisions still consult them for a while, so that announcing has no gap during the change.
+        """
         view, before, now = self._view, self._advertisements, self._now()
         if view is None or before is None:
             self._since = now
@@ -328,7 +351,10 @@ def _log_unfollowed(view: View, *, before: View | None) -> None:
 
 
 def _unfollowed(view: View) -> list[str]:
-    """Return the annotations that have no effect because of MetalLB's or older speakers."""
+    """Return the annotations in use that are ignored because some speaker does not support them.
+
+    Such a speaker is MetalLB's, or from an earlier release of FerroLB.
+    """
     if view.knows_placement:
         return []
     advertisements = [

@@ -1,7 +1,8 @@
 """Selects the speaker's decisions that are logged, and describes their inputs.
 
-A move is recorded by the old and by the new node, because the log of either may be lost. That no
-node announces a Service is also recorded by the first working speaker, the witness.
+An address's move is logged by both the old and the new node, because either log may be lost. If no
+node announces a Service, the working speaker whose node name sorts first (the witness) also logs
+that.
 """
 
 from __future__ import annotations
@@ -33,10 +34,16 @@ if TYPE_CHECKING:
     Inputs: TypeAlias = tuple[Service | None, Endpoints, View]
 
 BYTES_PER_DAY: Final = 3_400_000
-"""The daily budget of the speaker's decision log. With a controller's, a node logs 5 MB."""
+"""The most bytes that the speaker's decision log writes in a day.
+
+Together with the controller's limit, this makes 5 MB on a node that runs both.
+"""
 
 _MAX_NODES: Final = 8
-"""The most nodes that a record lists besides the old and the new owner; losers change no result."""
+"""The most nodes that a log record describes besides an address's old and new node.
+
+Omitting other nodes, which lost the election, does not change the winner.
+"""
 
 _MAX_PEERS: Final = 16
 """The most BGPPeers that one log record lists."""

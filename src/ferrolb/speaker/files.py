@@ -47,11 +47,11 @@ def _is_any_found(parts: tuple[Part, ...], name: str) -> bool:
 
 
 def read_excluded(path: Path) -> ExcludedNames | None:
-    """Return what the names of excluded interfaces match; None excludes nothing.
+    """Read the patterns of the interfaces not to announce through; None excludes nothing.
 
     Raises:
-        StartupError: the file is unreadable, is no YAML of the right shape, or holds an expression
-            that is none.
+        StartupError: the file is unreadable, is not YAML of the right shape, or holds an invalid
+            regular expression.
     """
     try:
         text = path.read_text(encoding="utf-8")

@@ -14,8 +14,11 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 MISSED_S: Final = DELAY_S - 2.0
-"""Seconds without a speaker after which the controller may have warned users that none is left. It
-waits longer, but stamps are whole seconds, and of another clock."""
+"""Seconds of a speaker's downtime after which the controller may have warned that no speaker runs.
+
+This is 2 s less than the controller waits, because the downtime is computed from the Pod's
+timestamps, which have whole seconds and come from another clock.
+"""
 
 
 class Phase(Enum):
@@ -24,13 +27,19 @@ class Phase(Enum):
     STARTING = auto()
     """The speaker has just started, and announces nothing yet."""
     REPLACED = auto()
-    """Nothing is announced yet, and events may have reported that this speaker is gone."""
-    RESUMING = auto()
-    """The starting speaker decides each Service once; those with its status get no new event.
+    """The speaker is starting after it was considered dead, and announces nothing yet.
 
-    So a restart writes nothing, where MetalLB's speakers write an event and a status for each
-    Service. It costs that refreshes are scheduled again: an event may be missing for up to 40
-    minutes, while the ServiceL2Status is there all the time."""
+    Kubernetes events may have reported the outage, so each Service that it announces gets a new
+    one.
+    """
+    RESUMING = auto()
+    """The starting speaker evaluates each Service for the first time.
+
+    A Service whose status object already names this node gets no new event. So a restart writes
+    nothing, whereas MetalLB's speakers write an event and a status for each Service. The drawback
+    is that the timers for renewing events start over: an expired event may be missing for up to 40
+    minutes, though the ServiceL2Status is there all the time.
+    """
     ANNOUNCING = auto()
     """Normal operation: each Service that the speaker begins to announce gets an event."""
     LEAVING = auto()
@@ -43,9 +52,15 @@ class Split(Enum):
     NONE = auto()
     """No partition is known."""
     HEALED = auto()
-    """Another speaker is back that had been considered dead: both may have had its addresses."""
+    """Another speaker is back after being considered dead.
+
+    Meanwhile, it and this speaker may have announced the same addresses.
+    """
     OUTLIVED = auto()
-    """This speaker is back: the others may have announced all that it announces."""
+    """This speaker is back after being considered dead.
+
+    Meanwhile, other nodes may have announced any of its addresses.
+    """
 
 
 class Input(Enum):
@@ -104,15 +119,24 @@ class Life:
 
     @property
     def is_resuming(self) -> bool:
-        """Whether announcements that an earlier run has reported need no new event."""
+        """Whether the speaker is evaluating each Service for the first time since its restart.
+
+        Announcements that it had reported before the restart then get no new Kubernetes event.
+        """
         return self.phase is Phase.RESUMING
 
     @property
     def must_reassert(self) -> bool:
-        """Whether clients and users may have seen two announcers of one address."""
+        """Whether to repeat gratuitous ARP and NDP frames and events, as a partition has ended.
+
+        During the partition, two nodes may have announced the same address.
+        """
         return self.split is not Split.NONE
 
     @property
     def must_name_itself(self) -> bool:
-        """Whether events may name other nodes for the Services that this node announces."""
+        """Whether to send `nodeAssigned` again for all Services that this node announces.
+
+        While this speaker was considered dead, events may have named other nodes for them.
+        """
         return self.split is Split.OUTLIVED

@@ -40,14 +40,14 @@ class MaintenanceReporter:
         decided: asyncio.Event,
         kept: Callable[[], Collection[ServiceKey]],
     ) -> None:
-        """Store the collaborators.
+        """Create the reporter of this node's maintenance; `run` starts it.
 
         Args:
-            node: name of the own node.
+            node: the name of this speaker's node.
             nodes: the cache of Nodes.
-            recorder: takes the events.
-            decided: set while there are no passes over Services to make.
-            kept: returns the Services that are announced from here and are to be so.
+            recorder: sends the events.
+            decided: set while no Service waits to be reconciled.
+            kept: returns the Services that this node announces and is not handing over.
         """
         self._node = node
         self._nodes = nodes

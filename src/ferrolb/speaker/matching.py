@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 
 class Search:
-    """The name being searched, with a cache of the positions at which repetitions can end."""
+    """One search for a regular expression in an interface name.
+
+    It caches the positions in the name at which repeated subexpressions, such as `a*`, can end.
+    """
 
     def __init__(self, text: str) -> None:
         self.text = text

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 DEFAULT_REFRESH_S: Final = 240
 """Seconds between periodic gratuitous ARP or NDP frames for an address.
 
-It is below the 300 s after which switches commonly forget where a station is (C-11).
+It is below the 300 s after which switches commonly forget a MAC address (C-11 in
+docs/conformance.md).
 """
 
 DEFAULT_GOSSIP_PORT: Final = 7946
@@ -62,7 +63,10 @@ class GossipOptions:
     """The gossip's secret, as manifests up to MetalLB 0.13.7 pass it; `secret_folder` wins."""
     is_wan: bool = False
     peers_prefer: bool = False
-    """Whether to assume that MetalLB's speakers know preferredNodeSelectors, as after 0.16.1."""
+    """Whether to assume that MetalLB's speakers in the gossip honour `preferredNodeSelectors`.
+
+    MetalLB does so in versions after 0.16.1.
+    """
     failover_profile: FailoverProfile | None = None
     """How fast to fail over. None: `metallb` if memberlist's timing is configured, else `fast`."""
     restart_grace_s: float = DEFAULT_RESTART_GRACE_S
@@ -87,7 +91,10 @@ class SpeakerOptions:
     port: int = 9120
     """The port for metrics; 0 is off."""
     metrics_host: str = "127.0.0.1"
-    """The address for metrics. Loopback by default, because they use plain HTTP (C-26)."""
+    """The address on which metrics are served.
+
+    Loopback by default, because they use plain HTTP (C-26 in docs/conformance.md).
+    """
     metrics_tls: MetricsTls | None = None
     """HTTPS, for clients that the cluster's roles authorize; None: plain HTTP, for all."""
     health_probe_port: int = 17472
@@ -108,7 +115,7 @@ class SpeakerOptions:
     frr_namespace: str = ""
     """Where the FRRConfiguration is written; empty: the own namespace."""
     passes_secrets: bool = False
-    """frr-k8s reads the passwords of peers, also where it has another namespace."""
+    """Whether frr-k8s gets Secret names instead of BGP passwords, even in another namespace."""
     keeps_connections: bool = False
     """Pass packets of unknown TCP connections to the nodes that may have them."""
     keep_connections_s: float = DEFAULT_KEEP_CONNECTIONS_S
@@ -128,6 +135,6 @@ class SpeakerOptions:
 
     @property
     def names_secrets(self) -> bool:
-        """Whether frr-k8s is given the names of Secrets, as it finds them itself."""
+        """Whether the FRRConfiguration names the Secrets of BGP passwords, for frr-k8s to read."""
         is_elsewhere = self.frr_namespace not in ("", self.namespace)
         return self.is_frr_k8s and (self.passes_secrets or not is_elsewhere)

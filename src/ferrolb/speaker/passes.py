@@ -17,9 +17,9 @@ _Key: TypeAlias = tuple[str, str]
 class Passes(QueueDriver[_Key]):
     """The queue of Services to decide, in which those with an ARP or NDP event come first.
 
-    A change of the members or the configuration queues every Service, which takes seconds if there
-    are thousands. A claim or an unanswered probe cannot wait so long: two nodes or none answer
-    meanwhile, and the news expires.
+    A change of the live speakers or the configuration queues every Service, which takes seconds if
+    there are thousands. Another node's gratuitous ARP or an unanswered probe must be handled
+    sooner: until then two nodes or none answer for the address, and the observation goes stale.
     """
 
     def __init__(

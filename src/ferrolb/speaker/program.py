@@ -75,11 +75,17 @@ _MEMBERS: Final = "members"
 """Step of the start: finding the other speakers, and telling them about this node."""
 
 _SESSIONS: Final = "BGP sessions"
-"""Step of the start: a rolling update must not stop the next speaker before this one has routes."""
+"""The readiness step in which a starting speaker waits for its BGP sessions.
+
+It keeps a rolling update from stopping the next speaker before this one advertises its routes.
+"""
 
 _HASHES_AT_ONCE: Final = 3000
-"""The most election hashes that passes compute without a break: about 4 ms. It limits the
-concurrent passes, each of which hashes every speaker's name, from about 200 speakers on."""
+"""The most election hashes to compute without yielding to the event loop: about 4 ms of work.
+
+Reconciling a Service takes one hash per speaker. So from about 200 speakers on, this reduces the
+number of Services that are reconciled concurrently.
+"""
 
 
 async def run_speaker(options: SpeakerOptions) -> None:
@@ -222,7 +228,10 @@ class _Speaker:
             self._health.done(_SESSIONS)
 
     async def _read_cluster(self, group: asyncio.TaskGroup) -> None:
-        """Start probes, watches and events; return when objects and members are known."""
+        """Start the health and metrics endpoints, the watches and the Event writer.
+
+        Return once the cluster's objects are listed and the other speakers are known.
+        """
         shared, options, watches = self._shared, self._shared.options, self._shared.watches
         lists = watches.steps(options)
         serve_endpoints(
@@ -256,10 +265,11 @@ class _Speaker:
         await self._speakers.wait_for_members()
 
     async def _decide_first(self, group: asyncio.TaskGroup) -> None:
-        """Decide every Service, and tell the other speakers that this one has started.
+        """Reconcile every Service once, and tell the other speakers that this one has started.
 
-        They then stop answering in its name, so deciding comes first. Where speakers elect as
-        MetalLB does, telling comes first: a speaker that is still starting would not elect itself.
+        Reconciling normally comes first, because once told, the others stop answering ARP and NDP
+        on this node's behalf. With MetalLB's election the order is reversed, because there a
+        speaker that is marked as starting would not elect itself.
         """
         failover, decided = self._speakers.failover, self._shared.decided
         if is_plain := failover.machine.is_plain:
@@ -327,7 +337,7 @@ class _Speaker:
         return await self._configuration.reconcile(key, [*self._facts.conditions(), *drained])
 
     def _wake(self, keys: Iterable[tuple[str, str]] | None = None) -> None:
-        """Queue all Services to be decided again, or these ahead of the others."""
+        """Queue all Services for reconciling; with `keys`, only those, ahead of the rest."""
         if keys is not None:
             self._shared.passes.add_first(keys)
             return
@@ -340,7 +350,10 @@ class _Speaker:
         self._config_queue.add(CONFIGURATION)
 
     async def _reload_for_passwords(self) -> None:
-        """Read the BGPPeers again once Secrets are listed, even if there are none."""
+        """Reload the configuration once the Secrets, which hold BGP passwords, are first listed.
+
+        This is done even if the list is empty.
+        """
         await self._shared.watches.secrets.synced.wait()
         self._reload()
 
@@ -431,7 +444,10 @@ class _Speaker:
         self._touch_connections()
 
     def _on_claimed(self, claim: Claimed) -> bool:
-        """Another host claims an address announced here; return whether it was given up."""
+        """Handle another host's ARP or NDP announcement of an address that this node announces.
+
+        Return whether this node gave the address up.
+        """
         if self._shared.life.is_leaving:
             self._interfaces.handover.on_claim(claim.ip)
             return True

@@ -1,7 +1,7 @@
-r"""Expressions as MetalLB reads them: RE2's syntax, with the flags of Go's `regexp.Compile`.
+r"""Regular expressions as MetalLB reads them: RE2's syntax, as in Go's `regexp.Compile`.
 
-Python's differs in more than one would think: flags in the middle, `[[:digit:]]`, `\pL`, `\z` and
-`\Q...\E` are errors there, or mean something else in silence.
+Python's `re` cannot be used: it rejects or silently misreads flags in the middle of an expression,
+`[[:digit:]]`, `\pL`, `\z` and `\Q...\E`.
 """
 
 from __future__ import annotations
@@ -136,7 +136,10 @@ class _Parser:
         return Sequence(*parts)
 
     def _counts(self) -> tuple[int, int | None] | None:
-        """Take a repetition operator; which of its matches is preferred does not matter."""
+        """Parse a repetition operator, if one is next, into its least and greatest count.
+
+        A non-greedy `?` after it is skipped, since it does not change whether a text matches.
+        """
         counts: tuple[int, int | None]
         if self._take("*"):
             counts = (0, None)
@@ -255,7 +258,7 @@ class _Parser:
         return _unless(is_negated, lambda char: any(test(char) for test in tests))
 
     def _member(self) -> Test:
-        """Take a class within brackets, or a character, or a range of them."""
+        """Parse one item inside `[...]`: a class such as `[:digit:]`, a character, or a range."""
         if (found := self._match(_NAMED_CLASS)) is not None:
             members = _CLASSES.get(found[2])
             if members is None:
@@ -283,7 +286,7 @@ def _unless(is_negated: bool, test: Test) -> Test:  # noqa: FBT001 - read as a s
 
 
 def _cases(character: str) -> set[str]:
-    """Return the character in every case that it has."""
+    """Return the character with its upper-case and lower-case forms."""
     lower, upper = character.lower(), character.upper()
     cases = {character, lower, upper, lower.upper(), upper.lower()}
     return {case for case in cases if len(case) == 1}

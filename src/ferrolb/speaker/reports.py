@@ -72,15 +72,16 @@ class Reports:
         status_changed: Callable[[ServiceKey], None],
         is_resumed: Callable[[ServiceKey], bool],
     ) -> None:
-        """Store the sinks.
+        """Create the reporter of this node's announcements.
 
         Args:
-            node: name of the own node.
-            metrics: the speaker's own series.
-            client_metrics: what is counted of passes.
-            recorder: takes the events.
-            status_changed: asks for a pass over the status object of a Service.
-            is_resumed: returns whether an earlier run has announced the Service, and reported it.
+            node: this node's name.
+            metrics: the metrics of announced Services.
+            client_metrics: the metrics that count reconciliations.
+            recorder: sends the Kubernetes events.
+            status_changed: queues an update of a Service's status object.
+            is_resumed: returns whether the speaker had announced and reported the Service before it
+                restarted.
         """
         self.node = node
         self._metrics = metrics
@@ -114,7 +115,10 @@ class Reports:
         self.status_changed(key)
 
     def assigned(self, subject: EventSubject, node: NodeName) -> None:
-        """Send `nodeAssigned` for this node again, after another node has reported the Service."""
+        """Send a `nodeAssigned` event that names `node` as the Service's announcer.
+
+        After a partition, this corrects events that named another node.
+        """
         self._recorder.record(subject, node_assigned(node))
 
     def withdrawn(self, key: ServiceKey, before: Announced) -> None:

@@ -1,4 +1,4 @@
-"""Reports the addresses that another speaker announces too: in events, the log and the facts."""
+"""Reports addresses that another speaker announces too: in events, log and ConfigurationState."""
 
 from __future__ import annotations
 
@@ -22,13 +22,19 @@ class RivalReports:
     def __init__(
         self, shared: Shared, *, announced: Callable[[ServiceKey], Iterable[IPAddress]]
     ) -> None:
-        """`announced` returns the addresses of a Service that this node announces."""
+        """Create a reporter of addresses that this and another node both announce.
+
+        `announced` returns the addresses of a Service that this node announces.
+        """
         self._shared = shared
         self._announced = announced
         self._addresses: dict[ServiceKey, list[IPAddress]] = {}
 
     def addresses(self) -> tuple[str, ...]:
-        """Return the addresses announced twice; sorted, so that nodes' truncated lists agree."""
+        """Return the addresses that both this node and another one announce.
+
+        They are sorted, so that both nodes report the same ones if the list has to be cut short.
+        """
         return tuple(sorted({str(ip) for ips in self._addresses.values() for ip in ips}))
 
     def report(self, key: ServiceKey, overlaps: Overlaps) -> None:

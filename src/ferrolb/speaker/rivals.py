@@ -2,12 +2,13 @@
 
 Pure; `now` is monotonic seconds. It needs neither the gossip nor frames of the other node.
 
-1. A speaker deletes other nodes' objects for what it announces. If one comes back, it marks its
-   own object as contested.
-2. An object that has come back and has that mark is a rival's. A dead or former owner's object
-   does not come back, and stand-ins and other programs set no mark.
-3. A rival's object is left alone, so the rival ends the report by deleting it when it withdraws.
-   In case it has died instead, the object is deleted now and then, and has to come back again.
+1. A speaker deletes other nodes' objects for the addresses that it announces. If one is recreated,
+   the speaker marks its own object as contested.
+2. A node whose object was recreated and has that mark is a *rival*: it announces the address too.
+   A dead or former owner does not recreate its object. Other programs, and speakers that only
+   answer on behalf of an absent one, set no mark.
+3. A rival is reported until it withdraws the address and deletes its object. To notice a rival's
+   death, its object is still deleted every `CHECK_S`, and has to be recreated.
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ REPORT_AFTER_S: Final = 5.0
 """How long two nodes must announce an address before it is reported; less may be a move."""
 
 RETURN_S: Final = 3.0
-"""Seconds that a node announcing our address may lack its ServiceL2Status and still be reported."""
+"""Seconds that another node announcing our address has to recreate its deleted ServiceL2Status.
+
+After that, the double announcement is no longer reported.
+"""
 
 CHECK_S: Final = 20.0
 """Seconds between two checks that another node announcing our address is alive.
@@ -36,19 +40,20 @@ long.
 """
 
 CHECKS_APART_S: Final = 0.3
-"""The least time between two deletions of other nodes' ServiceL2Status to test that they live.
+"""The least seconds between two checks that other nodes announcing our addresses are alive.
 
-It applies across Services, because each test costs three writes.
+A check deletes the other node's ServiceL2Status to see if it is recreated. That costs three API
+writes, so the limit applies across all Services.
 """
 
 MEMORY_S: Final = 120.0
 """How long another node's deleted ServiceL2Status is remembered, to notice that it comes back.
 
-It is twice the longest pause between two writes.
+It is twice the longest time that a speaker waits before it writes a deleted status again.
 """
 
 Overlaps: TypeAlias = dict[str, frozenset[str]]
-"""By node, the addresses of a Service that it announces too; none stands for all."""
+"""By other node, the addresses of a Service that it announces too; an empty set means all."""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -94,7 +99,11 @@ class Rivals:
         own: frozenset[str],
         now: float,
     ) -> None:
-        """Note other nodes' ServiceL2Status objects for our `own` addresses (empty: all)."""
+        """Record the ServiceL2Status objects of other nodes for a Service announced here.
+
+        Objects that list only addresses outside `own` are ignored. An empty `own` means that this
+        node announces all of the Service's addresses.
+        """
         contest = self._contests.pop(key, None)
         if contest is None or contest.own != own:
             contest = _Contest(own)
@@ -131,9 +140,10 @@ class Rivals:
         return {other.uid for other in others if other.is_rival and now < other.check_at}
 
     def take_truce(self, key: ServiceKey, *, now: float) -> bool:
-        """Return whether another announcing node explains why our status writes were undone.
+        """Return whether to reset the backoff for rewriting this node's ServiceL2Status.
 
-        It is true at most once in `RETURN_S`.
+        That is so while another node announces the Service too: it deletes our object to check that
+        we are alive, and expects it back promptly. True at most once in `RETURN_S`.
         """
         contest = self._contests.get(key)
         if contest is None or now < contest.truce_at + RETURN_S:

@@ -73,15 +73,15 @@ than half the CPU time of single ones. More would delay an ARP answer by over 5 
 PATIENCE_S: Final = 1.0
 """How long a Service's new node waits before it deletes the old node's ServiceL2Status.
 
-The old node needs some 100 ms to delete it itself; a speaker that has died leaves the object, which
-is then wrong by this much longer.
+A live speaker deletes its own object within some 100 ms. If the old speaker has died, its outdated
+object stays for this whole wait.
 """
 
 MAX_WRITES: Final = 16
 """The most writes of status objects in one reconciliation of a Service; three are usual.
 
-More are needed for many duplicates, or if something undoes the writes; that is tried again after
-`RETRY_S`.
+The limit is reached only if there are many duplicate objects to delete, or if another client undoes
+the writes. The Service is then reconciled again after `RETRY_S`.
 """
 
 RETRY_S: Final = 60.0
@@ -151,10 +151,11 @@ class ServiceStatusReconciler:
         return 0 < len(self._own(key)) == len(self._objects(key))
 
     async def run(self, owner: PodOwner | None = None) -> None:
-        """Write statuses until cancelled. Decide all Services first, or theirs are deleted.
+        """Keep this node's status objects up to date, until cancelled.
 
-        Everything of this node's that the cache took in before is looked at first. New objects
-        belong to `owner`, the own Pod.
+        Call this only after the speaker has decided what to announce for every Service: the status
+        objects of undecided Services would be deleted. This node's objects that are already cached
+        are checked first. `owner` is this speaker's Pod, which owns the new objects.
         """
         self._owner = owner
         await self._driver.run()
@@ -175,7 +176,10 @@ class ServiceStatusReconciler:
         return key in self._stand_ins or self._announced(key) is not None or bool(self._shares(key))
 
     def _on_check(self) -> None:
-        """After a new list, queue the Services whose deleted objects a restore has brought back."""
+        """After a new list, queue the Services whose deleted status objects exist again.
+
+        That happens when the API server is restored from a backup.
+        """
         if self._statuses.is_checked and self._gone:
             back = [obj for obj in self._statuses.values() if obj.metadata.uid in self._gone]
             self._gone.clear()
@@ -190,9 +194,10 @@ class ServiceStatusReconciler:
         return tuple(obj for obj in self._objects(key) if is_own(obj, node=self._named(key)))
 
     def _named(self, key: ServiceKey) -> NodeName:
-        """Return the node for a Service's status: this one, or the one that it stands in for.
+        """Return the node that a Service's status object should name.
 
-        An absent speaker's own object is deleted with its Pod.
+        That is this node, unless it answers ARP and NDP for another node whose speaker is absent.
+        Then it writes the status for that node, whose own object is deleted with its speaker's Pod.
         """
         return self._stand_ins[key].owner if key in self._stand_ins else self._node
 
@@ -299,7 +304,10 @@ class ServiceStatusReconciler:
         )
 
     async def _perform(self, action: Action) -> bool:
-        """Create, patch or delete one status object; False if there is nowhere to write to."""
+        """Create, patch or delete one status object.
+
+        Return False if it could not be created, as when its CRD is missing.
+        """
         match action:
             case Create(wanted=wanted):
                 created = await self._writer.create(wanted.labels, self._owner)

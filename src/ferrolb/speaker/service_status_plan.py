@@ -1,10 +1,11 @@
-"""What must be written so that the ServiceL2Status objects of one Service are correct.
+"""Plans the writes that correct one Service's ServiceL2Status or ServiceBGPStatus objects.
 
-Of ServiceBGPStatus objects only those of the own node are known here, and the same holds for them.
+If this node announces the Service, there must be exactly one object, this node's. If not, this node
+must have none. A Service whose addresses are on several nodes has an object for each node, which
+lists that node's addresses.
 
-Pure: objects in, actions out. A Service that is announced here has exactly one object, this
-node's; a Service that is not has none of this node's. One with several parts has an
-object for each of its nodes, which lists that node's addresses.
+For BGP the caller passes only this node's objects, so those of other nodes are left alone. This
+module does no I/O.
 """
 
 from __future__ import annotations
@@ -79,7 +80,7 @@ class Delete:
 
     obj: ServiceStatusObject
     is_foreign: bool = False
-    """Whether the object is another node's, which deletes it itself if it still works."""
+    """Whether the object is another node's, whose speaker gets time to delete it first."""
 
 
 Told: TypeAlias = "InterfaceRule | frozenset[str]"
@@ -89,9 +90,10 @@ Action: TypeAlias = Create | PatchMetadata | PatchStatus | Delete
 
 
 def node_label(node: NodeName) -> str:
-    """Return a node's name as a label's value: itself, or cut, with a digest of the whole.
+    """Return a node's name as a label value; if too long, it is truncated and ends in a hash.
 
-    Without the label every speaker would ignore the object, also when it is out of date.
+    The label cannot be omitted instead: other speakers ignore a status object without it, even an
+    outdated one.
     """
     if len(node) <= MAX_LABEL_VALUE:
         return node
@@ -154,8 +156,8 @@ def plan(
 ) -> tuple[Action, ...]:
     """Return the ordered writes that correct one Service's status objects; empty if none.
 
-    After a `Create` there is more to do, which the next plan derives from the object created.
-    `wanted` is None where this node does not announce the Service.
+    A `Create` does not write the object's `status`, so plan again once the object exists. `wanted`
+    is None if this node does not announce the Service.
     """
     own = [obj for obj in objects if is_own(obj, node=node)]
     if wanted is None:
@@ -182,9 +184,11 @@ def plan_shares(
     owner_uid: str,
     is_contested: bool = False,
 ) -> tuple[Action, ...]:
-    """Return the status writes for a Service spread over nodes, also for nodes stood in for.
+    """Return the status writes for a Service whose addresses are on several nodes.
 
-    An object of any further node is wrong only if it lists one of these addresses, or none.
+    `shares` has the addresses of this node, and of nodes on whose behalf it answers while their
+    speakers are absent. Any other node's object is deleted only if it lists one of those addresses,
+    or lists no address.
     """
     actions: list[Action] = []
     rest = list(objects)

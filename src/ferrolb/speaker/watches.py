@@ -65,8 +65,11 @@ _NOT_HEADLESS: Final = "!service.kubernetes.io/headless"
 """The label selector that skips EndpointSlices of headless Services, as kube-proxy does."""
 
 CHECK_SPREAD_S: Final = 0.1
-"""Seconds per Node until a speaker lists again after a lost connection, at most. All speakers lose
-theirs together; so at most about 20 of them list in one second, however large the cluster is."""
+"""Seconds per cluster Node over which speakers spread their relists after a lost API connection.
+
+All speakers lose their connections together. With this spread, at most about 20 of them list in one
+second, however large the cluster is.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -86,7 +89,7 @@ class Watches(ConfigurationCaches):
     passwords_known: asyncio.Event = field(default_factory=asyncio.Event)
     """Set once Secrets have been listed, or no BGPPeer names one."""
     bgp_extras: Cache[RawObject] = field(default_factory=Cache)
-    """The ConfigMap with raw configuration for FRR; not waited for."""
+    """The ConfigMap with raw configuration for FRR; the speaker starts without waiting for it."""
     bgp_statuses: Cache[ServiceStatusObject] = field(default_factory=Cache)
     """This node's ServiceBGPStatus objects."""
 

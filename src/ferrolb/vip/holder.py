@@ -79,7 +79,7 @@ class Server(StrEnum):
 
 
 class Holder:
-    """One node's machine. Give events to it or to `machine`; `take_actions` follows each."""
+    """Decides whether this node has the API server's address; call `take_actions` after events."""
 
     def __init__(  # noqa: PLR0913 - settings and sources, all by name
         self,
@@ -106,7 +106,7 @@ class Holder:
         self.members: Mapping[NodeName, Speaker] = {}
         budget = ArpBudget()
         self.announcer: Final = Announcer(refresh_s=REFRESH_S, budget=budget)
-        """It announces a move, and its answer to a probe is the owner's veto."""
+        """Sends gratuitous ARP and NDP, and answers the probes that precede a peer's takeover."""
         self.machine: Final = Ownership(
             node,
             failover_s=failover_s,
@@ -139,7 +139,7 @@ class Holder:
 
     @property
     def owner(self) -> NodeName | None:
-        """The node in the record; None with BGP."""
+        """The node that the peers have agreed on for the address; None with BGP."""
         record = self.machine.records.get(self._addresses[0])
         return None if record is None else record.node
 
@@ -242,7 +242,10 @@ class Holder:
         )
 
     def _route(self) -> tuple[IPAddress, ...]:
-        """Each fit node has the address. Without a ready one it stays, or the first takes it."""
+        """Return the addresses that this node announces by BGP: all, if its API server is ready.
+
+        If no server is ready, the nodes that have them keep them, or else the first by name does.
+        """
         present = sorted(filter(self.is_present, self.members))
         keepers = [*filter(self.holds, present)] or present[:1]
         is_needed = self.node in keepers and Server.READY not in map(self.server_of, present)

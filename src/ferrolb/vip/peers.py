@@ -72,7 +72,7 @@ class Peers:
         self._holder, self._act = holder, act
         self.port = options.gossip_port
         self.addresses: Final = {NodeName(str(ip)): ip for ip in (own, *options.peers)}
-        """Of the configured nodes, and of all that have joined since."""
+        """The IP address of each configured node, and of each that has joined since."""
         self._membership = Membership(
             LAN,
             name=holder.node,
@@ -86,7 +86,7 @@ class Peers:
         self._configured = [SocketAddress(ip, self.port) for ip in options.peers]
 
     async def listen(self) -> None:
-        """Gossip until cancelled. It needs no goodbye: the lifelines tell of its end."""
+        """Gossip until cancelled. Peers notice the end when their TCP connections close."""
         try:
             await self._driver.run()
         except GossipBindError as error:

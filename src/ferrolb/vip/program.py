@@ -1,4 +1,4 @@
-"""Runs the `Holder`: brings it events and the time, and makes the kernel agree with it."""
+"""The main loop of `ferrolb vip`: feeds the decision, and adds or removes the address."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from ferrolb.vip.options import VipOptions
 
 RENEW_S: Final = 1.0
-"""Between two renewals of the address's lifetime."""
+"""Seconds between two renewals of the address's lifetime."""
 
 
 async def run_vip(options: VipOptions) -> None:
@@ -126,7 +126,7 @@ class _Program:
             self._write_addresses()
 
     def on_request(self, *_: object, **__: object) -> None:
-        """Nobody stands in."""
+        """Ignore a client's ARP or NDP request: `vip` never answers in another node's name."""
 
     def on_frame(
         self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
@@ -136,7 +136,11 @@ class _Program:
             asyncio.get_running_loop().call_soon_threadsafe(self._act)
 
     async def _keep(self, group: asyncio.TaskGroup) -> None:
-        """Sessions begin after the first decision, or a router would drop the routes it kept."""
+        """Start the BGP sessions, then renew the address and log new problems every second.
+
+        The sessions wait for the first decision, or a router would drop the routes that it has
+        kept during a graceful restart.
+        """
         await self._started.wait()
         self._peers.report_start()
         for router in self._routers:
@@ -182,7 +186,10 @@ class _Program:
             self._timer.set_no_later_than(deadline)
 
     def _write_addresses(self) -> None:
-        """A refusal that lasts until the next renewal ends the program."""
+        """Add or renew the held addresses on the interface, and remove the others.
+
+        If the kernel refuses that, and again at the next renewal, the program ends.
+        """
         self._refusal = ""
         for ip in self._options.addresses:
             try:
@@ -223,7 +230,7 @@ class _Program:
 
 
 class _Uncounted:
-    """Frames have no metrics here, and only the machine gives an address up."""
+    """An observer of ARP and NDP frames that counts nothing and never gives an address up."""
 
     def _ignore(self, *_: object, **__: object) -> None:
         pass
@@ -257,7 +264,10 @@ def _own_address(options: VipOptions, links: Collection[Link]) -> IPAddress:
 
 
 def _is_alone_in_subnet(ip: IPAddress, link: Link) -> bool:
-    """Such an address must not be adopted: it would be removed, and the subnet's route with it."""
+    """Return whether an address is the interface's only one in its subnet.
+
+    `vip` must not manage such an address: removing it would remove the subnet's route too.
+    """
     return any([own for own in link.addresses if own in subnet] == [ip] for subnet in link.subnets)
 
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ferrolb.vip.options import VipOptions
 
 CHECK_S: Final = 0.5
-"""Between two checks."""
+"""Seconds between two requests for the API server's `/readyz`."""
 
 SERVER_NAME: Final = "kubernetes.default.svc"
 """Every API server's certificate has this name; kubeadm's lacks 127.0.0.1."""
@@ -32,7 +32,10 @@ async def follow_readiness(options: VipOptions, report: Callable[[str], None]) -
 
 
 async def _next_problem(options: VipOptions, report: Callable[[str], None]) -> str:
-    """The files are read for each connection: they may be written later, or renewed."""
+    """Check the API server on a new connection until that ends; return why it is unready, or "".
+
+    The certificates are read each time: they may be written later, or renewed.
+    """
     context, flags = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), f"--ca-file {options.ca_file}"
     try:
         context.load_verify_locations(options.ca_file)
@@ -64,7 +67,7 @@ async def _next_problem(options: VipOptions, report: Callable[[str], None]) -> s
 async def _ask_while_ready(
     options: VipOptions, context: ssl.SSLContext, report: Callable[[str], None]
 ) -> str:
-    """Return the status of the connection's last response."""
+    """Poll `/readyz` on one connection while it answers 200; return the last HTTP status."""
     async with asyncio.timeout(options.api_timeout_s):
         reader, writer = await asyncio.open_connection(
             *options.api_server, ssl=context, server_hostname=SERVER_NAME

@@ -50,7 +50,11 @@ class Candidate:
         on_step: Callable[[], None],
         on_write: Callable[[], None] = lambda: None,
     ) -> None:
-        """`on_step` is called when the election's state may change, `on_write` before a write."""
+        """Create a participant in the leader election on the Lease or Secret in `store`.
+
+        `on_step` is called when the election's state may have changed, and `on_write` before each
+        write of that object.
+        """
         self.store = store
         self._identity = identity
         self._on_step = on_step
@@ -73,7 +77,10 @@ class Candidate:
         self.decided = asyncio.Event()
         """Set once the Lease or Secret has been seen, or the API has refused access to it."""
         self.joined = asyncio.Event()
-        """Set once the Lease or Secret has been seen. Later, denied access counts as an outage."""
+        """Set once the election's Lease or Secret has been seen.
+
+        From then on, an RBAC denial is treated as a temporary API outage.
+        """
 
     @property
     def holder(self) -> str:
@@ -218,7 +225,10 @@ class Candidate:
         self.error = error
 
     async def _release(self) -> None:
-        """Release the Lease without waiting for unfinished writes: the successor fences them."""
+        """Release the Lease without waiting for unfinished writes to Services.
+
+        The next leader makes those fail by changing the Services' resourceVersion.
+        """
         election, term, self.term = self._election, self.term, None
         if term is not None:
             term.end()

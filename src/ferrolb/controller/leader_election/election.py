@@ -15,16 +15,19 @@ MAX_DURATION_S: Final = 300
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class InFlight:
-    """The Services whose addresses a late write of a leader may still change."""
+    """The Services for which a leader's write requests may still be on their way.
+
+    Such a request can reach the API server after another controller has become the leader.
+    """
 
     all: bool = False
     waiting: bool = False
-    """Whether a leader's late write may change any Service that has no address yet."""
+    """Whether the leader may have unfinished write requests for any Service without an address."""
     services: frozenset[str] = frozenset()
-    """Individual Services that a leader's late write may change, as `namespace/name`."""
+    """Services for which the leader may have unfinished write requests, as `namespace/name`."""
 
     def covers(self, name: str, *, is_waiting: bool) -> bool:
-        """Return whether a late write may still change this Service."""
+        """Return whether the leader may have an unfinished write request for this Service."""
         return self.all or (self.waiting and is_waiting) or name in self.services
 
 
@@ -39,15 +42,18 @@ class LeaseRecord:
     is_challenged: bool = False
     """Whether a standby has asked the idle leader to prove it is alive by renewing the Lease."""
     is_edited: bool = False
-    """The holder was not written by a controller, so the last leader may still be active."""
+    """Whether the Lease was edited or restored from outside, so a leader may still be active."""
     version: str = ""
 
 
 class LeaderElection:
-    """One candidate's state. Read the Lease, `propose`, write, and report each result.
+    """One controller's state in the leader election.
 
-    With `is_on_demand` an idle leader does not renew. It does so before it acts, and when a standby
-    challenges it; only an unanswered challenge expires.
+    The caller reads the Lease, calls `propose`, writes the proposed record, and reports the result
+    of each read and write.
+
+    With `is_on_demand`, an idle leader does not renew the Lease. It renews before it acts, and when
+    a standby asks it to (a *challenge*). The Lease expires only if a challenge goes unanswered.
     """
 
     def __init__(self, identity: str, *, duration_s: int, is_on_demand: bool = False) -> None:
@@ -55,7 +61,7 @@ class LeaderElection:
         self._duration_s = duration_s
         self._is_on_demand = is_on_demand
         self.deadline_s = duration_s * 2 / 3
-        """How long a renewal lets the leader act."""
+        """Seconds after a renewal of the Lease for which this controller may act as the leader."""
         self.retry_s = duration_s * 2 / 15
         """Seconds between two renewals of the Lease, and between two tries to acquire it."""
         self.record: LeaseRecord | None = None
@@ -77,11 +83,18 @@ class LeaderElection:
         return self.term is not None and now < self._renewed_at + self.deadline_s
 
     def is_declared(self, name: str, *, is_waiting: bool) -> bool:
-        """Return whether the Lease tells the next leader to block our writes to this Service."""
+        """Return whether the Lease lists this Service as one that we may be writing to.
+
+        The next leader makes our unfinished writes to the listed Services fail.
+        """
         return all(declared.covers(name, is_waiting=is_waiting) for declared in self._declared)
 
     def on_read(self, record: LeaseRecord, *, now: float, is_holder_dead: bool = False) -> None:
-        """Take the Lease as it was read; `is_holder_dead` needs proof, not a time-out."""
+        """Update the election's state from the Lease as read from the API server.
+
+        Pass `is_holder_dead` only with proof that the holder's process has ended, not after a
+        timeout: the Lease then counts as vacant.
+        """
         before, stored, self._stored = self.record, self._stored, record
         # not only the version: a server that was restored from a backup uses versions again
         if before is not None and record == stored:
@@ -145,7 +158,7 @@ class LeaderElection:
         return self._own(self.term or 0, in_flight)
 
     def release(self, in_flight: InFlight | None) -> LeaseRecord | None:
-        """Stop acting; return what hands the Lease over, or None if it is not ours."""
+        """Stop leading; return the record that frees the Lease, or None if we do not hold it."""
         self._renewed_at = -math.inf
         record = self.record
         if record is None or record.holder != self._identity or not self._is_vacant:

@@ -1,10 +1,12 @@
-"""Chooses the object that the leader is elected by, and reports the result.
+"""Runs the controllers' leader election on a Lease or a Secret, and reports the result.
 
-The first choice is a Lease, the second a Secret. If the roles forbid both, the controller assumes
-that it is alone (C-2). It moves up in this order when a right is granted, but never down: a short
-refusal would turn every standby into a leader. A refusal at the start may be short too, because
-role bindings can arrive after the Pods. So it counts only if it is repeated once the lists are
-allowed.
+The first choice is a Lease, the second a Secret. If RBAC forbids both, the controller assumes that
+it is the only one (C-2). It switches to a better choice once RBAC allows that, but never back: a
+brief denial would turn every standby into a leader.
+
+A denial at start-up may be brief too, because role bindings can arrive after the Pods. So the
+controller leads without an election only if Lease and Secret are still forbidden after it has
+successfully listed the resources that it watches.
 """
 
 from __future__ import annotations
@@ -34,11 +36,17 @@ if TYPE_CHECKING:
 REASON: Final = "LeaderElection"
 
 ROLLOUT_DURATIONS: Final = 3
-"""Lease durations for which a second controller may be part of an ordinary rolling update."""
+"""How long a standby waits before it reports that RBAC forbids the Lease, in lease durations.
+
+Until then, the two controllers may just be the old and the new Pod of a rolling update.
+"""
 
 REFUSAL_VALID_S: Final = 1.0
-"""A controller without election writes only this long after Lease and Secret were last refused:
-once they are granted, another controller may be elected. Costs two requests a second under load."""
+"""Seconds for which a controller relies on RBAC having forbidden the election's Lease and Secret.
+
+A controller that leads without an election checks again before any later write: once access is
+granted, another controller may be elected. Under load, this costs two requests a second.
+"""
 
 _VERBS: Final = ("create", "get", "list", "watch", "update")
 
@@ -46,7 +54,8 @@ _VERBS: Final = ("create", "get", "list", "watch", "update")
 def lease_name(lb_class: str) -> str:
     """Return the name of the Lease; each loadBalancerClass has its own leader.
 
-    Of a list the first counts, so that replicas keep one leader while a class is being added.
+    If `lb_class` lists several classes, the name depends only on the first, so that old and new
+    replicas share a leader during a rollout that adds a class.
     """
     first = served_classes(lb_class)[0]
     digest = hashlib.sha256(first.encode(errors="replace")).hexdigest()[:10]
@@ -98,7 +107,11 @@ class Leadership:
         await self._elect((self._lease, self._secret) if self._options.leader_elect else ())
 
     async def on_listed(self) -> None:
-        """After the first API lists succeed, wait to learn whether RBAC allows an election too."""
+        """Check once more whether RBAC allows an election; call it after the initial API lists.
+
+        Their success shows that the role bindings have arrived. Only after this check may the
+        controller lead without an election.
+        """
         if not self._may_list.is_set():
             await self._are_all_refused(since=clock.now())
             self._may_list.set()
@@ -116,7 +129,10 @@ class Leadership:
             candidate.hasten()
 
     async def _elect(self, candidates: Sequence[Candidate]) -> None:
-        """Elect by the first of Lease and Secret that RBAC allows; with neither, lead alone."""
+        """Run the leader election on the Lease, or on the Secret while RBAC forbids the Lease.
+
+        While RBAC forbids both, this controller leads without an election.
+        """
         if not candidates:
             await self._lead_alone()
             return
@@ -197,7 +213,11 @@ class Leadership:
             self._needs_right_at = clock.now() + ROLLOUT_DURATIONS * self._options.lease_duration_s
 
     def _report_right(self) -> None:
-        """Report a missing right to the Lease if it matters; a single controller needs none."""
+        """Report that RBAC forbids access to the Lease, if this controller needs that access.
+
+        It does if it has used the Lease before, or has been a standby for longer than a rolling
+        update takes. A single controller works without a Lease.
+        """
         error = self._lease.error
         right = error.right if isinstance(error, ForbiddenError) else None
         is_needed = self._lease.joined.is_set() or clock.now() >= self._needs_right_at

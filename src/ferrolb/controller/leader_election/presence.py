@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 
 @contextmanager
 def hold_identity(pod_name: str) -> Iterator[str]:
-    """Yield `<Pod>_<network namespace>-<process>`; the process counts as alive within the block."""
+    """Yield this process's name in the leader election: `<Pod>_<network namespace>-<random>`.
+
+    Within the block a Unix socket is bound, by which `has_ended` sees that the process lives.
+    """
     name, process = pod_name or socket.gethostname(), secrets.token_hex(4)
     with ExitStack() as stack:
         try:

@@ -1,4 +1,4 @@
-"""One term as the leader: permission for each write, and the writes that may still land."""
+"""Permits a leader's writes to Services, and tracks those that the API server may still apply."""
 
 from __future__ import annotations
 
@@ -26,7 +26,9 @@ MAX_NAMED: Final = 128
 class Term:
     """One period as leader; permits a Service write only if the next leader could block it.
 
-    The Lease must be valid, and declare the Service as one to fence.
+    A delayed write may reach the API server after the leader has changed. A new leader therefore
+    fences the Services that the Lease declares: it annotates them, so that such writes fail with a
+    conflict. A write is permitted while the Lease is valid and declares its Service.
 
     The Lease always declares the Services without an address. Any other is named there before its
     addresses are changed: a successor cannot work out what was decided on an older configuration.
@@ -40,9 +42,10 @@ class Term:
         renew: Callable[[], None] = lambda: None,
         may_write: Callable[[], Awaitable[bool]] | None = None,
     ) -> None:
-        """Without `election`, every Service write is allowed unless `may_write` returns False.
+        """Create the state of one period as leader, with no Service write in flight.
 
-        `renew` asks for a write of the Lease.
+        `renew` requests a renewal of the Lease. Without an `election` there is no Lease, and all
+        writes are permitted until the term ends. It also ends when `may_write` returns False.
         """
         self._may_write = may_write
         self._election = election
@@ -58,11 +61,18 @@ class Term:
         self._failed: dict[ServiceKey, ServiceObject] = {}
 
     def on_fenced(self, services: Cache[ServiceObject]) -> None:
-        """Note that the last leader's late writes are blocked. Ours will show in `services`."""
+        """Note that the previous leader's delayed writes to Services can no longer succeed.
+
+        The cache `services` is kept to tell whether one of our failed writes may still be applied,
+        which is possible until its Service changes.
+        """
         self._is_fenced, self._services = True, services
 
     def start_over(self) -> None:
-        """Treat our unfinished Service writes as an earlier leader's, to be fenced again."""
+        """Prepare to restart address assignment within the same term as leader.
+
+        Our unfinished Service writes must then be blocked first, like those of a previous leader.
+        """
         self.inherited = self.in_flight()
         self._is_fenced, self._services = False, Cache()
 
@@ -97,7 +107,10 @@ class Term:
         return InFlight(waiting=waiting, services=names)
 
     async def permit(self, name: str = "") -> None:
-        """Wait until the Lease is valid and lists the named Service, if any, as being written.
+        """Wait until this leader may write to a Service.
+
+        The Lease must be valid, and must tell the next leader to block our delayed writes to the
+        Service `name` or, without a name, to all Services that have no address.
 
         Raises:
             ConflictError: the term has ended.

@@ -31,13 +31,16 @@ if TYPE_CHECKING:
     from ferrolb.model import Json, JsonObject, ServiceKey
 
 Assigned: TypeAlias = "Callable[[], Mapping[ServiceKey, Sequence[str]]]"
-"""Returns the addresses of the Services that have more than one, as far as they are known."""
+"""A function that returns the addresses of each known Service that has more than one."""
 
 CONVERT_PATH: Final = "/convert"
 
 MAX_BODY_BYTES: Final = 16 * 1024 * 1024
-"""The largest request body. An object has at most 1.5 MB and comes twice; a list to convert may
-hold thousands of peers."""
+"""The size limit for a request body.
+
+An AdmissionReview holds the old and the new object, each of up to 1.5 MB. A ConversionReview may
+hold thousands of BGPPeers.
+"""
 
 MAX_BODIES_BYTES: Final = 64 * 1024 * 1024
 """The limit for all request bodies in memory together; any Pod or node may send requests."""
@@ -151,7 +154,8 @@ class WebhookApp:
     async def _validate(self, work: Callable[[], Decision]) -> Decision:
         """Run a validation in a thread, so that it does not delay the assignment of addresses.
 
-        What takes too long is allowed: the controller checks it again, and nothing depends on us.
+        If the validation times out, the object is admitted. That is safe, because the controller
+        validates stored objects again.
         """
         try:
             async with asyncio.timeout(self._validation_s):

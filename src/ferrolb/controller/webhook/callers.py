@@ -52,7 +52,10 @@ MAX_PAUSE_S: Final = 60.0
 """The longest pause between patches while another client keeps overwriting the `caBundle`."""
 
 _FORMER_SERVICES: Final = {"metallb-webhook-service": "webhook-service"}
-"""Maps the webhook Service's default name to that in MetalLB 0.13, which passes no flag."""
+"""Maps the webhook Service's default name to the name that it had in MetalLB 0.13.
+
+That release's manifests do not pass the name in a flag, so both names are accepted.
+"""
 
 _SERVICE_HOST: Final = re.compile(r"([^.]+)\.([^.]+)\.svc(?:\..*)?")
 

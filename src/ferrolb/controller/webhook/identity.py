@@ -99,8 +99,8 @@ def secret_data(identity: Identity) -> dict[str, str]:
 def renewed(identity: Identity | None, names: Iterable[str], *, now: datetime) -> Identity:
     """Return the webhooks' certificate and keys, renewed unless they stay valid long enough.
 
-    The authority stays as long as it can; a new one stands beside those before it, so that both the
-    old certificate and the new one are trusted meanwhile.
+    The CA is kept until it is due for renewal itself. A new CA joins the earlier ones in the
+    bundle, so that both the old certificate and the new one are trusted during the change.
     """
     wanted = sorted(set(names))
     if identity and identity.is_lasting(wanted, now=now):

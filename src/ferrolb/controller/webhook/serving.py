@@ -44,8 +44,9 @@ async def run_webhooks(
 ) -> None:
     """Serve the webhooks until cancelled. Failures are logged and retried, never raised.
 
-    Nothing is served, made or written before some object makes the API server call this program.
-    `health`, if given, says whether it can be called.
+    The server starts once it has a certificate. If the controller creates that itself, it first
+    waits until the API server is configured to call these webhooks. Whether they can be called is
+    reported to `health`, if given.
     """
     while True:
         try:

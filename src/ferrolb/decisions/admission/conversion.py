@@ -42,8 +42,9 @@ _SHARED: Final = (
 def convert_review(body: Json) -> JsonObject:
     """Return the response to a ConversionReview; it gives the reason if conversion fails.
 
-    The response has the request's apiVersion. With MetalLB's CRDs that is v1beta1, which has the
-    same fields as v1: they list versions of BGPPeer where versions of ConversionReview belong.
+    The response has the request's apiVersion. With MetalLB's CRDs that is v1beta1, because their
+    `conversionReviewVersions` mistakenly lists the versions of BGPPeer. A ConversionReview has the
+    same fields in v1beta1 and v1.
     """
     version = object_at(body).get("apiVersion")
     return {

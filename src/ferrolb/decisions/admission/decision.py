@@ -61,10 +61,10 @@ def decide(
 
 
 def _conflicts_as_warnings(decision: Decision, *, alone: Decision) -> Decision:
-    """Allow a dry run of an object that is valid by itself.
+    """Turn a dry run's conflicts into warnings, if the object is valid by itself.
 
-    A dry run sees the other objects as stored, not as the same sync changes them: the half that is
-    split off a pool still overlaps the whole.
+    A dry run stores nothing, so it misses changes to other objects that are applied together with
+    this one. If a pool is being split in two, the new pool still overlaps the stored old one.
     """
     if not alone.is_allowed:
         return decision

@@ -122,7 +122,10 @@ def _uses_profile(peer: Json, name: str) -> bool:
 
 
 def _refusing(issues: Iterable[Issue]) -> Decision:
-    """Return an admission decision that denies for each issue that no other object can fix."""
+    """Return an admission decision with a refusal for each issue that is not transient.
+
+    A transient issue, such as a missing BFDProfile, can be fixed by creating another object.
+    """
     wrong = (issue for issue in issues if not issue.transient)
     return Decision(refusals=tuple(Refusal.of(issue) for issue in wrong))
 

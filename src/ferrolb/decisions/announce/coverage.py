@@ -63,8 +63,9 @@ def find_unannounced(
     The result is None if some node may, or if there is nothing to announce. `endpoints=None` means
     unknown: every node is assumed to have one. The same state always gives the same text.
 
-    `reach` is for pools with BGPAdvertisements that are not among the view's `routed_pools`.
-    `advice` is appended if the pool has no advertisement at all.
+    `reach` tells, by pool, whether each BGPAdvertisement can reach a router. It is ignored for
+    `view.routed_pools`, which count as advertised over BGP. `advice` is appended to the text if the
+    pool has no advertisement at all.
     """
     if not service.is_load_balancer or not view.announces(service):
         return None

@@ -40,7 +40,7 @@ class WithholdReason(StrEnum):
     INVALID_IP = "invalidIP"
     IP_NOT_ALLOWED = "ipNotAllowed"
     INTERNAL_ERROR = "internalError"
-    """Unused. MetalLB reports it if a pool vanishes during a decision; a `View` cannot change."""
+    """Never reported by FerroLB; MetalLB reports it if a pool vanishes during a decision."""
     LOAD_BALANCER_IP_CHANGED = "loadBalancerIPChanged"
     """The Service has other addresses now (`is_moved`), which are announced right afterwards."""
     NOT_OWNER = "notOwner"
@@ -84,13 +84,19 @@ class Announce:
     interfaces: InterfaceRule
     verdict: NodeVerdicts = _UNJUDGED
     recheck_at: float | None = None
-    """When to decide again, because a deleted configuration stops counting; None for never."""
+    """When to decide again, as the grace period of a removed pool or advertisement ends.
+
+    None if the decision relies on no such object.
+    """
     occupied: tuple[Occupied, ...] = ()
     """Addresses of the Service that are left out since other hosts have them."""
     successor: NodeName | None = None
-    """The elected node, if this one only answers until that one does."""
+    """The node that is to take over the addresses; this node announces them only until then."""
     is_cut_off: bool = False
-    """This node has lost its interface and all other speakers, so they have probably taken over."""
+    """Whether this node's interface for the addresses has failed and it hears no other speaker.
+
+    Another node has then probably taken over the addresses.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -100,7 +106,10 @@ class Withhold:
     reason: WithholdReason
     verdict: NodeVerdicts = _UNJUDGED
     recheck_at: float | None = None
-    """When to decide again, because a deleted configuration stops counting; None for never."""
+    """When to decide again, as the grace period of a removed pool or advertisement ends.
+
+    None if the decision relies on no such object.
+    """
     occupied: tuple[Occupied, ...] = ()
     """Addresses of the Service that other hosts use."""
 
@@ -143,13 +152,16 @@ def decide(  # noqa: PLR0913 - three have a default
     holder: NodeName | None = None,
     successors: tuple[NodeName, ...] = (),
 ) -> Announce | Withhold:
-    """Return whether `node` announces a Service on layer 2; None is a deleted Service.
+    """Return whether `node` announces a Service on layer 2; `service` is None if it was deleted.
 
-    Every node comes to the same verdict from the same view, so at most one of them announces.
-    `now` matters only to a view that knows of former configurations. `holder` is the node that has
-    the address; it counts only where an advertisement delays failback, or the verdict has a
-    `placing`. So do the `successors`, which follow it. One node gets all addresses of `service`, so
-    callers pass each of its `parts_of`.
+    Every node comes to the same verdict from the same view, so at most one of them announces. `now`
+    matters only if the view remembers recently removed pools or advertisements.
+
+    `holder` is the node that has the address now, and `successors` are the nodes to rank right
+    after it. Both matter only if an advertisement delays failback, or if the choice of node depends
+    on where other addresses are.
+
+    One node gets all addresses of `service`, so split it with `parts_of` and decide each part.
     """
     if service is None:
         return Withhold(reason=WithholdReason.SERVICE_DELETED)
@@ -188,7 +200,8 @@ def is_moved(held: Collection[IPAddress], wanted: Collection[IPAddress]) -> bool
 def unfit_reason(service: Service, view: View) -> WithholdReason | None:
     """Return why no node may announce the Service, whatever is configured.
 
-    The type comes first: when it changes, the API server takes the class away too.
+    `spec.type` is checked before `loadBalancerClass`, because the API server removes the class when
+    a Service stops being a LoadBalancer.
     """
     if not service.is_load_balancer:
         return WithholdReason.NOT_LOAD_BALANCER
@@ -227,10 +240,10 @@ def _judge_former(
     *,
     now: float,
 ) -> Judgement | None:
-    """Elect a node for an address whose configuration was removed a moment ago.
+    """Elect a node for an address whose pool or advertisements were removed a moment ago.
 
-    All former advertisements count together: which of the states in between a node has seen does
-    not matter then, and all nodes elect the same.
+    The advertisements of all recent configurations are combined, so that speakers elect the same
+    node even if they saw different intermediate configurations.
     """
     service, addresses, _, _ = subject
     has_pool = view.pool_of(service, addresses) is not None
@@ -271,9 +284,10 @@ def _judge_with_gone(
     *,
     now: float,
 ) -> Judgement | None:
-    """Elect a node, counting advertisements that were deleted a moment ago.
+    """Elect a node as if the advertisements that were deleted a moment ago still existed.
 
-    While one of several is replaced, the address stays where it is, and connections with it.
+    So deleting and recreating one of a pool's several advertisements neither moves the address nor
+    breaks its connections.
     """
     if view.is_mixed or view.members is None:
         return None

@@ -76,7 +76,10 @@ def deliver(
 
 
 def explain_undelivered(delivery: Delivery, others: OtherNodes) -> str | None:
-    """Return this node's Warning about addresses that no node announces; None if it has none."""
+    """Return the text of a Warning about addresses that no node can announce by BGP.
+
+    Return None if there is no such address, or if another node is to report it.
+    """
     if not delivery.missing:
         return None if delivery.peers else _explain_password(others)
     if others.has_earlier_reporter():
@@ -99,7 +102,10 @@ def explain_undelivered(delivery: Delivery, others: OtherNodes) -> str | None:
 
 
 def _explain_password(others: OtherNodes) -> str | None:
-    """Return the Warning of a node whose only peers for the Service lack their Secret."""
+    """Return a Warning's text if missing BGP passwords keep the Service from being announced.
+
+    Return None if another node announces the Service, or is to report the problem.
+    """
     bgp = others.bgp
     matching = [
         advertisement

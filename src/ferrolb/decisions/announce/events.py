@@ -64,7 +64,10 @@ def several_announcers(
 
 
 def address_kept(address: IPAddress, *, interface: str, node: NodeName) -> EventNote:
-    """Return the warning that a node's kernel answers for the address, as an interface has it."""
+    """Return the warning that a Service's address is configured on an interface of a node.
+
+    That node's kernel answers for the address, whichever node announces it.
+    """
     remedy = (
         'set "strictARP: true" in the configuration of kube-proxy, which keeps it there'
         if interface == IPVS_INTERFACE

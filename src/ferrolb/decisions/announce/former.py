@@ -1,12 +1,12 @@
-"""The previous configuration, which still applies where the current one selects no node.
+"""Remembers replaced layer-2 configurations for some seconds, so that announcing has no gap.
 
-`kubectl replace --force` deletes an object and creates it again, and one `kubectl apply` writes
-its objects one after the other. In between it looks as if no node were to announce an address.
+`kubectl replace --force` deletes an object and creates it again, and one `kubectl apply` writes its
+objects one after the other. In between, no node may be selected for an address; the previous
+configuration applies then.
 
-Where the current configuration names a node, that node announces, at once. Only advertisements
-that were deleted count beside the current ones, as long as every speaker knows of them: a
-speaker that has just started, and MetalLB's, know nothing of the past, and would be a second
-announcer.
+If the current configuration selects a node, it applies at once. Just-deleted L2Advertisements are
+still added to it, but only if every speaker has seen them. A newly started speaker, or MetalLB's,
+has not: it could elect another node, and two would announce the address.
 """
 
 from __future__ import annotations
@@ -24,16 +24,22 @@ if TYPE_CHECKING:
     from ferrolb.model import Node, NodeName, PoolSet
 
 HOLD_S: Final = TAKEAWAY_DELAY_S + 1.0
-"""Seconds for which a node still announces an address whose pool is gone. The controller removes
-it from the status a second earlier, so an address in a status is always answered."""
+"""Seconds for which a node still announces an address whose pool is gone.
+
+This is one second longer than the controller leaves the address in the Service's status, so the
+address is reachable for as long as the status shows it.
+"""
 
 ADVERTISEMENT_HOLD_S: Final = 2.5
 """Seconds for which a node still announces an address that has lost its L2Advertisement. A
 forced replace takes about a second; MetalLB's own test expects silence after five."""
 
 TOGETHER_S: Final = 1.0
-"""Configurations replaced within so many seconds of each other are forgotten together: an address
-that several objects gave to different nodes does not move while it is being held."""
+"""Former configurations that were replaced within this many seconds of each other expire together.
+
+Deleting several objects leaves a series of former configurations, which may elect different nodes.
+If they expired one by one, an address would move just before it is withdrawn.
+"""
 
 MAX_FORMER: Final = 16
 """Most former configurations remembered; the shortest-lived is dropped first. Equal ones count
@@ -56,7 +62,10 @@ class Former:
     deleted: frozenset[str] = frozenset()
     """The names of this former configuration's L2Advertisements that no longer exist."""
     gone: frozenset[str] = frozenset()
-    """The deleted L2Advertisements that still count; empty unless all speakers have seen them."""
+    """The names of the deleted L2Advertisements that are still used to elect a node.
+
+    Empty unless all speakers have seen them, because all must elect the same node.
+    """
 
     @property
     def ends_at(self) -> float:
@@ -68,7 +77,7 @@ class Former:
         return replace(self, advertisements=self.advertisements.for_nodes(nodes))
 
     def beside(self, advertisements: AdvertisementConfig) -> Former:
-        """Return a copy that records which of its advertisements the current ones lack."""
+        """Return a copy that records which of its L2Advertisements `advertisements` lacks."""
         present = advertisements.accepted.l2
         deleted = frozenset(
             ref.name for ref in self.advertisements.accepted.l2 if ref not in present

@@ -21,10 +21,11 @@ def has_guest_pools(view: View) -> bool:
 
 
 def guests_of(services: Iterable[Service], view: View) -> dict[ServiceKey, tuple[IPAddress, ...]]:
-    """Return the Services of other classes that may be announced, with their addresses.
+    """Return the Services of other loadBalancerClasses that we may announce, and their addresses.
 
-    One pool must have all of them and name the class. An address that one of our Services shows
-    is not free; of two guests, the older one has it.
+    One pool must contain all addresses of such a Service, and list its class in
+    `ferrolb.io/announce-classes`. The Service is left out if it shares an address with one of our
+    own Services, or with an older Service in the result.
     """
     if not has_guest_pools(view):
         return {}

@@ -30,7 +30,10 @@ def session_id(peer: str, version: int) -> str:
 
 
 def reluctance(view: View, node: NodeName) -> Hindrance:
-    """Return why a node would leave its BGP routes to others: it is starting, or in maintenance."""
+    """Return why other nodes should preferably announce BGP routes in place of this one.
+
+    Its speaker is starting, or it is in maintenance; otherwise the result is `Hindrance.NONE`.
+    """
     if node in view.fitness.starting:
         return Hindrance.STARTING
     is_in_maintenance = node in view.nodes and view.nodes[node].is_in_maintenance
@@ -44,7 +47,7 @@ class Outlet(NamedTuple):
     version: int
 
     def is_like(self, other: BgpPeer) -> bool:
-        """Return whether another BGPPeer has the same router and carries this IP version."""
+        """Return whether `other` leads to the same router as `peer`, for the same IP version."""
         return other.endpoint == self.peer.endpoint and other.carries(self.version)
 
 
@@ -61,14 +64,17 @@ class OtherNodes:
     sessions: Sessions
 
     def has_ready_endpoint(self, outlet: Outlet) -> bool:
-        """Return whether a node with a ready endpoint is known to announce to the same router."""
+        """Return whether another node with a ready endpoint announces to `outlet`'s router.
+
+        Only nodes that report their BGP sessions by gossip are considered.
+        """
         if outlet.peer.address is None:
             return False  # the same interface of another node may lead to another router
         ready = self.endpoints.ready
         return any(name in ready and name in self.sessions for name in self._staying(outlet))
 
     def can_take_over(self, outlet: Outlet) -> bool:
-        """Return whether a node that is going to stay announces to the same router."""
+        """Return whether another node will keep announcing the Service to `outlet`'s router."""
         leaving = self.endpoints.terminating if self.service.is_local else ()
         return any(name not in leaving for name in self._staying(outlet))
 
@@ -79,7 +85,10 @@ class OtherNodes:
         )
 
     def has_earlier_reporter(self) -> bool:
-        """Return whether a node that comes first by name reports the Service's missing routes."""
+        """Return whether another node is responsible for warning of the Service's missing routes.
+
+        Of the nodes that should announce the Service, the first by name sends the warning.
+        """
         names = self.view.nodes if self.view.members is None else self.sessions
         peers = self._peers
         return any(self._is_configured(name, peers) for name in names if name < self.node)
@@ -89,7 +98,11 @@ class OtherNodes:
         return [*self.bgp.peers, *self.bgp.other_peers]
 
     def _staying(self, outlet: Outlet) -> Iterator[NodeName]:
-        """Yield the nodes that announce to this router and do not give way to this node."""
+        """Yield the other nodes that announce to `outlet`'s router and will keep doing so.
+
+        A FerroLB node that is starting or in maintenance may withdraw its routes. It is left out,
+        unless it is only in maintenance while this node is starting.
+        """
         own = max(reluctance(self.view, self.node), Hindrance.MAINTENANCE)
         peers = [peer for peer in self._peers if outlet.is_like(peer)]
         for name in self._announcing(peers, outlet.version):

@@ -19,7 +19,10 @@ class Outages:
     """Measures failover outages from this node's decisions. Times are monotonic seconds."""
 
     def __init__(self, silent_since: Callable[[NodeName], float | None]) -> None:
-        """`silent_since` returns when a speaker failed; None if it works or left on purpose."""
+        """Create an outage tracker that knows no Service yet.
+
+        `silent_since` returns when a node's speaker failed; None if it works or left on purpose.
+        """
         self._silent_since = silent_since
         # the last other node that was elected while it worked: a Service that was created after
         # a failure has had no failover
@@ -40,9 +43,10 @@ class Outages:
         held: Collection[IPAddress],
         now: float,
     ) -> list[float]:
-        """Return the duration of each outage that the decision ends, one per address.
+        """Record a layer-2 decision; return the downtime of each address that it takes over.
 
-        `held` are the addresses that this node announces already.
+        Only takeovers from a failed speaker count. `held` are the addresses that this node
+        announces already.
         """
         if not isinstance(decision, Announce):
             self._follow_owner(key, decision)

@@ -55,7 +55,10 @@ def parts_of(service: Service, view: View) -> tuple[Service, ...]:
 
 
 def keyed_parts(service: Service, view: View) -> dict[ServiceKey, Service]:
-    """Split a Service into separately elected address groups, by key; the first has its own key."""
+    """Split a Service into address groups that each elect a node; return them by unique key.
+
+    The first group has the Service's key. The others append their first address to its name.
+    """
     parts, key = parts_of(service, view), service.key
     keyed = {key: parts[0]}
     for part in parts[1:]:

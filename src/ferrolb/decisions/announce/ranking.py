@@ -43,9 +43,10 @@ def is_shared(service: Service) -> bool:
 def failed_interfaces(
     service: Service, addresses: tuple[IPAddress, ...], standing: Standing
 ) -> dict[NodeName, FailedInterface]:
-    """Return the candidates that the Service avoids because an interface has failed there.
+    """Return the nodes where an interface that served these addresses has failed.
 
-    Services that share their first address must elect the same node, whatever else they have.
+    If the Service allows address sharing, only its first address is considered: all Services that
+    share it must elect the same node, even if their other addresses differ.
     """
     if not standing.failed:
         return {}
@@ -152,7 +153,8 @@ def _prefer_ready(
 ) -> tuple[NodeName, ...]:
     """Put the best node with a ready endpoint in front, if such a node can announce.
 
-    The old owner stays a candidate, so it answers until the new one has claimed the address.
+    The node that was first stays in the list, so it keeps answering ARP and NDP until the new one
+    has announced the address.
     """
     able = {
         node: hindrance
@@ -173,11 +175,11 @@ def _pass_over(
 ) -> tuple[NodeName, ...]:
     """Rank nodes that are starting, faulty or in maintenance last; equal ones keep their order.
 
-    Where an interface has failed, the nodes that are `attached` to its segment come first: the
-    others may be unreachable for its clients.
+    After an interface has failed, `attached` are the nodes on its segment. They are preferred,
+    because that segment's clients may not reach the others.
 
-    MetalLB's speakers still assume that the hindered node owns it, so none of them announces, and
-    none of them may be waited for.
+    A `foreign` node, which runs MetalLB's speaker, is never put first: it does not know of this
+    reordering, so it would not announce the address.
     """
 
     def fitness(node: NodeName) -> tuple[bool, bool, Hindrance]:

@@ -1,13 +1,13 @@
 """What this speaker tells the others about its node: when it is ready, and what has failed.
 
 After a reboot a speaker often runs before its node can forward anything. It counts as starting
-until its Node is ready, its service proxy is healthy, and it has a way to other nodes' Pods. This
-is the one rule of return: meanwhile the election prefers other nodes, and its routes are left to
-them. It applies once: later faults move nothing.
+until its Node is ready, its service proxy is healthy, and it can reach other nodes' Pods. Until
+then the layer-2 election prefers other nodes, and announcing BGP routes is left to them. These
+conditions apply only at start-up: if one fails later, no address moves because of it.
 
-A speaker stores nothing on its node, so it forgets at a restart which addresses an interface
-without carrier had served, and that the node does without a proxy. The other speakers repeat that
-until it is back and has started.
+A speaker stores nothing on its node. So a restart makes it forget which addresses an interface
+served before it lost its carrier, and that the node runs no service proxy. The other speakers keep
+gossiping both facts until it is back and has finished starting.
 """
 
 from __future__ import annotations
@@ -25,15 +25,23 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import Reach
 
 PROXY_WAIT_S: Final = 60.0
-"""Longest wait for service proxy and Pod network once the Node is ready. This node may have another
-proxy than the others, or one with another port."""
+"""The longest wait for the service proxy and the Pod network, once the Node is ready.
+
+The wait is limited because the health check may never pass: this node may run a different proxy
+than the other nodes, or one with a different health port.
+"""
 
 HEAD_START_S: Final = 0.05
-"""How long after telling the others a speaker acts on its own recovery. They then know that its
-first frames take the addresses back, and do not see a conflict in them."""
+"""Seconds between gossiping that this node has recovered and taking its addresses back.
+
+The other speakers then expect its gratuitous ARP or NDP, and do not mistake it for a conflict.
+"""
 
 MAX_REMEMBERED: Final = 8
-"""Other nodes whose failed interfaces are remembered; the gossip has no space for more."""
+"""The most other nodes whose failed interfaces, or lack of a service proxy, a speaker remembers.
+
+It repeats these facts in its gossip metadata, whose size is limited.
+"""
 
 
 class Proxy(Enum):
@@ -84,15 +92,19 @@ class Reporter:
 
     @property
     def expects_pod_routes(self) -> bool:
-        """Whether a missing route to a Pod is a fault: the nodes that work have such routes.
+        """Whether this node should have routes to remote Pods, as all other started nodes do.
 
-        Silence alone proves nothing, since a NetworkPolicy may drop echoes.
+        Unanswered pings to Pods alone prove no fault, since a NetworkPolicy may drop them.
         """
         working = [report for report in self._others.values() if not report.is_starting]
         return bool(working) and all(report.has_pod_routes for report in working)
 
     def on_members(self, reports: Mapping[NodeName, Report]) -> None:
-        """Record the speakers' node health, and remember what they would forget on restart."""
+        """Record the reports that the speakers gossip about their nodes' health.
+
+        A node's failed interfaces and its lack of a service proxy are remembered, so that its
+        speaker can learn them again after a restart.
+        """
         self._without_proxy |= {
             name: None for name, report in self._others.items() if report.forgoes_proxy
         }
@@ -120,7 +132,10 @@ class Reporter:
     def on_health(
         self, *, is_node_ready: bool, proxy: Proxy, now: float, pods: Pods = Pods.ROUTED
     ) -> None:
-        """Update what the starting speaker waits for. Call it only once the members are known."""
+        """Update what the starting speaker waits for: its Node, the proxy or the Pod network.
+
+        Call `on_members` first: the other speakers' reports tell what to expect of this node.
+        """
         self._proxy, self._pods, others = proxy, pods, self._others.values()
         is_expected = proxy is not Proxy.ABSENT or any(report.has_proxy for report in others)
         missing = [Awaited.PROXY] if is_expected and proxy is not Proxy.HEALTHY else []

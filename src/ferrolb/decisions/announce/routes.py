@@ -40,7 +40,10 @@ class Advertise:
     """The addresses to announce, in the order of the Service's status."""
     pool: PoolName
     routes: Mapping[str, tuple[Route, ...]]
-    """The routes by BGPPeer name, never empty. The session may lack a route's address family."""
+    """The routes by BGPPeer name, never empty.
+
+    They are not filtered by the address families that each peer's session has negotiated.
+    """
 
 
 def decide_routes(
@@ -104,7 +107,11 @@ def _is_terminating(service: Service, endpoints: Endpoints, node: NodeName) -> b
 
 
 def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
-    """Leave out the routes that routers get from better nodes."""
+    """Remove from `wanted` the routes that this node should leave to other nodes.
+
+    That applies while it is starting, in maintenance, or has only terminating endpoints, and only
+    if a healthier node announces the Service to the same router.
+    """
     outlets = [
         Outlet(peer, address.version)
         for peer in others.bgp.peers

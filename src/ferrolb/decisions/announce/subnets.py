@@ -1,4 +1,4 @@
-"""Which nodes are attached to the subnet of an address, by the segments that speakers report."""
+"""Finds the nodes that have an interface in the subnet of an address, as their speakers report."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
 
 _BLOCK_BITS: Final = 8
-"""Subnet checksums are cached per block of addresses that differ only in so many low bits."""
+"""Addresses that differ only in this many low bits share one cache entry of subnet checksums."""
 
 
 def attached_nodes(

@@ -46,10 +46,10 @@ class WarningDelays:
     """Holds back the warning for each unannounced Service until `DELAY_S` have passed."""
 
     def __init__(self, *, is_steady: bool = False) -> None:
-        """Start with no unannounced Service.
+        """Create an empty tracker of pending and sent warnings about unannounced Services.
 
-        With `is_steady`, a changed reason is delayed like the first one. This suits reasons that
-        change whenever a Pod or a speaker restarts.
+        With `is_steady`, a warning whose reason has changed waits `DELAY_S` again before it is
+        sent. This suits reasons that change whenever a Pod or a speaker restarts.
         """
         self._is_steady = is_steady
         # in the order in which they began, since the delay is the same for all

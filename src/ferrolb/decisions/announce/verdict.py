@@ -1,4 +1,4 @@
-"""Why each node announces a Service or does not: one value for events and logs."""
+"""The result of a layer-2 election: the nodes' ranking, and why the others are excluded."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ class NodeVerdict:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Placing:
-    """The inputs for placing an address whose node depends on where other addresses are."""
+    """The inputs for choosing an address's node when addresses are distributed over nodes."""
 
     able: frozenset[NodeName]
     """The candidates that are healthy enough to keep the address."""
     eldest: IPAddress | None = None
-    """The first address of a Service whose addresses avoid each other's nodes."""
+    """The first of a Service's addresses that are to be on different nodes; None if none are."""
     spread: str = ""
     """The L2Advertisement whose addresses are spread evenly."""
     failback_s: float = 0.0
@@ -65,7 +65,7 @@ class NodeVerdicts:
     is_placed: bool = False
     """Whether the ranking depends on the Service's other addresses or on the nodes' subnets."""
     unfit: frozenset[NodeName] = field(default=frozenset(), compare=False)
-    """The candidates that could not keep the address, because another one is in better health."""
+    """The candidates that may not keep the address, because a healthier candidate exists."""
 
     @property
     def leader(self) -> NodeName | None:

@@ -52,16 +52,17 @@ class Hindrance(IntEnum):
     STARTING = 2
     """Its speaker waits for the Node to be ready, the service proxy, or the Pod network."""
     NO_INTERFACE = 3
-    """None of the named interfaces can be used there, or one that served the address has failed."""
+    """The node can use none of the L2Advertisements' `interfaces`, or the interface that served the
+    address has failed."""
     NOT_READY = 4
-    """Its kubelet is silent, and there is no gossip that would reveal more about the speaker."""
+    """The Node is not Ready. This counts only without gossip, which is the better sign of life."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Standing:
-    """How a set of advertisements admits and ranks the nodes, before endpoints count.
+    """The nodes that a set of L2Advertisements allows to announce, and what ranks them.
 
-    Many Services share it, so whatever goes through all nodes is done here, once.
+    It ignores endpoints, so it is computed once for all Services with these advertisements.
     """
 
     candidates: tuple[NodeName, ...]
@@ -69,19 +70,19 @@ class Standing:
     excluded: tuple[NodeVerdict, ...]
     """The nodes that may not announce, each with the reason, sorted by name."""
     listed: frozenset[NodeName]
-    """Nodes that at least one of the advertisements lists, whatever excludes them."""
+    """The nodes that any of the advertisements selects, even those excluded for other reasons."""
     scores: Mapping[NodeName, int]
     """Each node's total weight from `preferredNodeSelectors`; 0 if it is missing here."""
     has_selectors: bool
-    """Whether one of the advertisements selects Services."""
+    """Whether any of the advertisements has `serviceSelectors`."""
     hindered: Mapping[NodeName, Hindrance] = field(default_factory=lambda: MappingProxyType({}))
     """Candidates that give way to healthier nodes, each with the reason."""
     foreign: frozenset[NodeName] = frozenset()
-    """Nodes with MetalLB's speakers, which never take over from a hindered node."""
+    """Nodes that run MetalLB's speaker; they never take addresses from a node in `hindered`."""
     failed: Mapping[NodeName, Sequence[FailedInterface]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """The candidates' failed interfaces that the advertisements admit."""
+    """For each candidate node, its failed interfaces among those that the advertisements allow."""
     failback_s: float = 0.0
     """The longest failback delay among the advertisements."""
     spread: str = ""
@@ -89,14 +90,20 @@ class Standing:
     evens_out: bool = False
     """Whether a `spread` advertisement moves addresses off working nodes to balance them."""
     subnet_bound: frozenset[NodeName] = frozenset()
-    """The nodes that only advertisements with `in-subnet` list."""
+    """Nodes that may announce only addresses of their own subnets.
+
+    Every advertisement that selects them has the annotation `ferrolb.io/nodes: in-subnet`.
+    """
 
     def among(self, homes: Collection[NodeName]) -> tuple[NodeName, ...]:
         """Return those of these nodes that the L2Advertisements let announce, sorted by name."""
         return tuple(sorted(self._eligible.intersection(homes)))
 
     def all_but(self, kept: Sequence[NodeName]) -> tuple[NodeVerdict, ...]:
-        """Return why each other node is excluded, if only the nodes in `kept` have an endpoint."""
+        """Return why each node outside `kept` may not announce.
+
+        A node that the advertisements allow gets the reason that it has no endpoint.
+        """
         verdicts = list(self._without_endpoints)
         for node in sorted(kept, reverse=True):
             del verdicts[bisect_left(verdicts, node, key=_NODE)]
@@ -104,7 +111,10 @@ class Standing:
 
     @cached_property
     def by_rule(self) -> Mapping[NodeRule, Sequence[NodeName]]:
-        """The nodes, grouped by why they may not announce, assuming that none has an endpoint."""
+        """All nodes, grouped by why they may not announce.
+
+        The nodes that the advertisements allow are listed under `NO_ENDPOINT`.
+        """
         found: dict[NodeRule, list[NodeName]] = {rule: [] for rule in NodeRule}
         for verdict in self._without_endpoints:
             found[verdict.rule].append(verdict.node)
@@ -139,23 +149,32 @@ class View:
     default_advertisements: tuple[L2Advertisement, ...] = ()
     """The advertisements that select every pool; they also apply to a deleted pool (C-17)."""
     routed_pools: frozenset[PoolName] = frozenset()
-    """Pools advertised over BGP: these cannot be reported as unannounced."""
+    """Pools advertised over BGP; having no layer-2 announcer is no fault for their addresses."""
     nodes: Mapping[NodeName, Node] = field(default_factory=lambda: MappingProxyType({}))
     members: frozenset[NodeName] | None = None
     """The speakers that the gossip knows. None: no gossip, all nodes count as speakers."""
     is_mixed: bool = False
-    """Some speaker may be MetalLB 0.16.1 or older: no node is preferred, and a shared address is
-    announced whatever selects its Services, as that speaker does it."""
+    """Whether some speaker may be MetalLB 0.16.1 or older, so that all must elect as it does.
+
+    Then `preferredNodeSelectors` are ignored, and shared addresses are announced even by
+    advertisements with `serviceSelectors`.
+    """
     foreign: frozenset[NodeName] = frozenset()
-    """Members that know nothing of maintenance and lost interfaces: MetalLB's. They neither give
-    way nor take over."""
+    """The gossip members that are MetalLB's speakers.
+
+    They ignore node maintenance and lost interfaces: they neither give up nor take over an address
+    for these reasons.
+    """
     lost_interfaces: Mapping[NodeName, frozenset[str]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """Of the interfaces that advertisements name, those that members cannot use."""
+    """For each node, the entries of the L2Advertisements' `interfaces` that it cannot use."""
     fitness: Fitness = field(default_factory=Fitness)
     skips_terminating: bool = False
-    """Every member passes over nodes whose endpoints are terminating, so this speaker does too."""
+    """Whether the election prefers nodes with ready endpoints to those with terminating ones.
+
+    It applies to `externalTrafficPolicy: Local`, and is set only if all speakers support it.
+    """
     ignores_exclude_label: bool = False
     lb_class: str = ""
     guests: Mapping[ServiceKey, tuple[IPAddress, ...]] = field(
@@ -163,7 +182,10 @@ class View:
     )
     """Services of other classes that `ferrolb.io/announce-classes` admits, with their addresses."""
     former: tuple[Former, ...] = field(default=(), repr=False, compare=False)
-    """Configurations that were in force until lately, the newest last."""
+    """Recently replaced pools and L2Advertisements, the newest last.
+
+    They keep addresses announced while an object is deleted and created again.
+    """
     index: PoolIndex = field(default=PoolIndex(_NO_POOLS), repr=False, compare=False)
     """Finds the pool of an address; rebuilt when `pools` changes."""
     _standings: dict[tuple[int, ...], Standing] = field(
@@ -189,7 +211,11 @@ class View:
 
     @property
     def knows_placement(self) -> bool:
-        """Whether all speakers elect each address, and follow the annotations about placement."""
+        """Whether all speakers support the annotations that choose an address's node.
+
+        These are `ferrolb.io/placement` and `ferrolb.io/nodes`. Such speakers also elect a node per
+        address, where older ones elect one per Service.
+        """
         return not (self.is_mixed or self.foreign or self.fitness.without_placement)
 
     def handles(self, service: Service) -> bool:
@@ -203,8 +229,8 @@ class View:
     def pool_of(self, service: Service, addresses: Sequence[IPAddress]) -> PoolName | None:
         """Return the pool that holds the addresses of the Service.
 
-        While some pool object is invalid, an address that no valid pool holds is kept, and counts
-        to the pool that the Service is marked with (C-17).
+        While any pool is invalid, a Service keeps addresses that lie in no valid pool. Its
+        annotation `ip-allocated-from-pool` then names the pool (C-17).
         """
         pool = self.index.pool_of(addresses)
         if pool is not None and self._is_foreign(service, pool):
@@ -215,7 +241,11 @@ class View:
         return PoolName(marked) if marked else None
 
     def _is_foreign(self, service: Service, pool: PoolName) -> bool:
-        """Return whether another load balancer took the address from a pool that is for others."""
+        """Return whether another load balancer must have assigned the Service's address.
+
+        That is so if the Service has no `ip-allocated-from-pool` annotation, and the pool's
+        `serviceAllocation` excludes it.
+        """
         pin = self.pools.pools[pool].allocation
         if pin is None or service.allocated_from is not None or service.legacy_pool_mark:
             return False
@@ -243,7 +273,10 @@ class View:
         )
 
     def standing(self, advertisements: tuple[L2Advertisement, ...]) -> Standing:
-        """Return the candidates and excluded nodes for some of this view's advertisements."""
+        """Return which nodes may announce under these L2Advertisements; the result is cached.
+
+        The advertisements must be this view's own objects.
+        """
         # the view keeps the advertisements alive, so their ids cannot be reused
         key = tuple(map(id, advertisements))
         found = self._standings.get(key)
@@ -254,19 +287,19 @@ class View:
         return found
 
     def refuses_shared(self, standing: Standing) -> bool:
-        """Return whether these advertisements cannot announce an address that Services may share.
+        """Return whether `serviceSelectors` forbid announcing an address that Services may share.
 
-        They could give each of the Services another owner.
+        The selectors could make each of these Services elect a different node for the same address.
         """
         return standing.has_selectors and not self.is_mixed
 
     def depends_on_subnets(self) -> bool:
-        """Return whether an advertisement says `in-subnet`."""
+        """Return whether an L2Advertisement has the annotation `ferrolb.io/nodes: in-subnet`."""
         groups = (self.default_advertisements, *self.advertisements.values())
         return any(advertisement.is_in_subnet for group in groups for advertisement in group)
 
     def named_interfaces(self) -> frozenset[str]:
-        """Return the interfaces that advertisements name."""
+        """Return all names in the L2Advertisements' `interfaces` fields."""
         return frozenset(
             name
             for group in self.advertisements.values()
@@ -275,7 +308,7 @@ class View:
         )
 
     def former_views(self) -> Sequence[View]:
-        """Return a view for each former configuration, with the current nodes and members."""
+        """Return a copy of this view for each recently replaced set of pools and advertisements."""
         if len(self._former_views) != len(self.former):
             self._former_views[:] = [
                 replace(
@@ -291,7 +324,11 @@ class View:
         return self._former_views
 
     def covered_pools(self) -> frozenset[PoolName]:
-        """Return the pools for which every Service with an endpoint has a node to announce it."""
+        """Return the pools that are advertised for all of their Services.
+
+        Such a pool is advertised over BGP, or its L2Advertisements allow at least one node and have
+        no `serviceSelectors`.
+        """
         found = set(self.routed_pools)
         for pool, advertisements in self.advertisements.items():
             standing = self.standing(advertisements)

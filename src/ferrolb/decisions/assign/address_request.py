@@ -40,14 +40,23 @@ class AddressRequest:
     pool: PoolName | None = None
     error: str = ""
     source: str = ""
-    """The annotation or field that `ips` or `error` come from; empty for MetalLB's own."""
+    """The name of the annotation or field that `ips` or `error` come from.
+
+    It is empty for `spec.loadBalancerIP` and MetalLB's `loadBalancerIPs` annotation.
+    """
     count: int = 1
-    """How many addresses of each family are wanted, including `ips`, which may name more."""
+    """How many addresses of each IP family the Service wants.
+
+    The addresses in `ips` count towards it. If `ips` has more, all of those are wanted.
+    """
     is_several: bool = False
     """The request is for several addresses of a family, or is unreadable and might be."""
 
     def fit(self, held: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
-        """Return the held addresses to keep: requested ones, then the oldest up to the count."""
+        """Return which of the addresses that the Service holds it should keep.
+
+        It keeps those that it requests, and of the others the oldest, up to `count` per IP family.
+        """
         if (self.error and self.is_several) or (len(held) < 2 and not self.ips):
             return tuple(held)
         used = Counter(ip.version for ip in self.ips)
@@ -59,16 +68,18 @@ class AddressRequest:
         return tuple(kept)
 
     def lacks_unnamed(self, held: Sequence[IPAddress], version: int) -> bool:
-        """Return whether the count needs another address of this family beside the named ones."""
+        """Return whether the held and requested addresses of a family are fewer than `count`."""
         return sum(ip.version == version for ip in {*held, *self.ips}) < self.count
 
 
 def address_request_of(
     service: Service, pools: PoolSet | None = None, *, is_patient: bool = False
 ) -> AddressRequest:
-    """Parse the addresses and pool that a Service requests; `externalIPs` count only with `pools`.
+    """Parse the addresses and the pool that a Service requests.
 
-    With `is_patient`, assigned external IPs still count if their pool has just been deleted.
+    `spec.externalIPs` are a request only if they lie in one of `pools` that allows that. With
+    `is_patient`, those that are already assigned stay requested although no pool contains them: the
+    pool may be about to be created again.
     """
     request, marks = _metallb_request(service), service.annotations
     has_ours = ADDRESS_COUNT_ANNOTATION in marks or ADDRESSES_ANNOTATION in marks
@@ -109,7 +120,7 @@ def _unreadable(request: AddressRequest, source: str, error: str) -> AddressRequ
 
 
 def _external_ips(service: Service, pools: PoolSet, *, is_patient: bool) -> tuple[IPAddress, ...]:
-    """Return the external IPs that lie in pools which take them as requests."""
+    """Return the `spec.externalIPs` that lie in pools which allow requests by that field."""
     taking = [pool for pool in pools.pools.values() if pool.rules.takes_external_ips]
     prefixes = [prefix for pool in taking for prefix in pool.prefixes]
     ips = [ip for ip in dict.fromkeys(service.external_ips) if not isinstance(ip, BadAddress)]
@@ -121,7 +132,11 @@ def _external_ips(service: Service, pools: PoolSet, *, is_patient: bool) -> tupl
 
 
 def _is_rule_unknown(ips: Sequence[IPAddress], pools: PoolSet, *, is_patient: bool) -> bool:
-    """Return whether the pool's setting for `externalIPs` is unreadable, or the pool just gone."""
+    """Return whether it is unknown if these addresses may be requested by `spec.externalIPs`.
+
+    That is so if their pool's annotation for it is malformed, or if they lie in no pool and that
+    may be temporary.
+    """
     for pool in pools.pools.values():
         if any(ip in prefix for prefix in pool.prefixes for ip in ips):
             return PoolRule.EXTERNAL_IPS in pool.rules.unreadable

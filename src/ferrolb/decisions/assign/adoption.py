@@ -35,7 +35,8 @@ def adopt_all(
     """Reset the allocations of these Services to the addresses in their statuses.
 
     If two show one address and may not share it, its previous holder wins, else the older Service,
-    else the smaller uid. With `is_patient`, illegal addresses are held provisionally.
+    else the smaller uid. With `is_patient`, a Service provisionally keeps even addresses that the
+    pools or sharing rules do not allow it.
     """
     ordered = sorted(services, key=_seniority)
     before = {

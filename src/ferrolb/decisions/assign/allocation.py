@@ -64,7 +64,10 @@ class RequestAllocator:
         return None if is_right else self.family_mismatch(ips)
 
     def _first_requested(self) -> tuple[IPAddress, ...] | Refused:
-        """Return the requested addresses to begin with, at most one of each family."""
+        """Pick at most one requested address of each family to allocate first, or refuse.
+
+        Assignable addresses are preferred, and among them those already in the Service's status.
+        """
         ips, status = self.request.requested.ips, self.request.status
         if self.request.requested.is_several:
             ips = _first_of_each(
@@ -98,7 +101,7 @@ class RequestAllocator:
         )
 
     def is_unused(self, ip: IPAddress) -> bool:
-        """Return whether nothing but Services of ours is known to use the address."""
+        """Return whether the address is free of uses that we did not assign, like a Node's IP."""
         return not self.allocator.foreign(self.request.claim.key, ip)
 
     def _explain_family(self) -> str:

@@ -58,7 +58,11 @@ _MESSAGES: Final = {
 
 
 def reason_of(verdict: Verdict) -> Reason:
-    """Return why a Service has no address; if all pools refused, the likeliest pool's reason."""
+    """Return the reason why a Service has no address.
+
+    If all pools refused, prefer the specific reason of a pool that suits the Service, such as being
+    full, to the general `NO_SUITABLE_POOL`.
+    """
     if verdict.reason is not Reason.NO_SUITABLE_POOL:
         return verdict.reason
     reasons = {pool.reason for pool in verdict.pools}
@@ -73,9 +77,10 @@ def refusal_text(reason: str) -> str:
 def decide_condition(
     service: Service, outcome: Outcome, shown: AddressCondition | None, *, was_waiting: bool
 ) -> AddressCondition | None:
-    """Return the status condition that says whether the Service has an address; `shown` if same.
+    """Return the status condition that says whether the Service has an address; None for none.
 
-    `was_waiting` says that this controller refused the Service in the previous pass.
+    `shown` is the condition now in the status, and is returned if it should stay. `was_waiting`
+    says that this controller gave the Service no address in its previous reconciliation.
     """
     verdict = outcome.verdict
     if not service.is_load_balancer or verdict.reason is Reason.NO_CLUSTER_IP:

@@ -1,4 +1,7 @@
-"""`ferrolb.io/reuse-after`: freed addresses go to other Services last, until their time is over."""
+"""Delays the reuse of freed addresses, as a pool's annotation `ferrolb.io/reuse-after` asks.
+
+Until that time has passed, another Service is given a freed address only as a last choice.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ MAX_COOLING: Final = 10_000
 
 
 class Cooling:
-    """Remembers who had each freed address and until when, and tells the allocator."""
+    """Tracks recently freed addresses and their last holders; the allocator reuses them last."""
 
     def __init__(self, allocator: Allocator) -> None:
         self._allocator = allocator

@@ -54,11 +54,14 @@ class Decision:
     duplicates: frozenset[IPAddress] = frozenset()
     """Addresses in the status that others hold rightfully and this Service never held (C-19)."""
     is_untouched: bool = False
-    """The status stays as it is, whatever it says."""
+    """Whether the Service's status must be left unchanged, whichever addresses it shows."""
 
     @property
     def waits_for_speakers(self) -> bool:
-        """Whether the Service lacks addresses because older speakers cannot announce several."""
+        """Whether the Service gets fewer addresses than it asks for until speakers are upgraded.
+
+        Older speakers cannot announce several addresses of one IP family for a Service.
+        """
         lack = self.verdict.shortfall
         return lack is not None and lack.reason is Reason.OLDER_SPEAKERS
 
@@ -107,10 +110,10 @@ class Pass:
         return True
 
     def adopt_provisionally(self) -> None:
-        """Let the Service provisionally hold the illegal addresses in its status.
+        """Let the Service keep, for now, the addresses in its status that the rules do not allow.
 
-        The configuration and the Services that share an address may still be incomplete. An address
-        that another Service holds legally is left out (C-19), unless both have one sharing key.
+        They may become valid when further changes to pools or to other Services arrive. An address
+        that another Service holds validly is left out (C-19), unless both have one sharing key.
         """
         request, unmet = self._request, self._unmet_condition()
         is_foreign = unmet is Reason.NO_POOLS and request.service.allocated_from is None
@@ -217,9 +220,10 @@ class Pass:
         return self._wanted(self._shown())
 
     def _shown(self) -> tuple[IPAddress, ...]:
-        """Return the addresses in the status, except those of another load balancer.
+        """Return the addresses in the status, except those that another load balancer assigned.
 
-        A missing pool annotation alone proves nothing: `kubectl replace` removes it.
+        Our annotation that names the pool marks addresses as ours. Its absence alone does not make
+        them foreign, because `kubectl replace` removes it.
         """
         request, ips = self._request, addresses_in(self._request.status)
         if request.service.allocated_from or request.may_hold_family_of(request.status):
@@ -231,7 +235,11 @@ class Pass:
         )
 
     def _wanted(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
-        """Return the addresses still wanted; a new request does not free frozen ones (C-17)."""
+        """Return those of `ips` that still match what the Service requests.
+
+        While the pool configuration is invalid or incomplete, addresses outside all valid pools are
+        kept even if the Service now requests another address (C-17).
+        """
         request = self._request
         is_frozen = self._pools.is_frozen and self._allocator.is_uncovered(ips)
         if is_frozen and not request.requested.is_several and request.may_hold_family_of(ips):
@@ -258,9 +266,10 @@ class Pass:
         return True
 
     def _keep_some(self) -> bool:
-        """Let the Service keep the addresses that are still legal; False: none is.
+        """Let the Service keep those of its addresses that are still allowed; False if none.
 
-        A Service that requires both families keeps them only if their pool has the other family.
+        A Service that requires both IP families keeps the addresses of one only if their pool can
+        supply an address of the other.
         """
         request, filler = self._request, Filler(self._request_allocator)
         for ips in self._validator.legal_parts((*self._shown(), *self._held())):
@@ -304,9 +313,9 @@ class Pass:
         return self._decision(reason, text, considered)
 
     def _add_other_family(self, pool: PoolName) -> tuple[PoolVerdict, ...]:
-        """Give a second address to a Service that has one and prefers two, or let it wait for one.
+        """Give a PreferDualStack Service an address of its missing IP family, or let it wait.
 
-        Return what was considered; nothing where the Service needs no second address.
+        Return the verdict on each pool that was tried; none if no second address is needed.
         """
         request = self._request
         if (
@@ -331,7 +340,7 @@ class Pass:
         return extra.pools
 
     def _fill(self) -> None:
-        """Give the Service the other addresses that it asks for, or let it wait for them."""
+        """Assign the requested addresses that the Service still lacks, or record why it waits."""
         request = self._request
         may_lack = request.requested.is_several or request.requested.ips
         if not may_lack or not (refusals := Filler(self._request_allocator).fill()):

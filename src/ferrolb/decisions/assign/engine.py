@@ -63,16 +63,16 @@ class Engine:
     def __init__(
         self, *, lb_class: str = "", namespace: str = "", takeaway_delay_s: float = 0.0
     ) -> None:
-        """Start with nothing.
+        """Create an engine without pools or Services.
 
         Args:
             lb_class: the classes to handle, as `--lb-class` lists them.
-            namespace: where pools are looked for. With it events say more than MetalLB's:
-                causes, remarks, and where to look.
-            takeaway_delay_s: how long configuration, or the other Services at an address, must
-                have been against a Service before it loses the address. The controller passes
-                `TAKEAWAY_DELAY_S`. 0 is for diagnostics, which want the result of one pass; it
-                also removes another load balancer's address without a replacement.
+            namespace: where pools are looked for. If it is given, events add causes, remarks and
+                hints to MetalLB's texts.
+            takeaway_delay_s: how long a Service keeps an address that the configuration, or other
+                Services that share it, no longer allow. The controller passes `TAKEAWAY_DELAY_S`. 0
+                is for diagnostics, which want the final result at once. With 0, an address that
+                another load balancer wrote is removed even if there is none to replace it.
         """
         self._lb_class = lb_class
         self._namespace = namespace
@@ -97,14 +97,17 @@ class Engine:
 
     @property
     def duplicates_resolved(self) -> int:
-        """How often a Service lost an address because another held it rightfully (C-19)."""
+        """How often a Service lost an address because another Service held it rightfully.
+
+        Rule C-19 in docs/conformance.md says which of the two keeps it.
+        """
         return self._duplicates_resolved
 
     def set_pools(self, pools: PoolSet) -> frozenset[ServiceKey]:
-        """Put a new configuration in force; return the Services that must be looked at.
+        """Apply a new pool configuration; return the Services to reconcile again.
 
-        These are all that are pending or frozen, all that hold an address of a pool that changed
-        in any way, and all that name a pool which came, went, or became valid or invalid.
+        These are the Services that wait for an address, keep one while a pool is invalid, hold one
+        of a changed pool, or request a pool that came, went, or became valid or invalid.
         """
         before = self._pools
         self._pools = self._promises.pools = pools
@@ -166,7 +169,11 @@ class Engine:
         return self._woken().union(woken, (service.key for service in unsettled))
 
     def adopt_if_legal(self, service: Service) -> bool:
-        """Load the addresses in one Service's status; False if illegal, so `adopt_some` decides."""
+        """Load the addresses in one Service's status into the allocator, if it may keep them.
+
+        Return False if it may not, or if no pools are set yet. The caller must then pass the
+        Service to `adopt_some` later.
+        """
         if self._pools is None:
             return False
         self.set_uses(service)
@@ -213,17 +220,20 @@ class Engine:
         return concerned | self._woken()
 
     def set_host(self, ip: IPAddress, mac: MacAddress | None) -> frozenset[ServiceKey]:
-        """Record which host uses a never announced address; return the Services to wake."""
+        """Record a speaker's report that a host outside the cluster uses a new address of ours.
+
+        A `mac` of None withdraws the report. Return the Services to reconcile again.
+        """
         if mac is None:
             self._replacer.on_withdrawn(ip)
             return frozenset()
         return self._replacer.on_used(ip, mac)
 
     def set_uses(self, service: Service) -> frozenset[ServiceKey]:
-        """Record the addresses that the Service uses or requests; return the Services to wake.
+        """Record the addresses that a Service uses or requests; return the Services to requeue.
 
-        A pass over the Service does the same. This is for its changes as they come, so that no
-        other pass gives such an address before.
+        `converge` records them too. Call this as soon as the Service changes, so that they are not
+        assigned to another Service while this one waits in the queue.
         """
         uses = uses_of_service(service, is_handled=self._is_handled(service))
         concerned = self._allocator.set_foreign(service.key, uses) | self._note_request(service)
@@ -281,10 +291,11 @@ class Engine:
         )
 
     def on_status_written(self, service: Service) -> frozenset[ServiceKey]:
-        """Record the Service after its status was written; return the Services to wake.
+        """Record a Service after its status was written; return the Services to requeue.
 
-        An address that a Service gives up becomes free once its status no longer says it, so that
-        no two statuses name it at any time. A pass over the Service as it is then does the same.
+        This frees the addresses that the write has removed. They stayed reserved until now, so that
+        no two statuses show them at once. Calling `converge` with the written Service frees them
+        too.
         """
         key = service.key
         self._unconfirmed.drop(key)
@@ -321,7 +332,10 @@ class Engine:
         return (self._woken() | concerned) - {key}
 
     def current_events(self, key: ServiceKey) -> tuple[EventNote, ...]:
-        """Return a Service's current warnings, to be sent again before they expire (C-10)."""
+        """Return a Service's current Warning events, to be sent again before they expire.
+
+        See rule C-10 in docs/conformance.md.
+        """
         standing = self._known.get(key, NOTHING_KNOWN).standing_events
         return tuple(event for event in standing if event.type == EventType.WARNING)
 
@@ -361,13 +375,16 @@ class Engine:
         return frozenset(key for key in woken if key in self._known)
 
     def _in_use(self, key: ServiceKey) -> tuple[IPAddress, ...]:
-        """Return the addresses that clients may know the Service by: its status has shown them."""
+        """Return the addresses held or still reserved for a Service that its status has shown."""
         held, unwritten = self._allocator.allocations.get(key), self._unconfirmed.get(key)
         ips = (*(() if held is None else held.ips), *self._allocator.leaving(key))
         return tuple(ip for ip in ips if ip not in unwritten)
 
     def _report_delay_s(self, service: Service, pools: PoolSet, now: float) -> float | None:
-        """Return the seconds until a missing requested pool may be reported; None for no delay."""
+        """Return the seconds to wait before reporting that the requested pool does not exist.
+
+        None means that there is nothing to wait for.
+        """
         if not self._takeaway_delay_s:
             return None
         wanted = PoolName(service.annotation(Annotation.ADDRESS_POOL)) or None
@@ -389,16 +406,21 @@ class Engine:
         )
 
     def _look_again_s(self, key: ServiceKey, decision: Decision, now: float) -> float | None:
-        """Track the delay of an address's removal; return the seconds until the next pass."""
+        """Return the seconds until the Service must be reconciled again; None if it need not.
+
+        If it keeps an address that is no longer legal, this starts or continues the countdown of
+        `takeaway_delay_s`.
+        """
         if decision.verdict.reason is not Reason.KEPT_FOR_NOW:
             self._provisional_since.pop(key, None)
             return SPEAKERS_AGAIN_S if decision.waits_for_speakers else None
         return self._provisional_since.setdefault(key, now) + self._takeaway_delay_s - now
 
     def _let_go(self, service: Service, concerned: frozenset[ServiceKey]) -> Outcome:
-        """Release what a Service of another class still holds from us; else leave it alone.
+        """Release any addresses that we assigned to a Service whose class we do not handle.
 
-        Its status is emptied if it shows exactly that, and if no other controller can own it.
+        Its status is emptied only if all addresses in it are ours; otherwise another controller may
+        have written it.
         """
         key = service.key
         held = self._allocator.allocations.get(key)

@@ -252,7 +252,7 @@ def withheld(entry: Withheld, namespace: str) -> str:
 
 
 def family_error(ips: Sequence[RequestedAddress]) -> str:
-    """Return why no family can be derived from these addresses."""
+    """Return MetalLB's error for a list that is neither one valid address nor a dual-stack pair."""
     if len(ips) not in (1, 2):
         return f"IPFamilyForAddresses: invalid ips length {len(ips)} {quote_list(ips)}"
     if any(isinstance(ip, BadAddress) for ip in ips):
@@ -261,9 +261,10 @@ def family_error(ips: Sequence[RequestedAddress]) -> str:
 
 
 def search_error(refused: Refused, namespace: str = "") -> str:
-    """Return the text of a refusal; a failed automatic search names every pool (C-18).
+    """Return the message that says why a Service got no address.
 
-    If the pools' `namespace` is given, the text includes causes and advice.
+    If no pool was suitable, it gives each pool's reason (C-18). If the pools' `namespace` is given,
+    it also includes causes and advice.
     """
     if refused.reason != Reason.NO_SUITABLE_POOL:
         return refused.explanation if namespace else refused.text

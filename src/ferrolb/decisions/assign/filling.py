@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Filler:
-    """Adds addresses one by one, from the pool of those that the Service holds."""
+    """Assigns a Service its missing addresses, from the pool of the addresses it already has."""
 
     request_allocator: RequestAllocator
 
@@ -36,7 +36,10 @@ class Filler:
         return request_allocator.allocator.has_other_family(request_allocator.request.claim, kept)
 
     def add_other_family(self) -> Refused | None:
-        """Add one address of the family that the Service lacks: a named one, if it names any."""
+        """Assign an address of the IP family that the Service lacks; return a refusal or None.
+
+        If the Service requests addresses of that family, only those are tried.
+        """
         version = other_family(self._held[0].version)
         refused = None
         for ip in self.request_allocator.request.requested.ips:
@@ -68,7 +71,10 @@ class Filler:
         return None
 
     def _choose(self, version: int) -> Refused | None:
-        """Add an address that nobody has requested, if possible one that the Service had before."""
+        """Assign an automatically chosen address, preferably one that the Service had before.
+
+        Addresses that a Service requests explicitly are skipped. Return a refusal or None.
+        """
         request_allocator = self.request_allocator
         for ip in request_allocator.situation.former:
             is_new = (

@@ -18,17 +18,27 @@ class Known:
 
     wanted_pool: PoolName | None = None
     depends_on_config: bool = False
-    """Any change of the pools may matter: it lacks addresses, is frozen, or has external IPs."""
+    """Whether a change to any pool may affect the Service.
+
+    That is so if it lacks addresses, keeps them only provisionally (as while its pool is invalid),
+    or has `externalIPs`.
+    """
     standing_events: tuple[EventNote, ...] = ()
     duplicates: frozenset[IPAddress] = frozenset()
-    """Duplicate addresses that the metric has counted and that are still in the status."""
+    """Addresses that are still in the Service's status, although they belong to another Service.
+
+    They are remembered so that the metric of resolved duplicates counts each conflict only once.
+    """
     refused_version: str = ""
     """The Service's resourceVersion when it got no address; an edit repeats the warning."""
     waits_for_speakers: bool = False
     """The Service gets further addresses once all speakers can announce several."""
 
     def reported_of(self, service: Service) -> tuple[EventNote, ...]:
-        """Return the lasting warnings already reported; none if a refused Service was edited."""
+        """Return the Events about ongoing problems that were already recorded for the Service.
+
+        Return none if it got no address and was edited since, so that the user is warned again.
+        """
         is_edited = self.refused_version not in ("", service.resource_version)
         return () if is_edited else self.standing_events
 
@@ -36,11 +46,14 @@ class Known:
 NOTHING_KNOWN: Final = Known()
 
 AS_MARKED: Final = frozenset({Reason.FROZEN, Reason.KEPT_FOR_NOW})
-"""Reasons for which a Service keeps its pool annotation, although that pool may be gone."""
+"""The assignment results with which a Service's `ip-allocated-from-pool` annotation is left as is.
+
+The Service keeps its addresses for the time being, although that pool may be invalid or gone.
+"""
 
 
 def known_after(service: Service, decision: Decision) -> Known:
-    """Return the requested pool, warnings and unmet needs to keep until the next reconciliation."""
+    """Return what to remember about a Service from this decision until its next reconciliation."""
     verdict, lack = decision.verdict, decision.verdict.shortfall
     if verdict.reason in (Reason.NOT_LOAD_BALANCER, Reason.NO_CLUSTER_IP):
         return NOTHING_KNOWN

@@ -1,4 +1,4 @@
-"""What is remembered of Services: addresses they had, and when their statuses showed them."""
+"""The controller's memory of Services: former addresses, status writes and missing pools."""
 
 from __future__ import annotations
 
@@ -55,10 +55,11 @@ class Unconfirmed:
         return self._ips.get(key, frozenset())
 
     def put(self, service: Service, addresses: tuple[IPAddress, ...]) -> frozenset[IPAddress]:
-        """Record addresses that await a status write; return earlier ones no longer assigned.
+        """Record a Service's assigned addresses until its status shows them.
 
-        The status may show those, since a write can succeed while its response is lost. Only
-        another write settles this: it fails if the Service has changed since it was read.
+        Return those recorded earlier that are no longer assigned. The status on the API server may
+        still have them, since a write can succeed while its response is lost. Only another write
+        settles this: it fails if the Service has changed since it was read.
         """
         shown = frozenset(addresses_in(service.addresses_in_status))
         before = self._ips.pop(service.key, frozenset()) - shown
@@ -90,7 +91,11 @@ class Written:
         return self._versions.get(key, _NOTHING)
 
     def forget_versions(self, key: ServiceKey) -> None:
-        """Keep only which addresses were written: the server may have lost those writes."""
+        """Set the recorded resource versions of a Service's addresses to 0, meaning unknown.
+
+        This is for addresses that are loaded from the status again: the API server may have lost
+        the writes that had those versions.
+        """
         if key in self._versions:
             self._versions[key] = dict.fromkeys(self._versions[key], 0)
 

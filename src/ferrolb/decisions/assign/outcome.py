@@ -25,19 +25,19 @@ class Outcome:
     addresses: tuple[IPAddress, ...]
     """What the status shall hold, IPv4 first; means nothing unless `is_changed`."""
     pool: PoolName | None
-    """The value of `ip-allocated-from-pool`; None: no such annotation."""
+    """The pool to name in the Service's annotation `ip-allocated-from-pool`; None: omit it."""
     is_changed: bool
     """The status must be written: addresses or annotation differ, or may differ after a write
     whose result is unknown."""
     events: tuple[EventNote, ...]
     """The events to record; a lasting refusal is among them in every pass."""
     is_repeat: bool
-    """Nothing in `events` is new: the last pass over this Service returned the same."""
+    """Whether `events` are the same as when this Service was last reconciled."""
     verdict: Verdict
     wake: frozenset[ServiceKey]
     """Pending Services that may get an address that this pass has freed."""
     reported: tuple[EventNote, ...] = ()
-    """The events already reported for the Service; not counted again when another one changes."""
+    """The events that were recorded earlier; the caller skips these when it records `events`."""
     look_again_s: float | None = None
     """Seconds after which to reconcile the Service again, even if nothing changes."""
 

@@ -1,7 +1,7 @@
-"""Keeps requested addresses from being chosen for other Services.
+"""Keeps addresses that a Service requests from being assigned automatically to other Services.
 
-The queue serves Services with a request first. But these choose too, for a count or a second
-family, and may do so before the pass over another Service with a request.
+Reconciling the Services with such requests first is not enough. They too may need automatically
+chosen addresses, such as one of a second IP family, and could take what the next one requests.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ class Promises:
         self._passed_over: dict[ServiceKey, dict[IPAddress, set[ServiceKey]]] = {}
 
     def note(self, key: ServiceKey, service: Service | None) -> frozenset[ServiceKey]:
-        """Record which specific addresses a Service requests; None removes its reservation.
+        """Reserve the specific addresses that a Service requests; None removes its reservation.
 
-        Returns the Services that skipped an address for its sake and may now take it.
+        Return the other Services that the reservation kept from an address, and no longer does.
         """
         for ip in self._open.pop(key)[1] if key in self._open else ():
             self._by_address[ip].remove(key)
@@ -53,11 +53,14 @@ class Promises:
         return frozenset(woken)
 
     def has_open_request(self, key: ServiceKey) -> bool:
-        """Return whether the Service requests addresses, and lacked one when it was last noted."""
+        """Return whether the Service requests specific IPs, and lacked one at its last `note`."""
         return key in self._open and bool(address_request_of(self._open[key][0], self.pools).ips)
 
     def withholds(self, chooser: ServiceKey, ip: IPAddress) -> bool:
-        """Return whether another Service's request keeps `chooser` from an address; note that."""
+        """Return whether an address is reserved for a Service other than `chooser`.
+
+        If so, remember `chooser`, so that `note` returns it when the reservation ends.
+        """
         for key in sorted(self._by_address.get(ip, ())):
             if key != chooser and self._would_get(key, ip):
                 self._passed_over.setdefault(key, {}).setdefault(ip, set()).add(chooser)

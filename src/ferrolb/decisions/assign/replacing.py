@@ -1,7 +1,7 @@
-"""Replace an automatically assigned address that another host turns out to use.
+"""Replaces an automatically assigned address that another host turns out to use.
 
-Speakers report only addresses that were never announced. A report is acted on at once or never:
-later, the host may be gone and the address announced.
+A speaker reports such a conflict only if the address has never been announced. A replacement that
+fails is not tried again: by then, the host may be gone and clients may be using the address.
 """
 
 from __future__ import annotations
@@ -24,7 +24,10 @@ MAX_REPLACEMENTS: Final = 8
 it try every address, at about one a second."""
 
 MAX_AVOIDED: Final = 4096
-"""Addresses of other hosts that are assigned last; the oldest is forgotten first."""
+"""The most addresses remembered as used by hosts outside the cluster; the oldest is dropped.
+
+They are assigned only when no other address is free.
+"""
 
 
 class Replacer:
@@ -49,7 +52,7 @@ class Replacer:
         return keys
 
     def on_withdrawn(self, ip: IPAddress) -> None:
-        """Forget that a host uses the address; a speaker may be announcing it by now."""
+        """Cancel an address's replacement, as its use by another host is no longer reported."""
         for hosts in self._reported.values():
             hosts.pop(ip, None)
 

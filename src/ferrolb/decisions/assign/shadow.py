@@ -28,7 +28,7 @@ class Shadow(Engine):
         self._former = former or self._former
 
     def restart(self, *, lb_class: str) -> Shadow:
-        """Return an engine that only remembers the addresses of deleted Services."""
+        """Return a new `Shadow`, which inherits only the former addresses of deleted Services."""
         return Shadow(lb_class=lb_class, former=self._former)
 
     def follow(self, service: Service) -> None:
@@ -51,7 +51,7 @@ class Shadow(Engine):
         return outcome.verdict
 
     def other_uses(self, key: ServiceKey, ips: Iterable[IPAddress]) -> list[ForeignUse]:
-        """Return what uses these addresses without having been assigned them."""
+        """Return the uses of these addresses other than by assignment, such as a Node's IP."""
         return [use for ip in ips for use in self._allocator.foreign(key, ip)]
 
     def pop_former(self, key: ServiceKey) -> tuple[IPAddress, ...]:

@@ -20,7 +20,7 @@ class Situation:
     """The Service keeps, for now, addresses that the configuration or other Services have made
     illegal. The cause may be temporary, such as a pool that is being replaced."""
     leaves_foreign: bool = False
-    """Another load balancer's address stays in the status until there is a replacement."""
+    """Whether another load balancer's address stays in the status until we can assign one."""
     wanted_pool: PoolName | None = None
     """The pool that the Service named at its last pass."""
     former: tuple[IPAddress, ...] = ()
@@ -35,7 +35,7 @@ class Situation:
     older_speakers: frozenset[NodeName] = frozenset()
     """Nodes whose speakers cannot announce several addresses of one family for a Service."""
     is_promised: Callable[[IPAddress], bool] = frozenset[object]().__contains__
-    """Whether another Service requests an address, and will get it in its next pass."""
+    """Tells whether another Service requests an address, and gets it when it is next reconciled."""
     namespace: str = ""
     """The namespace of the pools. If empty, events have only MetalLB's text, without advice."""
 

@@ -18,8 +18,9 @@ class Urgency(IntEnum):
     def of(cls, *, address: str | None, pool: str | None, has_address: bool = False) -> Urgency:
         """Return a Service's queue priority, by whether it has or requests addresses or a pool.
 
-        A Service that accepts any address could otherwise take the address that another needs.
-        One that has its address can wait: a new leader has to pass over all of those.
+        Services with a request come first, or one that accepts any address could take theirs. One
+        that has an address and requests nothing can wait: a new leader has to check all of those
+        again, which must not delay new Services.
         """
         if address:
             return cls.ASKS_FOR_ADDRESS

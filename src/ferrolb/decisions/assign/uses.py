@@ -40,7 +40,7 @@ def uses_of_service(service: Service, *, is_handled: bool) -> tuple[ForeignUse, 
 
 
 def uses_of_node(node: NodeName, addresses: Iterable[RequestedAddress]) -> tuple[ForeignUse, ...]:
-    """Return the Node's addresses, and those that the routers of its subnets answer for."""
+    """Return the Node's addresses, and the Subnet-Router anycast address of each IPv6 /64."""
     own = [ip for ip in addresses if not isinstance(ip, BadAddress)]
     uses = {ip: ForeignUse(ip=ip, owner=node, kind=UseKind.NODE) for ip in own}
     for ip in _subnet_routers(own):

@@ -25,7 +25,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Legal:
-    """Addresses that the Service may go on holding; `pool` is None when they are frozen."""
+    """The verdict that a Service may keep its addresses, with the pool that they belong to.
+
+    `pool` is None if they are only kept while a pool's configuration is invalid.
+    """
 
     pool: PoolName | None
 
@@ -65,10 +68,10 @@ class Validator:
         return Legal(checked) if self._suits_request(checked, addresses) else Illegal()
 
     def legal_parts(self, ips: Sequence[IPAddress]) -> list[tuple[IPAddress, ...]]:
-        """Return for each pool those of the addresses that are legal and wanted.
+        """Return the addresses that the Service may keep and still wants, grouped by pool.
 
-        The largest part comes first, and of equal ones that with the Service's primary family. A
-        part may lack a family that the Service requires.
+        The largest group comes first; among equals, the one with the Service's primary IP family. A
+        group may lack a family that the Service requires.
         """
         request = self.request
         by_pool: dict[PoolName, list[IPAddress]] = {}
@@ -103,9 +106,9 @@ class Validator:
     def may_keep_for_now(self, ips: Sequence[IPAddress]) -> bool:
         """Return whether the Service may keep for a while addresses that are not legal any more.
 
-        It may if it has not given them up by a change of its own. What makes them illegal is then
-        in the configuration or in other Services, and may be a state in between: a pool that is
-        being replaced, or the first of two changes that belong together.
+        It may, unless an edit of the Service itself gave them up. A cause in the configuration or
+        in other Services may be temporary: a pool that is being replaced, or the first of two
+        changes that belong together.
         """
         request, situation = self.request, self.situation
         return (
@@ -121,7 +124,8 @@ class Validator:
     def is_status_foreign(self) -> bool:
         """Return whether another load balancer wrote the status, and it may stay as it is.
 
-        It may not if we assigned one of its addresses to another Service (C-19).
+        It may not if we assigned one of its addresses to another Service (rule C-19 in
+        docs/conformance.md).
         """
         service, situation = self.request.service, self.situation
         if not (situation.leaves_foreign and service.is_load_balancer and service.ingress):

@@ -29,7 +29,10 @@ class Waits:
     sharing: str = ""
     """The Service's sharing key; it can join a used address only if that has the same key."""
     is_limited: bool = False
-    """Its namespace is at a pool's limit, so wake it even if a released address stays in use."""
+    """Whether the Service waits because its namespace has reached its address limit in a pool.
+
+    It is then requeued even if a released address stays in use by other Services.
+    """
 
 
 NOTHING: Final = Waits()

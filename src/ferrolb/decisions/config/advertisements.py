@@ -73,8 +73,8 @@ class AdvertisementConfig:
     defaults: tuple[L2Advertisement, ...]
     """The advertisements that select every pool; only these apply to a deleted pool (C-17).
 
-    The labels of such a pool went with it: a speaker that kept them would, after a restart, elect
-    differently from the others.
+    A deleted pool's labels are deliberately not remembered for matching selectors: a restarted
+    speaker would not know them, and would elect differently from the others.
     """
     errors: tuple[ConfigError, ...]
     """The errors, sorted by object name, then in the order in which MetalLB checks fields."""
@@ -145,7 +145,10 @@ def parse_advertisements(
 def _annotated(
     draft: AdvertisementDraft, raw: Json, *, before: AdvertisementDraft
 ) -> AdvertisementDraft:
-    """Add failback and placement annotations to an advertisement; bad ones stay as in `before`."""
+    """Return the advertisement with the settings from its failback and placement annotations.
+
+    If an annotation is invalid, its setting keeps the value that it has in `before`.
+    """
     failback_s, _ = read_failback(raw)
     is_spread, is_in_subnet, _ = read_placement(raw)
     return replace(
@@ -216,7 +219,7 @@ class _Resolver:
         self._merged: dict[tuple[int, ...], tuple[L2Advertisement, ...]] = {}
 
     def resolve(self, drafts: _Drafts) -> tuple[L2Advertisement, ...]:
-        """Return the drafts as advertisements with their selected nodes, without duplicates."""
+        """Return parsed L2Advertisements with the nodes that they select, without duplicates."""
         key = tuple(map(id, drafts))
         if key not in self._merged:
             self._merged[key] = _merge(self._resolve_draft(draft) for draft in drafts)
@@ -257,7 +260,10 @@ class _Resolver:
 
 
 def _merge(advertisements: Iterable[L2Advertisement]) -> tuple[L2Advertisement, ...]:
-    """Drop duplicate advertisements, except those with preferences or annotations."""
+    """Drop advertisements with the same nodes, interfaces and Service selectors as an earlier one.
+
+    Those with preferred nodes, a failback delay or a placement rule are always kept.
+    """
     found: list[L2Advertisement] = []
     seen: set[tuple[frozenset[NodeName], frozenset[str], tuple[LabelSelector, ...]]] = set()
     for advertisement in advertisements:

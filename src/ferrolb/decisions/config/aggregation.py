@@ -22,7 +22,7 @@ def aggregation_issues(
 ) -> list[Issue]:
     """Return an issue for each pool entry that is smaller than its aggregated route.
 
-    As in MetalLB the message has the IPv4 length, whatever the entry is.
+    As in MetalLB, the message quotes the IPv4 aggregation length even for an IPv6 entry.
     """
     issues: list[Issue] = []
     for entry in entries:

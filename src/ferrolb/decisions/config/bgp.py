@@ -319,7 +319,7 @@ class _Independent:
         """Do nothing, since no later object can conflict with this one."""
 
     def covers(self, draft: object) -> bool:
-        """Return True, since these objects claim nothing exclusively."""
+        """Return True: these objects need no name or address that another object could hold."""
         del draft
         return True
 

@@ -70,7 +70,8 @@ def pool_issues(
 ) -> list[Issue]:
     """Return an advertisement's conflicts of aggregation length and of local preference.
 
-    Each pool comes with its object, whose labels select it.
+    `pools` pairs each parsed pool with its Kubernetes object, whose labels are matched against the
+    advertisements' pool selectors.
     """
     lengths = {version: advertisement.length(version) for version in MAX_LENGTH}
     competing = [

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
     from ferrolb.model import BgpAdvertisement, BgpPeer, Json
 
 BGP_CONDITION: Final = "ferrolb.io/bgpServed"
-"""Type of our own condition about BGP; it is there only where something is configured for BGP."""
+"""The type of the ConfigurationState condition that says whether a node serves BGP as configured.
+
+It is absent if the node has no BGPPeer and no BGP fault to report.
+"""
 
 EXTRAS_NAME: Final = "bgpextras"
 """The ConfigMap that MetalLB hands to FRR as it is."""
@@ -48,10 +51,10 @@ def native_condition(
     """Return the `bgpServed` condition for the built-in BGP engine; None if BGP is unused.
 
     Args:
-        peers: those of the own node.
+        peers: the BGPPeers that apply to this node.
         left: FRRConfigurations for this node that an earlier speaker made and frr-k8s still obeys.
-        extras: ConfigMaps named `EXTRAS_NAME`.
-        advertisements: those of the own node.
+        extras: MetalLB's ConfigMaps with raw FRR configuration, which FerroLB ignores.
+        advertisements: the BGPAdvertisements that apply to this node.
         bfd_faults: why BFD cannot run or stays down, by name of the BGPPeer.
         without_restart: BGPPeers that ask for a graceful restart that their router does not offer.
     """
@@ -90,12 +93,12 @@ def frr_k8s_condition(
     """Return the `bgpServed` condition for frr-k8s; None if BGP is unused.
 
     Args:
-        peers: those of the own node.
-        is_installed: whether there is a resource that it reads.
-        extras: ConfigMaps named `EXTRAS_NAME`.
-        faults: what it has refused and what it says of itself, a line each.
-        knows_state: whether it can say something of itself.
-        advertisements: those of the own node.
+        peers: the BGPPeers that apply to this node.
+        is_installed: whether the FRRConfiguration resource exists and may be read.
+        extras: MetalLB's ConfigMaps with raw FRR configuration, which FerroLB ignores.
+        faults: one line for each setting that frr-k8s has refused, and each error that it reports.
+        knows_state: whether FRRNodeStates, in which frr-k8s reports errors, can be read.
+        advertisements: the BGPAdvertisements that apply to this node.
     """
     if not (peers or faults):
         return None
@@ -121,7 +124,7 @@ def frr_k8s_condition(
 
 
 def _is_internal(advertisement: BgpAdvertisement, peers: Sequence[BgpPeer]) -> bool:
-    """Return whether an advertisement has routers, and all of them are in the own AS."""
+    """Return whether a BGPAdvertisement applies to at least one peer, and only to iBGP peers."""
     own = [peer for peer in peers if advertisement.allows(peer.name)]
     return bool(own) and all(peer.is_internal for peer in own)
 

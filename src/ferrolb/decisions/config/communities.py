@@ -67,7 +67,11 @@ def resolve_community(text: str, aliases: Mapping[str, Community]) -> Community 
 
 
 def explain_community(text: str, aliases: Collection[str] | None = None) -> str:
-    """Return what to write instead of an invalid community; without `aliases`, only values."""
+    """Return advice on what to write instead of an invalid BGP community.
+
+    `aliases` are the defined alias names, one of which may be suggested. Pass None for a field that
+    accepts only numeric communities.
+    """
     typed = re.sub(r"[\s\"'`]", "", text).lower()
     for meant in (typed, f"{_LARGE_MARKER}:{typed}", _WELL_KNOWN.get(typed.replace("_", "-"), "")):
         if isinstance(parse_community(meant), Community):
@@ -141,7 +145,7 @@ class CommunityLedger:
         ]
 
     def add(self, draft: CommunityDraft, place: int) -> None:
-        """Record a Community object's aliases as accepted; `place` is ignored."""
+        """Record a Community object's alias names, so that later duplicates are detected."""
         del place
         self._names.update(name for name, _ in draft.aliases)
 

@@ -1,12 +1,12 @@
-"""Which version of which object is in force where objects conflict (C-17).
+"""Decides which version of each configuration object applies where objects conflict (C-17).
 
-An object may be in force as it is written now, as it was last accepted, or not at all. Versions
-accepted together do not conflict, so what is in force can always be kept. The outcome follows from
-the objects and from what was accepted, never from the order in which they arrived: a restart would
-decide otherwise. Each round starts from all changes, so that two pools can trade addresses.
+An object applies as it is written now, as it was last accepted, or not at all. Versions that were
+accepted together do not conflict, so falling back to them is always possible. The outcome depends
+on the objects and on what was accepted, never on their order of arrival, which differs after a
+restart. All changes are tried together, so that two pools can trade addresses.
 
-A conflict is reported at the object that is not in force; MetalLB reports it at the one whose
-name comes later. A pool with one bad line is rejected whole: half a pool is of no use.
+A conflict is reported at the rejected object; MetalLB reports it at the one whose name sorts later.
+A pool with one bad line in `spec.addresses` is rejected as a whole.
 """
 
 from __future__ import annotations
@@ -22,9 +22,11 @@ if TYPE_CHECKING:
     from ferrolb.model import ObjectRef
 
 MAX_ROUNDS: Final = 16
-"""Most rounds of conflict resolution; another is needed when an object falls back to its
-accepted version. Each visits all prefixes. More than two take a chain of objects that each
-moved to the addresses of the next."""
+"""Most rounds of conflict resolution; limited because each round visits all prefixes.
+
+Another round is needed when a changed object is rejected and falls back to its last accepted
+version. More than two are needed only if several objects each took the addresses of the next.
+"""
 
 _TOO_MANY: Final = "too many conflicting changes at once, the version in force is kept"
 
@@ -44,7 +46,7 @@ class Ledger(Protocol[_InputT_contra]):
         ...
 
     def covers(self, draft: _InputT_contra, /) -> bool:
-        """Return whether accepted objects already hold all the names or addresses of `draft`."""
+        """Return whether the parsed object uses only names or addresses that accepted ones use."""
         ...
 
 
@@ -76,11 +78,11 @@ def resolve_conflicts(
 ) -> Resolution[DraftT]:
     """Choose each configuration object's current or last accepted version so that none conflict.
 
-    The candidates come in the order of their messages.
+    Pass the candidates in the order in which their errors are to be reported.
 
-    What is accepted and unchanged goes first, then changes that claim nothing which the accepted
-    version did not have, then other changes, then what is new; among equals the older, then the
-    earlier candidate.
+    In a conflict, accepted and unchanged objects win. Next come changed objects that use no new
+    names or addresses, then other changed objects, then new ones. Among equals the older object
+    wins, then the one that is earlier in `candidates`.
     """
     return _Resolver(candidates, accepted, new_ledger).resolve()
 
@@ -123,7 +125,11 @@ class _Resolver(Generic[DraftT]):
     def _round(
         self,
     ) -> tuple[dict[int, DraftT], Ledger[DraftT], dict[int, list[Issue]]]:
-        """Check each object for conflicts once; return the accepted, their ledger, the rejected."""
+        """Check each configuration object once for conflicts with those of higher precedence.
+
+        Return the versions that passed, by candidate index; a `Ledger` that holds them; and the
+        conflicts of the objects that must now fall back to their last accepted version.
+        """
         ledger = self._new_ledger()
         in_force: dict[int, DraftT] = {}
         newly_rejected: dict[int, list[Issue]] = {}

@@ -140,7 +140,7 @@ class SessionFacts(_Fact, frozen=True, kw_only=True):
     lacks_restart: bool = False
     """The BGPPeer asks for graceful restart, and the router does not offer it."""
     router_asn: int = 0
-    """With `wrongPeerAS`, the AS that the router has."""
+    """The router's actual AS number, if the session fails because it differs from `peerASN`."""
     missing_families: tuple[int, ...] = ()
     """IP versions that the BGPPeer asks for, and that the established session does not carry."""
 
@@ -175,7 +175,10 @@ class ConnectionFacts(_Fact, frozen=True, kw_only=True):
     nodes_elsewhere: tuple[str, ...] = ()
     """Nodes that run `--keep-connections` but share no subnet with this one."""
     nodes_filtered: tuple[str, ...] = ()
-    """Nodes that are not on the clients' segment, so strict `rp_filter` may drop what they pass."""
+    """Nodes whose forwarded client packets a strict `rp_filter` on this node may drop.
+
+    They are not on the clients' segment, so they forward the packets over another one.
+    """
     has_seen_traffic: bool = False
     """Whether the nftables rules of `--keep-connections` exist and have seen DNATed traffic."""
 
@@ -183,7 +186,8 @@ class ConnectionFacts(_Fact, frozen=True, kw_only=True):
 class NodeFacts(_Fact, frozen=True, kw_only=True):
     """What a speaker publishes about its node: interfaces, gossip, BGP sessions, IP conflicts.
 
-    It has no heartbeat: it is valid while `pod` is ready.
+    The report is not refreshed periodically, so its age says nothing. It is valid as long as the
+    speaker Pod named in `pod` is ready.
     """
 
     node: str
@@ -207,7 +211,10 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     lost_interfaces: tuple[str, ...] = ()
     """Interfaces that L2Advertisements name and that are unusable here."""
     filtering_interfaces: tuple[str, ...] = ()
-    """Usable interfaces with `rp_filter` and no IPv4 address, which makes loose mode strict."""
+    """Usable interfaces that have `rp_filter` enabled but no IPv4 address.
+
+    On such an interface, Linux treats loose reverse-path filtering as strict.
+    """
     awaited: str = ""
     """What a starting speaker waits for: "node" (its Node) or "proxy" (the service proxy).
 
@@ -217,14 +224,18 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     stand_ins: tuple[StandInFacts, ...] = ()
     claimants: tuple[ClaimantFacts, ...] = ()
     kept: tuple[KeptFacts, ...] = ()
-    """Pool addresses on the node's interfaces, except kube-proxy's; see `lacks_strict_arp`."""
+    """Pool addresses that are configured on the node's interfaces, so its kernel answers for them.
+
+    Those on kube-proxy's IPVS interface are left out; `lacks_strict_arp` reports that case.
+    """
     contested: tuple[str, ...] = ()
     """Addresses that this speaker and another one keep announcing."""
     sessions: tuple[SessionFacts, ...] = ()
     questions: tuple[QuestionFacts, ...] = ()
-    """Counts of ARP and NDP requests and replies for each address that was asked for.
+    """The counts of ARP and NDP requests and replies for each address that clients have asked for.
 
-    Only the first request and the first reply cause a write.
+    They may lag behind: only an address's first request and first reply make the speaker publish
+    this report again.
     """
     connections: ConnectionFacts | None = None
     """The state of `--keep-connections`; None without that flag."""

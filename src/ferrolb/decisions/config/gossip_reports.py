@@ -18,7 +18,10 @@ class GossipGaps:
     blocked: tuple[tuple[str, str], ...]
     """Pairs of running speakers, by node; the first does not reach the second."""
     silent: frozenset[str]
-    """Nodes that are probably dead: they went silent, and report no speaker as unreachable."""
+    """Nodes that are probably dead: other speakers have lost contact with them.
+
+    A node that itself reports unreachable speakers is alive, and so is not among them.
+    """
 
 
 def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:

@@ -66,10 +66,10 @@ class ConfigurationObjects:
         namespaces: Mapping[Namespace, Mapping[str, str]] | None = None,
         config_maps: Sequence[Json] = (),
     ) -> PoolConfig:
-        """Return the pools and communities.
+        """Parse and return the pools and communities.
 
-        Only who assigns addresses needs the labels of the `namespaces`. `config_maps` are not
-        configuration: one that an old MetalLB would have read gets a remark.
+        `namespaces` holds each namespace's labels, which are needed only to assign addresses.
+        `config_maps` serve only to warn about a ConfigMap that an old MetalLB would have read.
         """
         objects = PoolObjects(
             pools=self.pools,

@@ -52,7 +52,10 @@ if TYPE_CHECKING:
 COMMUNITY_KIND: Final = "Community"
 
 MAX_WITHHELD: Final = 1_000
-"""Most unassignable pool prefixes remembered to explain refused allocations; each scans them."""
+"""The most prefixes remembered that a pool lists but cannot assign, as when it is invalid.
+
+They explain why a requested address is refused. Each refusal searches them all, hence the limit.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,10 +65,10 @@ class PoolObjects:
     pools: Sequence[Json] = ()
     """IPAddressPools."""
     legacy_pools: Sequence[Json] = ()
-    """AddressPools, of either version."""
+    """MetalLB's legacy AddressPools, in any of their API versions."""
     communities: Sequence[Json] = ()
     config_maps: Sequence[Json] = ()
-    """ConfigMaps of the own namespace; no configuration is read from them."""
+    """The ConfigMaps of FerroLB's namespace, only to warn of one for MetalLB before 0.13."""
     namespaces: Mapping[Namespace, Mapping[str, str]] = field(
         default_factory=lambda: MappingProxyType({})
     )
@@ -145,7 +148,10 @@ def parse_pools(objects: PoolObjects, *, accepted: AcceptedPools) -> PoolConfig:
 def _with_rules(
     drafts: Mapping[ObjectRef, PoolDraft], objects: PoolObjects, accepted: AcceptedPools
 ) -> tuple[dict[ObjectRef, PoolDraft], list[ConfigError]]:
-    """Add each pool's current annotation rules, even if an older spec of it is in force."""
+    """Return the pools with their `ferrolb.io/` annotations parsed, and the errors in those.
+
+    The current annotations apply even to an invalid pool that keeps its last valid spec.
+    """
     in_force, errors = dict(drafts), list[ConfigError]()
     for raw in sorted(objects.pools, key=_sort_key):
         ref = ObjectRef(POOL_KIND, *object_name(raw))

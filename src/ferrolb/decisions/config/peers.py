@@ -98,9 +98,9 @@ def missing_profile(peer: BgpPeer, profiles: Collection[str]) -> list[Issue]:
 def conflicting_peer(
     peer: BgpPeer, others: Iterable[BgpPeer], nodes: Iterable[Mapping[str, str]]
 ) -> Issue | None:
-    """Return what is wrong if a node would talk twice to one router; `nodes` are their labels.
+    """Return an issue if another BGPPeer connects one of the same nodes to the same router.
 
-    Where no node is known, all peers are taken to share one.
+    `nodes` has each Node's labels. If it is empty, all BGPPeers are assumed to share a node.
     """
     known = list(nodes)
     for other in others:
@@ -117,7 +117,10 @@ def conflicting_peer(
 def contradicting_peer(
     peer: BgpPeer, others: Iterable[BgpPeer], nodes: Iterable[Mapping[str, str]]
 ) -> Issue | None:
-    """Return an issue if peers of one node differ in a port, router ID or AS as FRR forbids."""
+    """Return an issue if FRR cannot run this BGPPeer on one node together with one of `others`.
+
+    FRR needs one port per router, one router ID per node, and one local AS number per VRF.
+    """
     known = list(nodes)
     for other in others:
         if not _share_node(peer, other, known):

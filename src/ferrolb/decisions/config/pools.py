@@ -40,13 +40,19 @@ POOL_KIND: Final = "IPAddressPool"
 LEGACY_POOL_KIND: Final = "AddressPool"
 
 MAX_PREFIXES_PER_POOL: Final = 65_536
-"""Prefixes that the lines of one pool may decompose to. An odd IPv6 range means up to 254 of them,
-so that an object of a megabyte could ask for gigabytes; nobody has written such a pool by hand."""
+"""The most CIDR prefixes into which the address ranges of one pool may be split.
+
+An unaligned IPv6 range takes up to 254, so a pool object of a megabyte could otherwise need
+gigabytes of memory. Hand-written pools stay far below the limit.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AllocationDraft:
-    """`spec.serviceAllocation` as written; no namespaces and no selectors pin to every Service."""
+    """A pool's `spec.serviceAllocation`, before its namespace selectors are resolved.
+
+    If it lists neither namespaces nor selectors, it matches every Service.
+    """
 
     priority: int = 0
     namespaces: tuple[str, ...] = ()
@@ -65,7 +71,10 @@ class PoolDraft:
     allocation: AllocationDraft | None = None
     legacy: bool = False
     rules: PoolRules = field(default=NO_RULES, compare=False)
-    """Allocation limits from the pool's annotations. Not compared, as they cause no conflicts."""
+    """Allocation limits from the pool's annotations.
+
+    `==` ignores them, because they cannot make one pool conflict with another.
+    """
     lines: tuple[int, ...] = field(default=(), compare=False)
     """For each entry its index in `spec.addresses`."""
     bad_lines: tuple[str, ...] = field(default=(), compare=False)
@@ -128,8 +137,8 @@ def resolve_pool(
 ) -> Pool:
     """Turn a draft into a pool; `matching` returns the namespaces that a selector matches.
 
-    Addresses that are never given are left out here and not before: overlaps and aggregation
-    lengths are checked against what was written, as in MetalLB.
+    Unassignable addresses, such as loopback and multicast, are removed only at this step: overlaps
+    and aggregation lengths are checked against the ranges as written, as in MetalLB.
     """
     return Pool(
         name=draft.name,

@@ -1,6 +1,7 @@
-"""Advertisements and BGPPeers as the whole cluster sees them: invalid, or without effect.
+"""Finds advertisements and BGPPeers that are invalid or have no effect, across all nodes.
 
-A speaker reads only what selects its own node. This review decides nothing: it supplies events.
+A speaker cannot do that, since it reads only what selects its own node. The results are only
+reported to users; they do not change what is announced.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ class BgpReach:
     nodes: frozenset[NodeName] = frozenset()
     """Nodes that the BGPAdvertisement selects and that have one of its peers, as far as known."""
     obstacle: str = ""
-    """Why the BGPAdvertisement certainly reaches no router, and the remedy."""
+    """Why the BGPAdvertisement reaches no router, and the remedy; empty if it may reach one."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,7 +62,10 @@ class Review:
     reach: Mapping[PoolName, tuple[BgpReach, ...]] = field(default_factory=dict)
     """For each pool, whether each of its BGPAdvertisements can reach a router."""
     node_labels: frozenset[str] = field(default=frozenset(), compare=False)
-    """The Node label keys that advertisements and BGPPeers select by; others need no new review."""
+    """The Node label keys in the selectors of advertisements and BGPPeers.
+
+    A change to any other Node label cannot change this result.
+    """
 
 
 def review_configuration(
@@ -249,7 +253,7 @@ def _reach_of_invalid(advertisement: BgpAdvertisement, raw: Json, issues: list[I
 
 
 def _was_never_valid(raw: Json, issues: list[Issue]) -> bool:
-    """Return whether the object is invalid by itself and has not been edited since its creation."""
+    """Return whether the object was never edited, and has an error that only an edit can fix."""
     is_first = object_at(raw, "metadata").get("generation") == 1
     return is_first and any(not issue.transient for issue in issues)
 

@@ -74,9 +74,11 @@ class _RawSelector:
 def parse_selectors(raw: Json, *, path: str, field: str) -> ParsedSelectors:
     """Parse the label selectors at `path`; `field` names them in messages (`nodeSelectors`, ...).
 
-    No selectors means "no restriction", which the caller has to know; a selector without terms
-    matches everything. Duplicates are defined as in MetalLB, equal once values are sorted and
-    not equal in meaning, so that nothing accepted there is refused here.
+    The caller must treat an empty list as "no restriction". A selector without terms matches
+    everything.
+
+    As in MetalLB, two selectors are duplicates only if they are equal once their values are sorted.
+    Comparing their meaning would refuse configurations that MetalLB accepts.
     """
     reader = Reader()
     items = reader.items(raw, path)

@@ -24,9 +24,9 @@ def speakers_without(
 ) -> frozenset[NodeName]:
     """Return the nodes whose speakers have not reported the feature.
 
-    `states` are ConfigurationStates. `pods` has the node of each running speaker by the Pod's name.
-    If there are any, they decide which speakers exist: a state may outlast its speaker, and older
-    releases of MetalLB write none.
+    `states` are the ConfigurationStates in which speakers report features. `pods` maps the name of
+    each running speaker Pod to its node. Unless it is empty, `pods` determines which speakers
+    exist: a ConfigurationState may outlast its speaker, and older releases of MetalLB write none.
     """
     reported: dict[NodeName, str | None] = {}
     for state in states:

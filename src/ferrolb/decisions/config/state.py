@@ -96,10 +96,10 @@ class ConfigurationStatus:
 
 
 def pool_condition(errors: Sequence[ConfigError], *, names_objects: bool = False) -> Condition:
-    """Return what the pool reconciler reports: the first error, exactly as MetalLB words it.
+    """Return the controller's pool condition, with the first error exactly as MetalLB words it.
 
-    `errorSummary` follows from it. Causes, objects and all other errors are in `field_condition`,
-    so `names_objects` has no effect; it is kept for callers that name it.
+    `status.errorSummary` is derived from it. Causes, objects and all other errors are in
+    `field_condition`. `names_objects` is ignored, and accepted only for compatibility.
     """
     del names_objects
     return _configuration_condition(POOL_CONDITION, errors)

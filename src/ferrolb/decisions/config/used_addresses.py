@@ -1,7 +1,8 @@
-"""The condition by which a speaker reports new addresses that other hosts use.
+"""The status condition in which a speaker lists newly assigned addresses that other hosts use.
 
-The controller reads it: with MetalLB's roles, a ConfigurationState is the only object that every
-speaker may write and the controller may watch. Other releases parse the lines, so keep their form.
+The controller reads it from the speaker's ConfigurationState: with MetalLB's RBAC roles, that is
+the only kind that every speaker may write and the controller may watch. Other releases parse the
+lines of the condition's message, so keep their format.
 """
 
 from __future__ import annotations
@@ -23,7 +24,10 @@ _TYPE: Final = "ferrolb.io/newAddressesFree"
 _LINE: Final = re.compile(r"(\S{1,45}) is used by the host ([0-9a-f]{2}(?::[0-9a-f]{2}){5})")
 
 MAX_REPORTED: Final = 256
-"""Most addresses that a speaker reports as used by other hosts, newest first; they always fit."""
+"""The most addresses that a speaker reports as used by other hosts; the newest are kept.
+
+This many always fit into the message of a status condition.
+"""
 
 
 def used_addresses_condition(hosts: Mapping[IPAddress, MacAddress]) -> Condition:

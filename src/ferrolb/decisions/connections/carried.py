@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 DRAINED_CONDITION: Final = "ferrolb.io/drained"
 
 LINGER_S: Final = 5.0
-"""Clients and routers may send new connections to a former node for so long."""
+"""Seconds after an address moves during which its old node may still get new connections."""
 
 
 @dataclass(slots=True)
@@ -50,7 +50,10 @@ class Carried:
         return sum(former.connections for former in self._former.values())
 
     def resume(self, counts: Mapping[IPAddress, int], *, now: float) -> None:
-        """Record the connections that a starting speaker finds; their time limit restarts."""
+        """Record, by address, the open connections that this node has when its speaker starts.
+
+        The addresses count as withdrawn at `now`, so they are served for the full time limit again.
+        """
         self._former |= {ip: _Former(now, count) for ip, count in counts.items() if count}
         self._resumed_at = now
 
@@ -73,7 +76,11 @@ class Carried:
                 del self._former[ip]
 
     def condition(self) -> Condition:
-        """Return the `drained` condition: true if stopping the node breaks no kept connection."""
+        """Return the `drained` condition, which says whether this node can be stopped safely.
+
+        It is true once the node announces no address, and serves no more connections to the
+        addresses that it announced earlier.
+        """
         if self._announced:
             reason, message = "Announcing", "this node announces addresses"
         elif not self._is_settled:

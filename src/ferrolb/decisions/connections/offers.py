@@ -1,8 +1,8 @@
 """Encodes, as gossip metadata, the addresses that a node has connections to, and its interfaces.
 
-The word is `>BUCKETS;MAC,ADDRESS,ADDRESS;…`, with an entry for each of the first ports. Each
-further port is a word `<MAC,ADDRESS,ADDRESS`. It is `>starting` until the speaker has read its
-node's connections.
+The metadata consists of words separated by spaces. The word `>BUCKETS;MAC,ADDRESS,ADDRESS;…` holds
+the bitmap `Offer.buckets` in base64, and the first three interfaces. Each further interface is a
+word `<MAC,ADDRESS,ADDRESS`. Until a speaker has read its node's connections, it sends `>starting`.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 STARTING: Final = "starting"
 
 _FIRST_PORTS: Final = 3
-"""How many interfaces are listed in the first word of the gossip metadata on kept connections.
+"""How many interfaces are encoded in the `>` word of the gossip metadata; the rest get own words.
 
-Speakers up to 0.5 read only these, and only if the word fits into the gossip's 512 bytes.
+Speakers up to FerroLB 0.5 read only that word, and only if it fits into the metadata's 512 bytes.
 """
 
 _SIGN: Final = b">"
@@ -52,10 +52,10 @@ class Offer:
     """The addresses that a node may have connections to, and its interfaces for their packets."""
 
     buckets: int
-    """A bitmap of the last bytes of the addresses that the node may have connections to.
+    """A bitmap of the Service addresses that the node may have open connections to.
 
-    A list would not fit into the gossip metadata, and a node that gets a packet by mistake only
-    passes it on.
+    Bit N stands for all addresses whose last byte is N, since a list would not fit into the gossip
+    metadata. A false match is harmless: the node forwards a packet that it has no connection for.
     """
     ports: tuple[Port, ...]
 
@@ -71,9 +71,9 @@ def buckets_of(ips: Iterable[IPAddress]) -> int:
 
 
 def own_ports(ports: Iterable[Port], *, main: IPAddress | None) -> tuple[Port, ...]:
-    """Return the interfaces to publish for forwarded packets, that in `main`'s subnet first.
+    """Return the interfaces on which other nodes can forward packets to this one.
 
-    `main` is the gossip's address.
+    Those in the subnet of `main`, this node's gossip address, come first.
     """
 
     def is_other(port: Port) -> bool:
@@ -83,7 +83,7 @@ def own_ports(ports: Iterable[Port], *, main: IPAddress | None) -> tuple[Port, .
 
 
 def offer_word(offer: Offer) -> str:
-    """Encode a node's address bitmap and forwarding interfaces as text for its gossip metadata."""
+    """Encode as gossip metadata which addresses a node has connections to, and its interfaces."""
     buckets = b64encode(offer.buckets.to_bytes(_BUCKET_BYTES)).decode()
     ports = [",".join([port.mac.hex(), *map(str, port.ips)]) for port in offer.ports]
     return f" {_FURTHER}".join([";".join([buckets, *ports[:_FIRST_PORTS]]), *ports[_FIRST_PORTS:]])
@@ -95,7 +95,7 @@ def with_offer(mark: bytes, word: str) -> bytes:
 
 
 def is_starting(mark: bytes) -> bool:
-    """Return whether gossip metadata says that its speaker has yet to read its open connections."""
+    """Return whether a speaker's gossip metadata says that it has not read conntrack yet."""
     return STARTING in words(mark, _SIGN)
 
 

@@ -1,13 +1,13 @@
-"""Where a node sends a packet of a connection that it does not know.
+"""Decides where a node forwards a packet whose TCP connection it does not know.
 
-The packet visits the serving nodes of its address in the order of their names, until one knows it.
-A node that gets it from a client sends it to the first of them. A node that gets it from a node
-sends it to the next after itself, or resets the connection if there is none. So a packet is never
-copied, and it cannot circle even while the nodes disagree about who serves the address.
+The packet visits the nodes that may have connections to its Service address, in the order of their
+names, until one knows it. A node that gets it from a client sends it to the first of them. A node
+that gets it from a node sends it to the next after itself, or resets the connection if there is
+none. So a packet is never copied, and it cannot loop even while the nodes' lists differ.
 
-It stays on the clients' segment if the serving node is there too: a reverse path filter drops a
-client's packet on any other. That is the subnet of the address, or else the segment where it has
-arrived.
+The packet is forwarded on the clients' network segment if the next node is attached to it, because
+a reverse path filter would drop it on any other. The clients' segment is taken to be the subnet of
+the Service address, or else the segment on which the packet arrived.
 """
 
 from __future__ import annotations
@@ -44,12 +44,21 @@ class Passing:
     senders: frozenset[MacAddress] = frozenset()
     """The other nodes' MAC addresses; a packet from one of them was already forwarded."""
     first: Mapping[IPAddress, Hop] = field(default_factory=dict)
-    """The next hop for packets from clients. Without one, the service proxy gets them."""
+    """By Service address, the node that gets a client's packet of a connection unknown here.
+
+    Without an entry, the packet goes to this node's service proxy.
+    """
     onward: Mapping[IPAddress, Hop] = field(default_factory=dict)
-    """The next hop for packets from other nodes. Without one, the client gets a reset."""
+    """By Service address, the next node for a forwarded packet whose connection is unknown here.
+
+    Without an entry, the client gets a TCP reset.
+    """
     first_beside: Mapping[int, Mapping[IPAddress, Hop]] = field(default_factory=dict)
     onward_beside: Mapping[int, Mapping[IPAddress, Hop]] = field(default_factory=dict)
-    """Alternative hops to the same nodes, by the interface on which a packet has arrived."""
+    """By index of the incoming interface, hops that replace those in `onward`.
+
+    They lead to the same nodes, but keep a packet on the network segment on which it arrived.
+    """
 
 
 def passing_for(
@@ -89,7 +98,10 @@ def passing_for(
 def _choose(
     ways: Mapping[IPAddress, Sequence[Hop]], ports: Sequence[Port]
 ) -> tuple[dict[IPAddress, Hop], dict[int, dict[IPAddress, Hop]]]:
-    """Return the usual hop for each address, and the others by their interface."""
+    """Return each address's default next hop, and the alternative hops by interface index.
+
+    If some hops are on the address's own subnet, only those are used.
+    """
     subnets = {port.index: port.subnets for port in ports}
     usual: dict[IPAddress, Hop] = {}
     beside: dict[int, dict[IPAddress, Hop]] = {}
@@ -113,9 +125,10 @@ def filtered(
     strict: Collection[int],
     to_clients: Collection[int],
 ) -> frozenset[NodeName]:
-    """Return the nodes whose packets may arrive on a `strict` interface that drops them.
+    """Return the nodes whose forwarded packets this node's reverse path filter may drop.
 
-    They are not on all segments that lead to clients. Interfaces are given by index.
+    Such a node is reached through an interface in `strict`, which have `rp_filter=1`, and is not
+    reachable through every interface in `to_clients`. Both hold interface indexes.
     """
     ways = ((name, _hops(tuple(ports), offer.ports).get(4)) for name, offer in offers.items())
     return frozenset(
@@ -127,7 +140,10 @@ def filtered(
 
 @lru_cache(maxsize=1024)
 def _hops(ports: tuple[Port, ...], others: tuple[Port, ...]) -> Mapping[int, Sequence[Hop]]:
-    """Return the on-link hops to a node by IP version; a router would send the packet back."""
+    """Return, by IP version, the direct hops from our `ports` to another node's interfaces.
+
+    Only shared subnets qualify: a router would send a packet for a Service address back here.
+    """
     hops: dict[int, dict[int, Hop]] = {}
     for own in ports:
         for other in others:

@@ -23,8 +23,11 @@ It must end before that node's own kernel rules expire.
 """
 
 SILENCE_S: Final = 10.0
-"""A node that answers no probe for so long is dead. Until then it swallows what it is sent, so its
-connections outlast a shorter interruption: clients repeat their packets, and get no reset."""
+"""Seconds without an answer to probes after which packets are no longer forwarded to a node.
+
+Its connections survive a shorter interruption: the forwarded packets are merely lost, so clients
+retransmit them and get no TCP reset.
+"""
 
 
 @dataclass(slots=True)
@@ -34,19 +37,28 @@ class _Absence:
 
 
 class Peers:
-    """Tracks the other nodes' offers to keep connections, also while their speakers are absent."""
+    """Tracks which other nodes accept forwarded packets of their open TCP connections.
+
+    A node stays listed for a limited time after its speaker has stopped.
+    """
 
     def __init__(self, *, limit_s: float) -> None:
-        """Nothing is passed to an absent speaker's node for longer than `limit_s`."""
+        """Create an empty table of the nodes that accept forwarded packets.
+
+        A node whose speaker has stopped stays in it for at most `limit_s` seconds.
+        """
         self._absence_s = min(ABSENCE_S, limit_s)
         self._absences: dict[NodeName, _Absence] = {}  # each key is also in `offers`
         self.offers: Final[dict[NodeName, Offer]] = {}
         self.lacking: frozenset[NodeName] = frozenset()
-        """Members that do not keep connections."""
+        """The nodes whose speakers do not preserve open connections when an address moves."""
 
     @property
     def absent(self) -> list[NodeName]:
-        """The nodes that get forwarded packets but have no speaker; the caller probes them."""
+        """The nodes that still get forwarded packets although their speaker has stopped.
+
+        The caller checks whether they are alive, and passes the result to `on_probe`.
+        """
         return list(self._absences)
 
     def on_members(self, marks: Mapping[NodeName, bytes], *, now: float) -> None:

@@ -1,8 +1,8 @@
 """A speaker's *mark*: its gossip metadata, which says which election rules it supports.
 
-MetalLB up to 0.16.1 knows no `preferredNodeSelectors`, and announces a shared address also through
-an advertisement that selects Services. Where one of its speakers elects so and the others do not,
-an address has two owners or none.
+All speakers must elect by the same rules, or an address gets two owners or none. MetalLB up to
+0.16.1 differs from FerroLB: it ignores `preferredNodeSelectors`, and announces a shared address
+even through an advertisement that has `serviceSelectors`.
 """
 
 from __future__ import annotations
@@ -15,26 +15,30 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 MARK: Final = b"ferrolb/1"
-"""Our speakers' metadata in the gossip: a name, and the number of the newest rules that they know.
-A later version with further rules counts up, and knows these too. MetalLB's speakers say nothing,
-whatever their version; neither does FerroLB before this mark."""
+"""The first word of a FerroLB speaker's gossip metadata, with the version of its election rules.
+
+A speaker with a higher number supports the earlier rules too. MetalLB's speakers publish no
+metadata, nor do FerroLB releases from before this word was introduced.
+"""
 
 MARK_WATCHING: Final = b"ferrolb/2"
-"""The start of the metadata of speakers up to 0.5 that ping each other many times a second."""
+"""The first word of the gossip metadata of speakers up to 0.5 that use fast failure detection."""
 
 DRAINS: Final = b" +drain"
 """The gossip metadata flag of a speaker that avoids nodes with terminating endpoints.
 
-Such a speaker also lists its BGP sessions. Earlier releases ignore words that they do not know.
+Such a speaker also lists its BGP sessions in its metadata. Earlier releases ignore this flag.
 """
 
 PROTOCOL: Final = 1
-"""What a speaker can do, as one number. Its word in the mark is `#1`.
+"""The version of the failover protocol; a speaker publishes it in its gossip metadata as `#1`.
 
-| number | adds |
-|---|---|
-| 0 | MetalLB's speakers, FerroLB's up to 0.5, and those with `--failover-profile=metallb` |
-| 1 | records of ownership, echoes, lifelines, standing in, failback, `spread`, long marks |
+Version 0 stands for MetalLB's speakers, FerroLB's up to 0.5, and those with
+`--failover-profile=metallb`.
+
+Version 1 adds records of which node owns an address, ICMP echoes to check nodes, idle TCP
+connections to detect crashes, answering ARP and NDP for an absent speaker, delayed failback,
+`spread` placement, and metadata beyond the gossip's size limit.
 """
 
 MAX_BYTES: Final = 512
@@ -48,8 +52,8 @@ _MARK: Final = re.compile(rb"ferrolb/([1-9][0-9]{0,8})(?: [^ ]+)*")
 def knows_preferences(mark: bytes) -> bool:
     """Return whether the speaker with this metadata supports `preferredNodeSelectors`.
 
-    The caller remembers no earlier answers: speakers that see the same members then elect
-    alike, whenever each of them was started.
+    Callers must use only the current members' metadata, and not remember earlier results. Otherwise
+    speakers that started at different times could elect different nodes.
     """
     return _MARK.fullmatch(mark) is not None
 
@@ -119,9 +123,10 @@ def is_shortened(mark: bytes) -> bool:
 
 
 def completed(short: bytes, whole: bytes) -> bytes:
-    """Merge the gossip's truncated metadata with the full copy; either may be the newer one.
+    """Complete a speaker's truncated gossip metadata, `short`, from its full copy, `whole`.
 
-    The `+` words tell whether a speaker has started, so they are those of the gossip's copy.
+    Either may be the newer one. The flags that begin with `+` are always taken from `short`,
+    because they tell whether the speaker has finished starting.
     """
     if not whole or not is_shortened(short):
         return short

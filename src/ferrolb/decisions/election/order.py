@@ -27,7 +27,7 @@ def elect(
 
 
 def digest(node: NodeName, address: str) -> bytes:
-    """Return what decides between nodes of one score: SHA-256 of `NODE#IP`."""
+    """Return the SHA-256 of `NODE#IP`; among equally preferred nodes, the smallest announces."""
     return hashlib.sha256(f"{node}#{address}".encode()).digest()
 
 

@@ -57,7 +57,10 @@ class Report:
     has_pod_routes: bool = False
     forgoes_proxy: bool = False
     without_proxy: frozenset[str] = frozenset()
-    """The `node_id` of other nodes whose last speaker gave up waiting for a service proxy."""
+    """The `node_id` of other nodes that seem to run no service proxy, such as kube-proxy.
+
+    Their speakers, which are absent now, had reported that they gave up waiting for one.
+    """
 
 
 def node_id(name: NodeName) -> str:
@@ -111,11 +114,14 @@ def reports_of(marks: Mapping[NodeName, bytes]) -> dict[NodeName, Report]:
 
 
 def fitness_of(marks: Mapping[NodeName, bytes]) -> Fitness:
-    """Return the nodes' health from their metadata, as far as all speakers take it into account.
+    """Return the nodes' health for the layer-2 election, from their speakers' gossip metadata.
 
-    Earlier releases of FerroLB pass over nodes by rules of their own, so nothing counts beside
-    them. MetalLB's speakers pass over none: they do not take a failed node's addresses, but they
-    would withdraw theirs for a node that is starting.
+    All speakers must elect alike, so health is partly ignored in a mixed cluster. If any speaker is
+    an earlier FerroLB release, which skips nodes by its own rules, all of it is ignored.
+
+    If any is MetalLB's, no node counts as starting: MetalLB skips no nodes, so it would give up
+    addresses to a starting node that does not take them. Failed interfaces still count, although
+    MetalLB's speakers do not take over the addresses concerned.
     """
     reports = reports_of(marks)
     older = frozenset(name for name, mark in marks.items() if b" +place" not in mark)

@@ -17,9 +17,9 @@ if TYPE_CHECKING:
 def share_out(orders: Sequence[Sequence[NodeName]], loads: Counter[NodeName]) -> list[NodeName]:
     """Pick a node from each address's ranking so that `loads`, which is updated, becomes even.
 
-    All rankings have the same nodes. The level that the loads will reach is fixed first; each
-    address then takes its first node with room. So a speaker that already knows where some of them
-    went finds the same for the rest.
+    All rankings have the same nodes. The target load per node is computed first; each address then
+    goes to its highest-ranked node below that load. So a speaker whose `loads` already include some
+    of these choices picks the same nodes for the remaining addresses.
     """
     if not orders:
         return []
@@ -46,8 +46,8 @@ def keep_apart(
 ) -> tuple[NodeName, ...]:
     """Spread a Service's addresses over the `able` nodes, regardless of their current owners.
 
-    Each address has a home among the `listed` nodes, whether those work or not. So one that is at
-    home stays there whichever other nodes fail.
+    The addresses are first spread over all `listed` nodes, working or not. Only those whose node is
+    not in `able` then get another, so the rest stay in place whichever other nodes fail.
     """
     orders = [elect(ip, listed, scores=dict(scores)) for ip in addresses]
     homes = share_out(orders, Counter())

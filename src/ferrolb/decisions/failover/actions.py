@@ -18,7 +18,10 @@ class Decide:
 
 @dataclass(frozen=True, slots=True)
 class Withdraw:
-    """Stop answering ARP and NDP for a Service now; its next decision may wait for thousands."""
+    """Stop answering ARP and NDP for a Service at once.
+
+    Waiting for its turn in the work queue could take too long: thousands of Services may be ahead.
+    """
 
     key: ServiceKey
 
@@ -32,7 +35,10 @@ class Mute:
 
 @dataclass(frozen=True, slots=True)
 class CheckApi:
-    """Test the API server and call `set_api`: speakers disagree, so a cache may be stale."""
+    """Test whether the API server is reachable, and pass the result to `Ownership.set_api`.
+
+    This is requested when speakers disagree on an address's owner, which a stale cache can cause.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +80,10 @@ class Probe:
     interface: str
     ip: IPAddress
     mac: MacAddress | None
-    """The only host to ask, so that no switch answers in its place; None: all."""
+    """The MAC address to send the probe to; None asks all hosts.
+
+    A unicast probe keeps a switch from answering in the host's place.
+    """
     is_ordinary: bool = False
     """Ask as a client would, with this node's own address: not every router answers a probe."""
 

@@ -14,7 +14,10 @@ if TYPE_CHECKING:
 
 
 class Agenda:
-    """A queue of failover actions that merges those to re-evaluate Services; false if empty."""
+    """The queue of actions that the failover state machine asks its caller to perform.
+
+    Requests to re-evaluate Services are merged. The object is falsy while nothing is pending.
+    """
 
     def __init__(self) -> None:
         self._actions: list[Action] = []

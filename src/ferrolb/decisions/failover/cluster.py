@@ -23,7 +23,10 @@ NEIGHBOURS: Final = 2
 """How many speakers ping each announcing node, and how many per segment can answer for it."""
 
 MAX_VIEWS: Final = 64
-"""The most cached views of the cluster; one is needed for each absent owner."""
+"""The size limit of the cache of election inputs.
+
+It needs an entry for each node that owns addresses while its speaker is absent.
+"""
 
 
 class Cluster:
@@ -37,7 +40,11 @@ class Cluster:
         *,
         node_at: Callable[[MacAddress], NodeName | None],
     ) -> None:
-        """`node_at` finds the node of a MAC address that no speaker has published."""
+        """Create the view that the speaker on `node` has of the cluster, with empty caches.
+
+        `facts` holds the interfaces that each speaker has published. For a MAC address that is not
+        among them, `node_at` is called to find its node.
+        """
         self._node = node
         self._speakers = speakers
         self._facts = facts
@@ -65,8 +72,9 @@ class Cluster:
     ) -> Judgement:
         """Rank the nodes for a Service, among unsuspected gossip members and those in `also`.
 
-        An `owner` takes part even if its speaker is absent. While its grace lasts, it does not
-        count as starting: its node has been serving all along.
+        `owner`, the node that has the address now, is ranked even if its speaker is absent. During
+        the grace period for a speaker's restart, it is not demoted as a node that is still
+        starting, because it has been forwarding traffic all along.
         """
         speakers = self._speakers
         if run.view is not self._view or len(self._views) > MAX_VIEWS:
@@ -138,7 +146,11 @@ class Cluster:
 
 
 def _segments(port: Port, ports: Sequence[Port]) -> frozenset[IPNetwork | str]:
-    """Return the subnets of an interface and those stacked with it, or else their names."""
+    """Return the subnets that identify the network segment of an interface.
+
+    They include those of the node's other interfaces on that segment. Interface names are used in
+    place of missing subnets.
+    """
     if not port.group:
         return port.segments
     twins = [twin for twin in ports if twin.group == port.group]

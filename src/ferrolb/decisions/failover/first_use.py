@@ -31,7 +31,11 @@ class FirstUse:
     def __init__(
         self, parts: Parts, prober: Prober, *, node_at: Callable[[MacAddress], NodeName | None]
     ) -> None:
-        """`node_at` recognises nodes, whose kernels may answer without being foreign hosts."""
+        """Create the check that no host outside the cluster uses a new address.
+
+        `node_at` returns the node that has a MAC address. A node's kernel may answer a probe too,
+        and must not be mistaken for an outside host.
+        """
         self._parts = parts
         self._prober = prober
         self._node_at = node_at

@@ -49,9 +49,10 @@ class Inbox:
     def on_request(
         self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
     ) -> MacAddress | None:
-        """Handle an ARP or NDP request; return the owner's MAC if this node answers for it.
+        """Handle an ARP or NDP request; return a MAC address to answer with, or None.
 
-        Probes are no requests: they must get no such answer.
+        The MAC address is that of the node that owns `ip`, if this node answers in place of its
+        speaker. Do not call this for address probes, which must never be answered for another node.
         """
         parts = self._parts.having(ip)
         if parts and self._links.on_client(interface, client):
@@ -82,7 +83,8 @@ class Inbox:
     ) -> None:
         """Handle another host's ARP or NDP reply or announcement for an address.
 
-        Only an announcement claims the address: a switch may send a reply.
+        Only a gratuitous announcement shows that the sender has taken the address. An ordinary
+        reply (`is_answer`) may come from a switch that answers in a host's place.
         """
         parts = self._parts.having(ip)
         self._prober.on_answer(interface, ip, mac, now=now)

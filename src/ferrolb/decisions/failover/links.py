@@ -1,9 +1,11 @@
-"""This node's own interfaces, and the hosts that can show that they are connected.
+"""Tracks this node's interfaces, and the hosts to probe to test their connectivity.
 
-A carrier proves little: with spanning tree or LACP, the switch forwards only many seconds later.
-And other nodes may have taken the addresses meanwhile. So an interface that has lost its carrier is
-*muted* until it is connected again and this speaker has caught up with the records.
-Interfaces that are stacked on each other are connected, and muted, together.
+A link that regains its carrier may not work yet: with spanning tree or LACP, the switch forwards
+only many seconds later. And other nodes may have taken over its addresses meanwhile. So an
+interface that has lost its carrier is *muted*: it sends no ARP or NDP replies or announcements
+until it is connected again and this speaker has learned which node now owns each address.
+
+Interfaces that are stacked on each other count as connected, and are muted, together.
 """
 
 from __future__ import annotations
@@ -53,7 +55,10 @@ class Links:
     def set_ports(
         self, ports: Iterable[Port], gateways: Mapping[str, IPAddress], *, now: float
     ) -> None:
-        """Take the interfaces that have a carrier, and the gateway of those that have one."""
+        """Update the interfaces that have a carrier, and note which have lost or regained it.
+
+        `gateways` maps interface names to the addresses of their gateways.
+        """
         connected = self.ports.keys() - self.muted
         before, self.ports = self.published(), {port.name: port for port in ports}
         self.gateways = gateways
@@ -74,7 +79,11 @@ class Links:
         }
 
     def on_client(self, interface: str, ip: IPAddress) -> bool:
-        """Note an ARP or NDP request; True for an interface's first, or one after a reconnect."""
+        """Remember the sender of an ARP or NDP request as a host to probe on this interface.
+
+        Return True if it is the interface's first known client, or if the request proves that the
+        interface is connected after regaining its carrier.
+        """
         is_first = interface not in self._clients
         self._clients[interface] = ip
         if interface in self._returned_at:
@@ -82,7 +91,11 @@ class Links:
         return is_first or interface in self._heard
 
     def published(self) -> tuple[Port, ...]:
-        """Return the interfaces to tell other speakers of: stacked, with an address or a client."""
+        """Return the interfaces that this speaker describes to the other speakers.
+
+        Each has an IP address, has received a client's ARP or NDP request, or shares its segment
+        with another interface of this node.
+        """
         ports = self.ports.values()
         return tuple(
             port for port in ports if port.addresses or port.group or port.name in self._clients
@@ -106,8 +119,9 @@ class Links:
     ) -> list[Question]:
         """Return the probes that test whether interfaces are connected after regaining carrier.
 
-        `neighbour` returns the address of another node on the segment of an interface. It is
-        asked beside a client, which may be gone.
+        An interface's gateway is probed if it has one. Otherwise its last client is, and, since
+        that client may be gone, also another node on its segment, whose address `neighbour`
+        returns.
         """
         questions = {}
         for name, since in self._returned_at.items():
@@ -125,7 +139,11 @@ class Links:
 
     @property
     def muted(self) -> frozenset[str]:
-        """The interfaces barred from ARP and NDP: down, or back but untested or not up to date."""
+        """The interfaces that must send no ARP or NDP replies or announcements.
+
+        They have lost their carrier. After it returns, they stay muted while their connectivity is
+        tested, and while this speaker learns which node now owns each address.
+        """
         waiting = (*self._returned_at, *self._muted_until)
         twins = (twin.name for name in waiting for twin in self._twins(name))
         return frozenset((*self._lost, *waiting, *twins))

@@ -1,38 +1,43 @@
 """Whether this node answers for a layer-2 address: first use, handover, failover and standing in.
 
-Three questions have three sources. *Who has an address* is a record that the speakers exchange
-(`protocols.records`); its node is the *owner*. *Whether a node lives*, its kernel says (`watch`).
-*Whether its speaker runs*, the gossip says (`speakers`). A frame on the segment can stop a takeover
-or reveal a foreign host, but no rule depends on hearing one: switches may hide any of them.
+The speakers exchange a *record* for each address (`protocols.records`), which names its node, the
+*owner*. ICMP echoes show whether a node lives (`watch`), and the gossip shows whether its speaker
+runs (`speakers`). An ARP or NDP frame can stop a takeover or reveal a foreign host, but no rule
+depends on hearing one: switches may hide any of them.
 
 **1. An address leaves its owner only for one of four reasons.** Only a new record moves it, and
-`rules` writes one in the place of another only if:
+`rules` replaces a record only if:
 
-- the owner has consented. It does so if its own view agrees, so two views cannot outbid each other;
-- the owner's kernel has been silent for the failover time;
+- the owner has consented. It does so only if its own view of the cluster agrees, so two nodes with
+  different views cannot keep taking the address from each other;
+- the owner's kernel has answered no echo for the failover time;
 - the owner's speaker is absent, and its node shuts down or cannot serve any more;
-- the owner's speaker is absent, and its grace is over.
+- the owner's speaker has been absent for longer than a restart may take (the *restart grace*).
 
-In the last three cases the owner's speaker has a veto, and a witness must show that this node is
-not the one that is cut off (`takeovers`). So a pause, a restart or a fault of the gossip moves
-nothing, alone or together.
+In the last three cases the owner's speaker can stop the takeover by answering a probe. Also, some
+other host (a *witness*) must answer, to show that this node is not the one that is cut off
+(`takeovers`). So a pause, a restart or a fault of the gossip moves nothing, alone or together.
 
-**2. Speakers that reach each other announce one MAC address.** A node announces only while it has
-the record, and all copies come to the same one. A new owner, and the watchers of the former one,
-send it there until it is acknowledged. Whoever stops answering tells the owner, which announces
-again, so its frame is the last one. Stand-ins give the record's MAC address, so they need no
-agreement. A suspicion does not change the line of successors, so a death has only one.
+**2. Speakers that reach each other announce one MAC address.** A node announces only while the
+record names it, and all copies of a record converge. A new owner, and the nodes that ping the
+former one, send the record to the former owner until it is acknowledged. A node that stops
+answering tells the owner, which announces again, so clients hear the owner last. *Stand-ins*,
+speakers that answer on the owner's behalf, give the record's MAC address, so they need no
+agreement. The gossip's suspicion of a speaker does not change the order of successors, so only one
+node takes over a dead owner's address.
 
-**3. An address is answered for.** A former owner answers until the new one has the record. Two
-stand-ins answer while the owner's speaker is absent, and otherwise every repeated request. A client
-that keeps asking despite them ends the grace. Two nodes watch each owner, and three its successors.
+**3. Some node answers for each address.** A former owner answers until the new one has the record.
+Two stand-ins answer while the owner's speaker is absent; at other times they answer requests that a
+client has to repeat. If a client keeps asking despite their answers, the restart grace ends early.
+Two nodes ping each owner. When it is failing, its next three successors ping it and each other.
 
 Limits: without a witness, a successor announces but writes no record, and stops when the owner
 answers. Speakers that the gossip does not connect end a double announcement only if they hear each
-other on the segment. On a node that never answers an echo, a paused speaker looks like a death.
+other on the segment. On a node that never answers an echo, a paused speaker looks like a dead node.
 
-While any member keeps no records, all follow the *plain rule*: the first member in the election
-announces. They still write records, which count again once that member has been gone for the grace.
+While any speaker in the gossip keeps no records, all follow the *plain rule*: the first node in the
+election announces. The others still write records, which apply again once that speaker has been
+gone for the restart grace.
 """
 
 from __future__ import annotations
@@ -111,16 +116,16 @@ class Ownership:
         node_at: Callable[[MacAddress], NodeName | None],
         now: float,
     ) -> None:
-        """Start without knowing the owner of any address.
+        """Create one speaker's failover state machine, which knows no address's owner yet.
 
         Args:
             node: this node.
             failover_s: how long a node may be silent before its addresses move.
             grace_s: how long a node keeps its addresses while its speaker is absent.
-            shortens_hangs: whether a speaker that hangs gets less than that.
-            budget: shared with the announcer.
-            chance: returns a number from 0 to below 1.
-            node_at: returns the node with a MAC address that no speaker has published, if known.
+            shortens_hangs: whether `grace_s` is cut short if the speaker hangs instead of exiting.
+            budget: the ARP rate limit, which probes share with gratuitous announcements.
+            chance: returns a random number from 0 to below 1.
+            node_at: looks up the node of a MAC address that no speaker has published, or None.
             now: monotonic seconds, as in all methods.
         """
         self._node = node
@@ -178,7 +183,10 @@ class Ownership:
 
     @property
     def is_plain(self) -> bool:
-        """Whether MetalLB's election alone decides, as some speaker does not track owners."""
+        """Whether the first node in the election always announces, as in MetalLB.
+
+        This fallback applies while some speaker does not exchange records of who owns an address.
+        """
         return self._rules.is_plain
 
     @property
@@ -202,9 +210,10 @@ class Ownership:
         return bool(self._agenda or self._prober.changed or self._watch.has_news)
 
     def absent_owners(self) -> dict[NodeName, bool]:
-        """Return the nodes that own addresses but lack a speaker, and whether its process ended.
+        """Map each node that owns addresses but lacks a speaker to whether that has exited.
 
-        If it has, look for a reason to call `on_going_down`; otherwise for one to call `on_ended`.
+        For True, the caller checks if the node is shutting down, and then calls `on_going_down`.
+        For False, it checks if the speaker has exited by now, and then calls `on_ended`.
         """
         speakers = self._speakers
         return {
@@ -276,7 +285,10 @@ class Ownership:
                     self._prober.send_once(Probe(port.name, ip, None), now=now)
 
     def on_joined(self, *, now: float) -> None:
-        """Start the wait for ownership records, once joining the gossip has succeeded or failed."""
+        """Start the time limit for learning from other speakers who owns each address.
+
+        Call it once joining the gossip has succeeded or failed.
+        """
         self._joined_at = min(self._joined_at, now)
 
     def on_reported(self, ip: IPAddress, node: NodeName, *, now: float) -> None:
@@ -293,9 +305,10 @@ class Ownership:
         self._agenda.must_decide_all |= not self.is_plain
 
     def on_leaving(self) -> None:
-        """This speaker is about to stop, so it takes no more addresses.
+        """Stop taking over addresses, because this speaker is about to exit.
 
-        Nor does it stand in any longer: the others have stopped sending it their records.
+        It also stops answering ARP and NDP on behalf of absent speakers, because the other speakers
+        no longer tell it who owns each address.
         """
         self._rules.may_acquire, self._inbox.stands_in = False, False
 
@@ -309,7 +322,7 @@ class Ownership:
     def set_ports(
         self, ports: Iterable[Port], gateways: Mapping[str, IPAddress], *, now: float
     ) -> None:
-        """Take the interfaces that can send, and the gateway of those that have one."""
+        """Set this node's usable interfaces, and their gateways by interface name."""
         self._links.set_ports(ports, gateways, now=now)
         self._inbox.on_cluster_changed()
 
@@ -343,7 +356,7 @@ class Ownership:
         self._agenda.decide_again(self._needs.users(Owner(node)))
 
     def on_going_down(self, node: NodeName) -> None:
-        """End the restart grace of a node that seems to shut down, so that its addresses move."""
+        """Let a node's addresses move without waiting for its speaker: it seems to shut down."""
         if self._speakers.end_grace(node):
             self._agenda.decide_again(self._needs.users(Owner(node)))
 
@@ -371,7 +384,7 @@ class Ownership:
         return self._watch.next_deadline()
 
     def take_echoes(self, *, now: float) -> list[Echo]:
-        """Return the ICMP echoes to send now. `take_actions` need follow only if `has_news`."""
+        """Return the ICMP echoes to send now; afterwards call `take_actions` if `has_news`."""
         return self._watch.echoes_to_send(now=now)
 
     def next_deadline(self) -> float:
@@ -421,7 +434,10 @@ class Ownership:
         return min(self._links.next_deadline(), self._speakers.old_until if saw_old else inf)
 
     def _review(self, now: float) -> None:
-        """Update which interfaces this speaker publishes and mutes, and which nodes it pings."""
+        """Update what this speaker tells others about its interfaces, and which nodes it pings.
+
+        Also update the set of interfaces on which it must not answer or announce for now.
+        """
         was_catching_up = self._links.is_catching_up
         questions = self._links.open_questions(
             is_answered=lambda question: self._prober[question].answer is not None,

@@ -1,8 +1,9 @@
 """Tracks which probes and nodes each Service's layer-2 announcement depends on.
 
-Each decision lists all that it needs: nodes to watch, questions to the segment, an owner's state.
-Those run for as long as a decision lists them, and a change of one repeats just these decisions.
-So no rule has to stop what it has started.
+Each decision about a Service lists its dependencies: nodes to ping, ARP or NDP probes, and the
+state of the node that owns the address. A ping or probe runs for as long as any decision lists it,
+so the failover rules never have to stop one. When a result changes, only the Services that depend
+on it are re-evaluated.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ class Owner:
 
 @dataclass(frozen=True, slots=True)
 class Hail:
-    """A datagram to an absent speaker, repeated until its answer shows that it does not hang."""
+    """A request to message a speaker that is missing from the gossip, to see if it still runs."""
 
     node: NodeName
 
@@ -45,9 +46,10 @@ class Question:
     interface: str
     about: IPAddress | MacAddress
     since: float | None = None
-    """When these ARP or NDP probes became necessary; earlier ones do not count.
+    """When these ARP or NDP probes became necessary; the results of earlier ones are ignored.
 
-    None: a host outside the cluster is sought, with growing pauses, until none answers.
+    None marks a check for a host outside the cluster that uses the address. Such probes are
+    repeated with growing pauses until no host answers.
     """
 
 
@@ -62,10 +64,17 @@ Need: TypeAlias = Owner | Hail | Target | Question | Takeover
 
 
 class Needs:
-    """Tracks the probes and nodes that each Service depends on; the key None is the speaker."""
+    """Tracks the probes and nodes that each Service's announcement depends on.
+
+    The speaker's own dependencies, which belong to no Service, are stored under the key None.
+    """
 
     def __init__(self, *, begin: Callable[[Need], None], end: Callable[[Need], None]) -> None:
-        """`begin` and `end` get a dependency when its first Service comes and its last one goes."""
+        """Create an empty tracker of dependencies.
+
+        `begin` is called with a dependency when the first Service needs it, and `end` when no
+        Service needs it any more.
+        """
         self._begin = begin
         self._end = end
         self._by_key: dict[ServiceKey | None, Collection[Need]] = {}

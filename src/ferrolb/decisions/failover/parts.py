@@ -52,7 +52,11 @@ class ForeignHost(NamedTuple):
 
     mac: MacAddress
     is_replaceable: bool
-    """Whether the Service may get another address: the host answered twice, no client knows it."""
+    """Whether it is safe to give the Service another address because of this conflict.
+
+    The host must have answered at least two probes, and the address must not have been announced in
+    another way, such as by BGP.
+    """
 
 
 @dataclass(slots=True)
@@ -64,7 +68,10 @@ class Part:
     unchecked: set[IPAddress]
     """The addresses that probes have not yet shown to be free of foreign hosts."""
     has_candidates: bool = False
-    """Whether any node is eligible for this Service; others that share its address may differ."""
+    """Whether any node is eligible to announce the addresses for this Service.
+
+    Services that share an address can have different eligible nodes, so each has its own flag.
+    """
     answering: Announce | None = None
     """What this node currently announces for the Service; None if nothing."""
     leaving_since: float = inf
@@ -72,20 +79,33 @@ class Part:
     able_since: float = inf
     """Since when this node has been able to serve the addresses; failback counts from then."""
     outbid_since: float = inf
-    """Since when MetalLB's election picks this node while the ownership record names another."""
+    """Since when this node has been elected although another node is recorded as the owner.
+
+    Used only while MetalLB's election alone decides, because some speaker does not track owners.
+    """
     asked_at: float = -inf
     """When this node last asked the owner to hand the addresses over."""
     consent: int | None = None
-    """The ownership record's term for which the owner has agreed to a handover to this node."""
+    """The version (term) of the ownership record whose owner has agreed to hand over to this node.
+
+    None if the owner has not agreed. The consent is void once the record changes.
+    """
     asks: dict[NodeName, tuple[Ask, float]] = field(default_factory=dict)
     """Other speakers' requests for a handover of the addresses, each with its time of arrival."""
     consented_to: NodeName | None = None
     """The node that may take the addresses from this one."""
     stand_in: StandIn | None = None
     may_be_announced: bool = False
-    """Whether clients may already know the new addresses, through BGP or an older speaker."""
+    """Whether the addresses may already be announced by BGP, or by a MetalLB or older speaker.
+
+    Clients may then be using them, so they are not replaced if another host turns out to have one.
+    """
     contradiction: Claim | None = None
-    """The last gratuitous ARP or NDP frame under the current owner, if another node sent it."""
+    """The latest gratuitous ARP or NDP frame for the addresses, if a non-owner node sent it.
+
+    It suggests a takeover by a node that the gossip does not reach. It is cleared when the recorded
+    owner sends such a frame, or when the ownership record changes.
+    """
     claimed_at: float = -inf
     """When another host last sent gratuitous ARP or NDP for one of the Service's addresses."""
     rival: Claim | None = None

@@ -1,7 +1,11 @@
-"""Balances addresses over nodes: for a Service's several addresses, and for `spread`.
+"""Plans which node should announce each address, where addresses are balanced over nodes.
 
-The plan is a function of the records and the nodes that are able to serve, so all speakers come to
-the same one. If two differ for a moment, the records decide, and the next plans agree.
+This applies to the addresses of a Service that has several, and to those of an L2Advertisement with
+`ferrolb.io/placement=spread`.
+
+The plan depends only on the gossiped ownership records and on the nodes that are able to serve, so
+all speakers compute the same one. If two plans differ for a moment, the recorded owner announces
+the address, and the next plans agree.
 """
 
 from __future__ import annotations
@@ -31,7 +35,10 @@ Normally that happens after `QUIET_S` without a change: one event affects many a
 """
 
 REST_S: Final = 50e-6
-"""The least pause between two rebalancing runs, per address: several times what a run costs."""
+"""Seconds per address that must pass between two rebalancing runs.
+
+This is several times what a run takes per address, which limits its share of the CPU.
+"""
 
 
 class Urgency(Enum):
@@ -40,9 +47,10 @@ class Urgency(Enum):
     NONE = auto()
     NOW = auto()
     IN_RESERVE = auto()
-    """Pick a next node as a precaution: the owning node lives, but its speaker is absent.
+    """Pick a successor as a precaution: the owning node is up, but its speaker is absent.
 
-    Speakers differ on that, so these addresses are planned last.
+    Speakers may disagree on which addresses are in this state. These are therefore planned last,
+    where they cannot affect the nodes chosen for other addresses.
     """
 
 
@@ -52,7 +60,10 @@ class Placed:
 
     ip: IPAddress
     service: IPAddress | None
-    """The first address of its Service, if that has several to place; otherwise None."""
+    """The Service's first address, as the key that groups addresses to be put on different nodes.
+
+    None if the Service has no addresses to keep apart.
+    """
     spread: str
     """The L2Advertisement whose addresses are spread evenly."""
     able: tuple[NodeName, ...]
@@ -61,14 +72,14 @@ class Placed:
     """The node that has the address; None if there is none, or it cannot keep it."""
     urgency: Urgency = Urgency.NONE
     may_part: bool = False
-    """Whether the address may leave a working node to keep its Service's addresses apart.
+    """Whether the address may leave a working node to spread its Service's addresses over nodes.
 
-    That node must have at least two more of them than another.
+    It moves only to a node that has at least two fewer of those addresses than its current node.
     """
     may_even_out: bool = False
     """Whether the address may leave a working node to balance its L2Advertisement's addresses.
 
-    That node must have at least two more of them than another.
+    It moves only to a node that has at least two fewer of those addresses than its current node.
     """
 
 
@@ -154,7 +165,11 @@ def _choose(addresses: Sequence[Placed], loads: _Loads) -> dict[IPAddress, NodeN
 
 
 def _better_node(address: Placed, loads: _Loads) -> NodeName | None:
-    """Return a node that would balance the Service's addresses or the spread better, or None."""
+    """Return a node to move the address to for a better balance; None if it should stay.
+
+    Balancing the addresses of its Service takes priority over balancing those of its
+    L2Advertisement.
+    """
     if address.owner is None or not (address.may_part or address.may_even_out):
         return None
     siblings = loads[address.service] if address.service else Counter({address.owner: 1})

@@ -21,12 +21,17 @@ TRY_S: Final = 0.03
 """Seconds to wait for the reply to an ARP or NDP probe; `TRIES` misses count as no answer."""
 
 TRIES_AFTER_ANSWER: Final = 12
-"""Unanswered probes until a speaker that has answered before counts as silent. It is more than
-`TRIES`, because lost frames are the likelier cause."""
+"""Unanswered ARP or NDP probes after which a speaker that has answered before counts as silent.
+
+It exceeds `TRIES`, because after an answer, lost frames are likelier than a failed speaker.
+"""
 
 REPEAT_S: Final = 1.0
 REPEAT_MAX_S: Final = 30.0
-"""Longest pause between ARP or NDP probes for an outside host; it doubles from `REPEAT_S`."""
+"""The longest pause between probes that check if a host outside the cluster still uses an IP.
+
+The pause starts at `REPEAT_S`, and doubles with each reply.
+"""
 
 
 @dataclass(slots=True)
@@ -53,7 +58,10 @@ class Prober:
     def __init__(
         self, budget: ArpBudget, *, addresses_of: Callable[[Question], list[IPAddress]]
     ) -> None:
-        """`addresses_of` returns the IP addresses to ask for in unicast probes to a MAC address."""
+        """Create an idle prober that sends within the rate limit `budget`.
+
+        `addresses_of` returns the IP addresses to ask for in unicast probes to a MAC address.
+        """
         self._budget = budget
         self._addresses_of = addresses_of
         self._inquiries: dict[Question, Inquiry] = {}

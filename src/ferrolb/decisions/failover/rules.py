@@ -1,6 +1,6 @@
 """Decides whether this node keeps, hands over or takes over a Service's layer-2 addresses.
 
-`machine` has the guarantees that these rules give.
+The docstring of `decisions.failover.machine` lists what these rules guarantee.
 """
 
 from __future__ import annotations
@@ -38,13 +38,19 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Port, Record, Replica
 
 SUCCESSORS: Final = 3
-"""How many nodes next in line ping a failing owner and each other, so that two may die together."""
+"""How many of the nodes next in line for an address monitor its failing owner.
+
+They also ping each other, so the takeover works even if two nodes die at once.
+"""
 
 ASK_S: Final = 1.0
 """Seconds between requests that a node hand over an address. It remembers one for twice as long."""
 
 FORBIDDEN_S: Final = 1.0
-"""Longest time that a node answers for an address that it may not announce any more."""
+"""Longest time that a node which is no longer eligible for an address keeps answering for it.
+
+This bridges the time until the newly elected node answers.
+"""
 
 YIELD_S: Final = 5.0
 """Longest time that an eligible node keeps answering after MetalLB's election picks another."""
@@ -53,7 +59,10 @@ DISPUTE_S: Final = 1.0
 """Seconds that two nodes may announce one address before probes and a hash pick the winner."""
 
 _UNREACHABLE: Final = frozenset({NodeRule.NETWORK_UNAVAILABLE, NodeRule.NO_ENDPOINT})
-"""Exclusions under which a node loses the traffic that it gets, so it stops answering at once."""
+"""The reasons for excluding a node from the election which mean that it cannot deliver traffic.
+
+Such a node stops answering ARP and NDP at once, without waiting for its successor.
+"""
 
 
 def rank(node: NodeName, ip: IPAddress) -> bytes:
@@ -91,7 +100,10 @@ class Rules:
         self.claims: dict[NodeName, Claim] = {}
 
     def by_record(self, run: Pass) -> Announce | Withhold:
-        """Decide by the ownership record whether to announce; used while all speakers keep them."""
+        """Decide whether to announce an address, by the speakers' shared record of its owner.
+
+        This applies while all speakers keep such records; otherwise `by_plain_rule` does.
+        """
         part = run.part
         record = self.replica.records.get(part.ip)
         owner = None if record is None else record.node
@@ -116,7 +128,10 @@ class Rules:
         return self._as_other(run, record, election)
 
     def by_plain_rule(self, run: Pass) -> Announce | Withhold:
-        """Decide as MetalLB does, but answer for a former address until its new node is heard."""
+        """Decide whether to announce an address by MetalLB's election, whoever owns it now.
+
+        A node that loses the election keeps answering briefly, until the winner announces.
+        """
         part = run.part
         election = judge_plainly(run.service, run.endpoints, run.view, now=run.now)
         record, leader = self.replica.records.get(part.ip), election.verdict.leader
@@ -139,10 +154,11 @@ class Rules:
         return election.withhold(self.node) if is_replaced else self._linger(run, election)
 
     def _defers(self, run: Pass) -> bool:
-        """Return whether to yield an address to a rival while this node lacks the API server.
+        """Return whether to leave an address to another node that also announces it.
 
-        That node's view is newer. This lasts for as long as it answers and is a member: a switch
-        may answer for a dead node.
+        This node does so while it cannot reach the API server, as the other's data is then newer.
+        The other must answer ARP or NDP probes and also be a gossip member, because a switch may
+        answer probes for a dead node.
         """
         rival, members = run.part.rival, run.view.members
         if rival is None or self.has_api or (members is not None and rival.node not in members):
@@ -190,7 +206,10 @@ class Rules:
         )
 
     def _consent(self, run: Pass, record: Record | None, *, to: list[NodeName]) -> None:
-        """Grant the first valid handover request from `to`; answer until that node takes over."""
+        """Agree to hand the address over to the first node in `to` that has a valid request.
+
+        This node keeps answering ARP and NDP until the other has taken over.
+        """
         asks = run.part.asks
         for name, (ask, at) in [*asks.items()]:
             is_own = record is not None and (record.node, record.term) == (self.node, ask.term)
@@ -222,7 +241,10 @@ class Rules:
         return not self.links.admitted(rule, *ips) or any(card.serves(ips) for card in failed)
 
     def _loses_dispute(self, run: Pass, record: Record) -> bool:
-        """Return whether this node yields, by hash, to a second announcer outside the gossip."""
+        """Return whether to give up an address that a node missing from the gossip announces too.
+
+        If that node still answers probes after `DISPUTE_S`, the node with the lower hash wins.
+        """
         part, rival = run.part, run.part.rival
         if rival is None or rival.node in self.speakers.present:
             part.rival = None
@@ -268,7 +290,11 @@ class Rules:
         return self._as_successor(run, record, election, is_out=is_out)
 
     def _stand_in(self, run: Pass, record: Record, election: Judgement) -> StandIn | None:
-        """Return how this node would answer ARP or NDP with the owner's MAC; None if others do."""
+        """Return how to answer ARP and NDP on behalf of an owning node whose speaker is absent.
+
+        The replies carry that node's MAC address. Return None if this node shares no segment with
+        it, or if enough other speakers are ahead in line for this task.
+        """
         owner, before = record.node, self.cluster.stand_ins_before
         macs: dict[str, dict[IPAddress, MacAddress]] = {}
         places = []
@@ -290,7 +316,10 @@ class Rules:
     def _as_successor(
         self, run: Pass, record: Record, election: Judgement, *, is_out: bool
     ) -> Announce | Withhold:
-        """Decide whether to take an address whose node lacks a speaker or misses ICMP echoes."""
+        """Decide whether to take over an address from a node that may have failed.
+
+        That node's speaker is absent, or the node does not answer pings.
+        """
         owner, watch = record.node, self.watch
         can_keep = _is_able(owner, election.verdict)
         succession, first, line = self._succession(run, owner, election, is_out=is_out)
@@ -335,10 +364,13 @@ class Rules:
     def _succession(
         self, run: Pass, owner: NodeName, election: Judgement, *, is_out: bool
     ) -> tuple[Judgement, NodeName | None, list[NodeName]]:
-        """Return the election without the owner, its successor, and the nodes next in line.
+        """Work out which nodes would take over an address from `owner`.
 
-        A suspected speaker keeps its place while its kernel answers and its grace lasts. So both
-        sides of a failed gossip agree on one successor.
+        Return the election without `owner`, the successor, and the first few candidates in order.
+
+        A node whose speaker is missing from the gossip remains a candidate while it answers pings
+        and its restart grace period lasts. So speakers that only lost their gossip connection still
+        agree on one successor.
         """
         is_due = is_out or self.watch.health(Target(owner)) is not Health.ANSWERING
         unheard = self.speakers.unheard(now=run.now) - {owner} if is_due else set()
@@ -369,7 +401,10 @@ class Rules:
     def _vetoes(
         self, run: Pass, owner: NodeName, ways: list[tuple[Port, Port]]
     ) -> list[tuple[str, MacAddress]]:
-        """Return whom to probe before a takeover, as pairs of own interface and MAC address."""
+        """Return the hosts whose reply to a probe would forbid taking over `owner`'s address.
+
+        Each is given as the local interface to probe on, and the host's MAC address.
+        """
         vetoes = [(own.name, other.mac) for own, other in ways]
         if not vetoes and (claim := self.claims.get(owner)):
             vetoes = [(claim.interface, claim.mac)]
@@ -396,7 +431,7 @@ class Rules:
         return run.has_come(part.asked_at + ASK_S)
 
     def _ways(self, election: Judgement, owner: NodeName, ip: IPAddress) -> list[tuple[Port, Port]]:
-        """Return pairs on one segment: an own interface, and one by which the owner announces."""
+        """Pair each local interface with those on its segment on which `owner` announces `ip`."""
         rule = interfaces_of(election.advertisements, owner)
         ways = self.cluster.shared_segments([*self.links.ports.values()], owner, rule, ip)
         return sorted(ways, key=lambda way: way[1].address_beside(ip) is None)
@@ -411,9 +446,10 @@ class Rules:
         owner: NodeName | None,
         urgency: Urgency = Urgency.NONE,
     ) -> NodeName | None:
-        """Return where the address goes next, whatever failback's delay; None: it stays.
+        """Return the node that the address should move to; None if it should stay.
 
-        `owner` is None if it has none that can keep it.
+        The failback delay is not applied here. `owner` is the current node, or None if the address
+        has no node that can keep it.
         """
         verdict, placing = election.verdict, election.verdict.placing
         may_move = _failback_s(verdict) < inf
@@ -459,7 +495,10 @@ def _failback_s(verdict: NodeVerdicts) -> float:
 
 
 def _withhold(election: Judgement, node: NodeName, owner: NodeName) -> Withhold:
-    """Return a decision not to announce, with the owner ranked first for events and logs."""
+    """Return a decision that `node` does not announce an address.
+
+    `owner` is moved to the top of the ranking, so that events and logs name it as the announcer.
+    """
     order = election.verdict.order
     if owner in order[1:]:
         order = (owner, *(other for other in order if other != owner))

@@ -18,8 +18,10 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 HANG_S: Final = 10.0
-"""How long an unheard speaker whose process has not ended keeps its addresses; its whole node
-may be hanging."""
+"""The longest silence for which a speaker keeps its addresses, unless it is known to have exited.
+
+The limit is needed because its whole node may be hanging.
+"""
 
 PAUSE_S: Final = 4.0
 """The least time that a suspected speaker keeps its addresses if its process has not ended.
@@ -28,14 +30,14 @@ Lost packets and short pauses cause suspicions, which are refuted by then.
 """
 
 SUSPICIONS_S: Final = 2.0
-"""If this speaker's own gossip fails, it suspects all others within about this time."""
+"""Seconds within which this speaker suspects all others if its own gossip traffic is cut off."""
 
 LEAVING_S: Final = 1.5
 """Seconds after leaving the gossip in which a speaker may still answer ARP and NDP for handover."""
 
 
 class Speaker(NamedTuple):
-    """A speaker as the gossip sees it: its protocol version, and whether suspected or starting."""
+    """A speaker in the gossip: its protocol version, and whether it seems dead or is starting."""
 
     protocol: int
     is_suspected: bool = False
@@ -65,9 +67,10 @@ class Speakers:
         self.running: frozenset[NodeName] = frozenset()
         """The unsuspected members that have finished starting. All other speakers are *absent*."""
         self.old_until = -inf
-        """Until when a speaker that tracks no owners, such as MetalLB's, counts as a member.
+        """Until when to assume that the cluster has a speaker that does not record address owners.
 
-        That outlasts its membership, since it may return.
+        MetalLB's speakers are such. The time is infinite while one is in the gossip, and ends
+        `grace_s` after the last has left, since it may only be restarting.
         """
         self._ring: list[NodeName] = []
         self._absences: dict[NodeName, _Absence] = {}
@@ -77,7 +80,11 @@ class Speakers:
     def on_members(
         self, members: Mapping[NodeName, Speaker], *, owners: Collection[NodeName], now: float
     ) -> None:
-        """Update which speakers run from all gossip members; forget former ones but `owners`."""
+        """Update which speakers run and which are absent, given all current gossip members.
+
+        A speaker that has left is forgotten once its time to restart is over, unless it is among
+        `owners`, the nodes that still own an address.
+        """
         were_running, self.members = self.running, members
         self.present = frozenset(
             name for name, member in members.items() if not member.is_suspected
@@ -108,14 +115,15 @@ class Speakers:
             absence.ended_at = now
 
     def on_heard(self, name: NodeName, *, now: float) -> None:
-        """Restart an absent speaker's hang timeout, because a datagram from it has arrived."""
+        """Note a datagram from an absent speaker; it may now be silent for another `HANG_S`."""
         if name in self._absences and now < self.grace_end(name, now=now):
             self._absences[name].heard_at = now
 
     def on_doubted(self, name: NodeName, *, is_doubted: bool, now: float) -> None:
         """Record that a node has stopped answering ICMP echoes, or answers again.
 
-        Meanwhile its speaker's silence is no sign of a hang, so only the failover time counts.
+        While it does not answer, its speaker's silence alone does not move its addresses: the
+        timeout of the echoes decides whether the node is dead.
         """
         if is_doubted:
             self._doubted.add(name)
@@ -126,7 +134,10 @@ class Speakers:
                 self._grace_ends.set(name, self.grace_end(name, now=now))
 
     def end_grace(self, name: NodeName) -> bool:
-        """Let an absent speaker's addresses move now; return whether this ended its grace."""
+        """Stop waiting for an absent speaker to return, so that its addresses can move at once.
+
+        Return False if the speaker is not absent, or if this was done before.
+        """
         absence = self._absences.get(name)
         if absence is None or absence.is_cut_short or name in self.running:
             return False
@@ -134,9 +145,9 @@ class Speakers:
         return True
 
     def grace_end(self, name: NodeName, *, now: float) -> float:
-        """Return until when a node keeps its addresses if its speaker stays as it is.
+        """Return when a node loses its addresses unless its speaker returns; infinity if it runs.
 
-        The grace of a speaker that this one has never seen begins with the first call.
+        A speaker that has never been seen counts as absent from the first call for it.
         """
         if name in self.running:
             return inf
@@ -157,7 +168,12 @@ class Speakers:
         return self._absences[name].since if is_absent else inf
 
     def surely_absent_at(self, name: NodeName, *, now: float) -> float:
-        """Return from when another speaker's absence cannot be a fault of this one's own gossip."""
+        """Return from what time to believe that a speaker is really absent.
+
+        This speaker may be the one that is cut off. So unless the other is known to have exited,
+        the time is `SUSPICIONS_S` later, or infinity if several speakers are silent and none is
+        heard.
+        """
         absence = self._absences[name]
         if absence.ended_at is not None:
             return absence.since
@@ -165,12 +181,12 @@ class Speakers:
         return inf if hears_nobody else absence.since + SUSPICIONS_S
 
     def unheard(self, *, now: float) -> set[NodeName]:
-        """Return the absent speakers that still keep their addresses and may only be cut off."""
+        """Return the absent speakers that keep their addresses and are not known to have exited."""
         names = (name for name, absence in self._absences.items() if absence.ended_at is None)
         return {name for name in names if now < self.grace_end(name, now=now)}
 
     def has_ended(self, name: NodeName) -> bool:
-        """Return whether an absent speaker's process is known to have ended, so it is no pause."""
+        """Return whether an absent speaker is known to have exited, and is not just silent."""
         return name in self._absences and self._absences[name].ended_at is not None
 
     def is_leaving(self, name: NodeName, *, now: float) -> bool:
@@ -179,9 +195,10 @@ class Speakers:
         return ended_at is not None and now < ended_at + LEAVING_S
 
     def after(self, name: NodeName) -> Iterator[NodeName]:
-        """Yield the running speakers between a node and this one, on a ring in hash order.
+        """Yield the running speakers that are ahead of this one in line to monitor node `name`.
 
-        Nodes of one rack have similar names, and fail together.
+        The line starts after that node, on a ring sorted by the hashes of the node names. Sorting
+        by name would make neighbours of the nodes of one rack, which fail together.
         """
         ring, own = self._ring, _position(self._node)
         start = _position(name)
@@ -198,7 +215,7 @@ class Speakers:
         return inf if due is None else due
 
     def take_overdue(self, *, now: float) -> list[NodeName]:
-        """Return the nodes whose speaker has just been absent too long to keep its addresses."""
+        """Return the nodes whose speaker's time to return has run out since the last call."""
         found = []
         while (popped := self._grace_ends.pop(now)) is not None:
             name = popped[0]

@@ -1,10 +1,12 @@
-"""The checks before this node takes addresses from a node that has not consented.
+"""The checks before this node takes addresses from a node that has not agreed to hand them over.
 
-1. A *witness* answers: any other host, after the checks began. Without one, this node may be the
-   one that is cut off.
-2. Then the owner gets unicast probes on each segment. If its speaker answers one, that is a *veto*.
+First, any other host must answer a new probe. Without such a *witness*, this node may be the one
+that is cut off from the network.
 
-They are made once for a node, however many addresses it has.
+Then the owning node gets unicast ARP or NDP probes on each segment. A reply from its speaker is a
+*veto*: it prevents the takeover.
+
+The checks run once per owning node, however many addresses it has.
 """
 
 from __future__ import annotations
@@ -30,10 +32,10 @@ WITNESS_S: Final = 0.05
 """How long a takeover waits for any host to answer, which shows that this node is connected."""
 
 CUT_OFF_S: Final = 10.0
-"""How long a takeover waits for any host to answer if this node has a gateway.
+"""How long a takeover waits for a reply from any other host, if this node has a gateway.
 
-While that is silent too, this node is probably cut off, and its frames would pull clients from a
-working node at the moment when it returns.
+If even the gateway is silent, this node is probably cut off. If it took the addresses, it would
+draw clients away from a working node as soon as its network returned.
 """
 
 WITNESSES: Final = 2
@@ -92,11 +94,12 @@ class Takeovers:
 
         Args:
             owner: the node that has the address.
-            run: the pass over the Service.
-            ports: through which this node would announce.
-            others: running speakers that may be witnesses. None if the owner is silent on the
-                segment alone: then echoes over another network prove nothing.
-            vetoes: each interface of this node, with the owner's MAC address on its segment.
+            run: the current evaluation of the Service, to which the needed probes are added.
+            ports: the interfaces through which this node would announce.
+            others: nodes to ping, to prove that this node is connected. None if the owner is
+                unreachable only on the address's segment: pings over another network prove nothing
+                then.
+            vetoes: pairs of local interface and MAC address to probe; a reply forbids the takeover.
         """
         checks, vetoes = self._checks.setdefault(owner, _Checks(run.now)), [*vetoes]
         run.needs.append(Takeover(owner))
@@ -117,7 +120,10 @@ class Takeovers:
     def _seek_witness(
         self, owner: NodeName, run: Pass, ports: Sequence[Port], others: Iterable[NodeName] | None
     ) -> bool:
-        """Probe other hosts to prove this node's connectivity; True on a reply or a timeout."""
+        """Probe other hosts to prove that this node is connected; return whether the wait is over.
+
+        It is over once a host has replied, or the time limit has passed.
+        """
         since = self._checks[owner].since
         hosts = ((port.name, self._links.witness(port.name)) for port in ports)
         questions = [Question(name, host, since) for name, host in hosts if host is not None]

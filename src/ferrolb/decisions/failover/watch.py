@@ -19,14 +19,16 @@ BEAT_S: Final = 0.1
 
 RETRY_S: Final = 0.006
 MISSES: Final = 30
-"""After a miss, echoes follow every `RETRY_S`; a node is silent once `MISSES` in a row are
-unanswered. With 20 % loss on every port, 59 % of all exchanges fail; 30 in a row do once in
-seven million times."""
+"""The least number of ICMP echoes in a row that a node must miss to count as dead.
+
+After the first miss, echoes are sent every `RETRY_S`. With 20 % loss on every port, 59 % of round
+trips fail, but 30 in a row fail only once in seven million times.
+"""
 
 DOUBT_MISSES: Final = 10
 """Missed ICMP echoes after which all speakers are told that a node may be dead.
 
-The node that would take over its addresses sends the other 20 itself.
+The node that would take over its addresses continues with its own echoes, up to `MISSES`.
 """
 
 DOUBT_S: Final = BEAT_S + (DOUBT_MISSES - 1) * RETRY_S
@@ -145,7 +147,10 @@ class Watch:
             self._believe(target, now)
 
     def recount(self, node: NodeName, *, now: float) -> None:
-        """Lower a node's missed echoes to `DOUBT_MISSES`, since this node may have been cut off."""
+        """Lower a node's count of missed echoes to `DOUBT_MISSES`, so that it is tested again.
+
+        The earlier echoes may have been lost because this node was itself cut off.
+        """
         for target, watched in self._watched.items():
             if target.node == node and watched.misses > DOUBT_MISSES:
                 watched.misses = DOUBT_MISSES
@@ -192,7 +197,10 @@ class Watch:
                 self._due.set(target, now)
 
     def _believe(self, target: Target, now: float) -> None:
-        """Count another speaker's missed echoes as this one's, unless the node just answered."""
+        """Raise a node's missed echoes to `DOUBT_MISSES`, as another speaker reports it silent.
+
+        Nothing changes if the node has answered this speaker within `DOUBT_S`.
+        """
         watched = self._watched[target]
         if watched.answered_at < now - DOUBT_S and watched.misses < DOUBT_MISSES:
             watched.since, watched.misses = min(watched.since, now - DOUBT_S), DOUBT_MISSES

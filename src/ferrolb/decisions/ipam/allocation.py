@@ -21,7 +21,7 @@ class Allocation:
     terms: Terms
     load_balancer_class: str = ""
     is_doubtful: bool = False
-    """The addresses are no longer legal, and are held provisionally until a delay ends."""
+    """Whether the Service may no longer have these addresses, but keeps them for a grace period."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

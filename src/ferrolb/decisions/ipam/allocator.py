@@ -45,10 +45,10 @@ if TYPE_CHECKING:
 
 @with_old_methods
 class Allocator:
-    """Allocations of all Services, in the pools in force.
+    """Assigns addresses from the current pools, and records which Service holds which.
 
-    A refusal leaves everything as it was. The same calls give the same answers: pinned pools are
-    tried by priority, then name, the others by name.
+    A refused request changes nothing. Results are deterministic: pools with `serviceAllocation` are
+    tried by priority, then name, and the others by name.
     """
 
     def __init__(self) -> None:
@@ -78,10 +78,11 @@ class Allocator:
         return self._occupancy.take_changes()
 
     def set_pools(self, pools: PoolSet, *, releases: bool = True) -> frozenset[ServiceKey]:
-        """Put new pools in force; return the Services whose allocation moved or was released.
+        """Replace the pools; return the Services whose addresses changed pool or were released.
 
-        Addresses that no pool holds any more are released, and being left (`set_leaving`) until
-        that is taken back; without `releases` their Services go on holding them.
+        Addresses that are in no pool any more are released, unless `releases` is false or they are
+        kept because a pool is invalid. The Service's status may still show released addresses, so
+        no other Service gets them until `set_leaving` clears them.
         """
         self._touched |= self._table.states.keys() | pools.pools.keys()
         self._table = PoolTable(pools)
@@ -171,7 +172,7 @@ class Allocator:
         return next((refused for refused in refusals if refused is not None), None)
 
     def foreign_conflict(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
-        """Return a refusal if a use that we did not assign, such as a cluster IP, is in the way.
+        """Return a refusal if an address is in conflicting use elsewhere, such as a cluster IP.
 
         Only new assignments are checked: a Service does not lose an address for this reason.
         """
@@ -199,7 +200,10 @@ class Allocator:
         self._occupancy.set_freed_at(ip, at)
 
     def foreign(self, key: ServiceKey, ip: IPAddress) -> tuple[ForeignUse, ...]:
-        """Return what else uses an address of some pool, other than by our assignment."""
+        """Return the uses of a pool's address that we did not assign, such as a Node's own IP.
+
+        Uses by the Service `key` itself are left out.
+        """
         return self._occupancy.foreign(key, ip)
 
     def set_foreign(self, owner: Owner, uses: Collection[ForeignUse]) -> frozenset[ServiceKey]:
@@ -212,8 +216,8 @@ class Allocator:
     def hold_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
         """Let the Service provisionally hold addresses that are no longer legal for it.
 
-        They count as taken, and no new Service may share them. Those that share them already
-        are not bound by this Service.
+        They count as taken, and no new Service may share them. This Service's ports and sharing key
+        do not restrict the Services that share them already.
         """
         ordered = _ordered(ips)
         state = self._table.pool_of(ordered)
@@ -229,16 +233,22 @@ class Allocator:
         )
 
     def adopt_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
-        """Provisionally hold those addresses that are unused or have the same sharing key."""
+        """Let the Service hold addresses that are illegal for it, until that is decided for good.
+
+        Unlike `hold_in_doubt`, skip those that another Service holds without the same sharing key.
+        """
         if uncontested := [ip for ip in ips if not self._occupancy.is_contested(claim, ip)]:
             self.hold_in_doubt(claim, uncontested)
 
     def doubtful(self, ips: Sequence[IPAddress]) -> frozenset[ServiceKey]:
-        """Return the Services that provisionally hold one of the addresses."""
+        """Return the Services that keep one of the addresses for now, though illegal for them."""
         return frozenset[ServiceKey]().union(*map(self._occupancy.provisional, ips))
 
     def hold_frozen(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
-        """Let the Service hold addresses of no pool in force, unless other Services hold them."""
+        """Let the Service keep addresses that are in no valid pool, while a pool is invalid.
+
+        Return a refusal if another Service holds one of them and cannot share it.
+        """
         conflict = self.conflict(claim, ips)
         if conflict is None:
             self._record(claim, _ordered(ips), None)
@@ -247,7 +257,8 @@ class Allocator:
     def allocate(self, claim: Claim, *, room_for: int = 1) -> Assigned | Refused:
         """Assign an address from any pool that permits automatic assignment.
 
-        Among the pinned pools, and among the others, those with `room_for` addresses come first.
+        Pools with `serviceAllocation` are tried before the others. Within each group, pools that
+        can give the Service at least `room_for` addresses come first.
         """
         if (held := self._allocations.get(claim.key)) is not None:
             return self.assign(claim, held.ips)
@@ -302,7 +313,10 @@ class Allocator:
         besides: Sequence[IPAddress] = (),
         avoids: Avoids = lambda _: False,
     ) -> Assigned | Refused:
-        """Give one more address from the same pool, skipping `besides` and what it `avoids`."""
+        """Assign the Service one more address of this IP version, from the pool that it uses.
+
+        Addresses in `besides`, and those for which `avoids` returns true, are skipped.
+        """
         held = self._allocations[claim.key]
         state = self._table.pool_of(held.ips)
         if state is None:

@@ -54,9 +54,11 @@ def choose(
 ) -> Choice | None:
     """Return the first pool that best covers the Service's IP families, with its addresses.
 
-    A pool with every family asked for wins at once. Else, where one family will do, the first
-    pool with the primary family, then the first with the other. One verdict a pool looked at is
-    appended to `verdicts`. With `at_last` reserved addresses are taken where no other is free.
+    The first pool with every requested family wins. Failing that, if one family is enough, the
+    first pool with the primary family wins, then the first with the other family.
+
+    For each pool examined, why it was or was not chosen is appended to `verdicts`. With `at_last`,
+    a pool that has no free address offers those that it holds back as a last resort.
     """
     by_family: dict[Family, Choice] = {}
     considered: list[PoolVerdict] = []
@@ -83,7 +85,10 @@ def choose(
 
 
 def why_not(claim: Claim, state: PoolState, found: Candidates) -> PoolVerdict:
-    """Return why a pool has no address for the Service, without counts so that events repeat."""
+    """Return why a pool has no address for the Service.
+
+    The text has no usage counts, so that it stays the same and repeated events can be merged.
+    """
     have = {Family.IPV4: found.ipv4, Family.IPV6: found.ipv6}
     wanted = [claim.family] if claim.family in have else list(have)
     absent = [family for family in wanted if _VERSIONS[family] not in state.spaces]

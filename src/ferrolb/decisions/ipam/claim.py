@@ -22,11 +22,11 @@ class Terms:
     sharing: str = ""
     """The sharing key; "" disables sharing."""
     backend: str = ""
-    """Which pods get the traffic, where that matters (`externalTrafficPolicy: Local`)."""
+    """The Service's Pod selector as text with `externalTrafficPolicy: Local`; otherwise empty."""
     sharing_annotation: str = Annotation.ALLOW_SHARED_IP.stable
     """The annotation's name with the user's prefix; for messages only."""
     is_being_deleted: bool = False
-    """For messages only: the Service holds its address until it is gone."""
+    """Whether the Service is being deleted. It keeps its address; only error messages differ."""
 
     @property
     def group(self) -> tuple[str, str]:

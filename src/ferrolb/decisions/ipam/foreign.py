@@ -33,8 +33,10 @@ class UseKind(StrEnum):
 
 
 LAST_RESORT: Final = frozenset({UseKind.NODE, UseKind.SUBNET_ROUTERS, UseKind.HOST})
-"""Uses whose addresses are still assigned on request, or when nothing else is free. A cluster of
-one node may want that."""
+"""Kinds of use that still let a Service get the address, on request or if no other is free.
+
+For example, a single-node cluster may want to give its Node's address to a Service.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,7 +51,7 @@ class ForeignUse:
     load_balancer_class: str | None = None
     """The class of the Service whose status shows the address; None for other kinds of use."""
     version: int = field(default=0, compare=False)
-    """Resource version at which the address was first seen there; 0: unknown."""
+    """The resourceVersion of the using object when it first showed the address; 0 if unknown."""
 
     @property
     def is_last_resort(self) -> bool:

@@ -27,10 +27,13 @@ class AddressChange:
     address: IPAddress
     pool: PoolName | None
     sharing: str
-    """The sharing key on the address; "" where no Service may join."""
+    """The sharing key of the Services that hold the address; "" if they have none."""
     is_free: bool
     only_for: ServiceKey | None
-    """The one Service that may have it, as its own status still names it; None: any."""
+    """The only Service that may get the address; None if any may.
+
+    That Service has lost the address, but its status still shows it.
+    """
 
 
 class _Place(NamedTuple):
@@ -49,9 +52,15 @@ class _Snapshot(NamedTuple):
     users: frozenset[ServiceKey]
     leavers: frozenset[ServiceKey]
     others: frozenset[Owner]
-    """Provisional holders and foreign uses, which keep all other Services from the address."""
+    """Those who block the address for all other Services.
+
+    They are Services that hold it only provisionally, and users that we did not assign it to.
+    """
     deleted: frozenset[ServiceKey] = frozenset()
-    """Users that are being deleted: waiting Services get another explanation then."""
+    """The Services that hold the address and are being deleted.
+
+    When one is added, the Services that wait for the address are told this new reason.
+    """
 
 
 @dataclass(slots=True)
@@ -160,7 +169,7 @@ class Occupancy:
         return bool(keys) and (not claim.terms.sharing or keys != {claim.terms.sharing})
 
     def foreign(self, key: ServiceKey, ip: IPAddress) -> tuple[ForeignUse, ...]:
-        """Return what else uses the address, as far as the pools cover it."""
+        """Return the uses of a pool's address that we did not assign, except those by `key`."""
         holder = self._holders.get(ip)
         if holder is None or not holder.foreign:
             return ()
@@ -232,7 +241,10 @@ class Occupancy:
         self._index(ip, holder)
 
     def set_freed_at(self, ip: IPAddress, at: float | None) -> None:
-        """Make the address a last resort whenever it is free; None undoes that."""
+        """Record when an address was freed, so it is reused only if no other is free.
+
+        With None, it is assigned like any other address again.
+        """
         holder = self._unindex(ip)
         holder.freed_at = at
         self._index(ip, holder)
@@ -299,7 +311,10 @@ class Occupancy:
         return tuple(changes)
 
     def _unindex(self, ip: IPAddress) -> _Holder:
-        """Take an address out of the indexes to change its holder."""
+        """Remove an address from its pool's indexes and counters, and return its state to edit.
+
+        Call `_index` after the edit.
+        """
         holder = self._holders.get(ip)
         if holder is None:
             holder = self._holders[ip] = _Holder(self._place_of(ip))
@@ -338,7 +353,11 @@ class Occupancy:
 
 
 def _count(holder: _Holder, ip: IPAddress, change: int) -> None:
-    """Count the address as assigned (held, or announced for another class) or used elsewhere."""
+    """Add an address to its pool's usage figures, or with a negative `change` remove it.
+
+    It is "assigned" if a Service of ours holds it, or if we announce it for a Service of another
+    loadBalancerClass. Other uses that block it make it "used elsewhere".
+    """
     if holder.place is None or not (holder.is_held or holder.foreign):
         return
     state, space, position = holder.place

@@ -1,4 +1,4 @@
-"""The pools in force, with the state of each: its address spaces, its counters, its place."""
+"""The pools in use: their free and assigned addresses, and the order in which they are tried."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ class PoolState:
         self.assigned_excluded = {4: 0, 6: 0}
         """The number of assigned addresses that `ferrolb.io/exclude` lists, by IP version."""
         self.used_elsewhere: dict[IPAddress, ForeignUse] = {}
-        """Addresses that would be free but for a use that we did not assign."""
+        """Addresses that cannot be assigned because they are in other use, as cluster IPs are."""
         self.services = 0
         # with a limit: how many Services hold each address, by namespace and IP version
         self._by_namespace: dict[tuple[str, int], Counter[IPAddress]] = {}
@@ -92,7 +92,7 @@ class PoolState:
         return self.pool.name
 
     def position_of(self, address: IPAddress) -> int | None:
-        """Return the address's position in its space, None if the pool cannot give it."""
+        """Return the address's index among the pool's addresses of its family; None if absent."""
         space = self.spaces.get(address.version)
         return None if space is None else space.position_of(address)
 
@@ -115,7 +115,10 @@ class PoolState:
                 del self._by_namespace[namespace, ip.version]
 
     def at_limit(self, claim: Claim, version: int) -> Collection[IPAddress] | None:
-        """Return the addresses of the Service's namespace if its quota is used up; else None."""
+        """Return None if the Service's namespace is below the pool's quota for this IP version.
+
+        Otherwise return the addresses that the namespace holds: the Service can only share one.
+        """
         return (
             None
             if self._quota(claim.key.namespace, version) > 0
@@ -123,7 +126,7 @@ class PoolState:
         )
 
     def is_over_limit(self, namespace: str, ips: Iterable[IPAddress]) -> bool:
-        """Return whether the namespace has too many addresses in the family of one of these."""
+        """Return whether the namespace exceeds the pool's quota in an IP family of `ips`."""
         return any(self._quota(namespace, ip.version) < 0 for ip in ips)
 
     def has_room(self, claim: Claim, count: int) -> bool:
@@ -149,9 +152,10 @@ class PoolState:
         at_last: bool = False,
         avoids: Avoids | None = None,
     ) -> IPAddress | None:
-        """Return the pool's first address of a family that the Service may get and does not avoid.
+        """Return the pool's first address of an IP version that the Service may get, or None.
 
-        With `at_last` a reserved address, where no other is free.
+        Addresses for which `avoids` is true are skipped. With `at_last`, and if nothing else is
+        free, it may be one that is normally held back, such as one that an outside host has used.
         """
         space = self.spaces.get(version)
         if space is None or closed_to(self.pool, claim.load_balancer_class) is not None:

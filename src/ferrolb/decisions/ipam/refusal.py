@@ -30,7 +30,7 @@ class Refused:
 
 
 def refuse(reason: Reason, text: str, pool: PoolName | None = None, *, cause: str = "") -> Refused:
-    """Build a refusal, with a verdict on `pool` if one is given."""
+    """Build a refusal to assign an address; if `pool` is given, record it as the refusing pool."""
     verdicts = () if pool is None else (PoolVerdict(pool, reason, text, cause),)
     return Refused(reason, text, verdicts, cause)
 
@@ -44,7 +44,10 @@ def not_in_config(
 
 
 def none_available(verdict: PoolVerdict, family: Family | None) -> Refused:
-    """Refuse because one pool has no address of this family, or with None of any family."""
+    """Build the refusal "no available IPs in pool ..." from the reason that one pool gave.
+
+    The text names `family` unless that is None. A refusal for a namespace limit keeps its own text.
+    """
     if verdict.reason is Reason.NAMESPACE_LIMIT:
         return Refused(verdict.reason, verdict.text, (verdict,), verdict.cause)
     cause = verdict.cause

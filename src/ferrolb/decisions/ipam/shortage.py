@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 def with_cause(
     verdict: PoolVerdict, claim: Claim, *, state: PoolState, occupancy: Occupancy
 ) -> PoolVerdict:
-    """Add to "no free address" what rules out the pool's addresses; other verdicts stay."""
+    """Add the detailed cause, such as a port conflict, to a pool's verdict "no free address".
+
+    Any other verdict is returned unchanged.
+    """
     if verdict.reason is not Reason.NO_FREE_ADDRESS:
         return verdict
     versions = [version for version in claim.versions if version in state.spaces]

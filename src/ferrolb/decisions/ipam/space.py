@@ -1,4 +1,4 @@
-"""The addresses of one family in one pool, numbered in the order in which they are given."""
+"""The addresses of one IP family in one pool, numbered in the order of their assignment."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ SATURATED: Final = 2**63 - 1
 """The maximum of a pool's counters: the largest signed 64-bit number."""
 
 _HUGE_HOST_BITS: Final = 62
-"""From this many host bits on a prefix counts as SATURATED, as MetalLB counts it."""
+"""A prefix with at least this many host bits is counted as 2**63 - 1 addresses, as in MetalLB."""
 
 
 class AddressSpace:
     """Usable addresses of one family, as positions 0, 1, 2 … in the order of `spec.addresses`.
 
-    Addresses that `avoidBuggyIPs` skips have no position: runs of taken addresses merge across
-    them, and the first free address is the first gap, however large the pool is. Excluded
-    addresses have positions, because Services may still hold them, and are taken for good.
+    Taken positions are stored as ranges, so the first free address is the first gap, however large
+    the pool is. Addresses that `avoidBuggyIPs` skips have no position, and so split no range.
+    Excluded addresses have one, because Services may still hold them, but always count as taken.
 
     A search address by address would get slower as the pool fills. A list of freed addresses would
-    be lost in a restart, and other addresses be given after it than before.
+    be lost in a restart, which would change the order of assignment.
     """
 
     def __init__(
@@ -64,7 +64,7 @@ class AddressSpace:
         # (sharing key, backend key) -> ports in use there -> positions, ascending
         self._shared: dict[tuple[str, str], dict[frozenset[Port], list[int]]] = {}
         self.capacity = self._count(prefixes)
-        """Number of usable addresses that are not excluded, saturated."""
+        """The number of usable addresses that are not excluded; `SATURATED` for a huge pool."""
 
     def position_of(self, address: IPAddress) -> int | None:
         """Return the position of an address of this family, None if it is not usable here."""
@@ -86,7 +86,8 @@ class AddressSpace:
     ) -> IPAddress | None:
         """Return the first address that is free, or shareable given the sharing key and ports.
 
-        With `at_last` a reserved one where there is none. What it `avoids` is skipped.
+        If there is none and `at_last` is true, return a last-resort address (see `reserve`).
+        Addresses for which `avoids` returns true are skipped.
         """
 
         def suits(position: int) -> bool:
@@ -110,7 +111,8 @@ class AddressSpace:
     def meant_for_sharing(self, key: str) -> Iterator[IPAddress]:
         """Yield addresses that a Service with this sharing key probably expects to share.
 
-        They have the same key, or are the only address and one side has a key.
+        These are addresses whose Services have the same key. A pool's only address is also yielded
+        if either this Service or the one that holds it has any sharing key.
         """
         if self.capacity == 1 and (key or self._shared):
             yield self._address_at(self._excluded.first_gap())
@@ -146,7 +148,10 @@ class AddressSpace:
             self._taken.remove(position)
 
     def reserve(self, position: int, rank: float = inf) -> None:
-        """Let a taken address be assigned when no other is free; the lowest rank goes first."""
+        """Make an address a last resort: marked as taken, but assigned when no other is free.
+
+        Among such addresses, the one with the lowest `rank` is assigned first.
+        """
         if position not in self._excluded:
             insort(self._reserved, (rank, position))
 
@@ -156,7 +161,11 @@ class AddressSpace:
             del self._reserved[bisect_left(self._reserved, (rank, position))]
 
     def offer(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
-        """Make a taken address shareable by Services with its sharing key, Pods and other ports."""
+        """Make the taken address at this position available for sharing.
+
+        A Service may share it if it has the same `group` (sharing key and backend Pods), and uses
+        none of `ports`.
+        """
         if position not in self._excluded:
             insort(self._shared.setdefault(group, {}).setdefault(ports, []), position)
 

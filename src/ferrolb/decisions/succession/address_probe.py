@@ -1,8 +1,8 @@
 """Probes the segment for the addresses of a silent speaker, before they are taken over.
 
-A node that answers for its address is alive, whatever the gossip says of it. Only silence to
-many questions in a row frees an address. So neither lost datagrams nor a torn gossip make two
-owners.
+A node that answers ARP or NDP for its address is alive, whatever the gossip says of it. An address
+counts as free only after many unanswered probes in a row. So neither lost datagrams nor a partition
+of the gossip give an address two owners.
 """
 
 from __future__ import annotations
@@ -19,19 +19,31 @@ SLOT_S: Final = 0.005
 """Seconds between two rounds of ARP or NDP probes for a silent speaker's addresses."""
 
 SLOTS: Final = 12
-"""Unanswered rounds, 60 ms in all, before an address counts as free. Each has a probe and a
-ping: with a fifth of all frames lost both ways, a live owner is missed once in 10 ** 10."""
+"""How many rounds of probes must go unanswered (60 ms) before an address counts as free.
+
+Each round has an ARP or NDP probe and a gossip ping. With 20 % loss in each direction, a live owner
+is missed less than once in 10 ** 10 times.
+"""
 
 HEARD_SLOTS: Final = 64
-"""Unanswered rounds, 320 ms, needed if the owner was heard after the gossip suspected it. These
-rounds alone must then outlast the pauses of a busy machine."""
+"""How many rounds of probes must go unanswered (320 ms) if a suspected owner was heard again.
+
+The gossip's suspicion is then no evidence of a failure, so the probing itself must last longer than
+a busy machine may pause.
+"""
 
 CRASH_SLOTS: Final = 3
-"""Unanswered rounds, 15 ms, needed if the owner's kernel has closed its connection. They only
-guard against a middlebox that imitates that."""
+"""How many rounds of probes must go unanswered (15 ms) if the owner's speaker has crashed.
+
+A crash shows when its kernel closes the idle TCP connection to another speaker. The probes only
+guard against a middlebox having closed that connection.
+"""
 
 CRASH_S: Final = 0.25
-"""How long a crash shortens the probing: no restarted speaker has an address sooner."""
+"""Seconds after a speaker's crash in which `CRASH_SLOTS` unanswered rounds of probes suffice.
+
+No speaker can restart and announce an address again within this time.
+"""
 
 QUESTIONS: Final = 3
 """How many of one owner's addresses are probed per round, in rotation."""
@@ -138,16 +150,20 @@ class AddressProbe:
         return self._owners.get(ip) or (self._free[ip][0] if ip in self._free else None)
 
     def on_suspected(self, owner: NodeName) -> None:
-        """Restart an owner's probes with the short series, because the gossip now suspects it.
+        """Restart the count of an owner's unanswered probes, because the gossip now suspects it.
 
-        Earlier rounds do not count: they saw the same silence as the gossip.
+        Earlier probes may have failed in the same short outage that caused the suspicion. Earlier
+        signs of life are forgotten too, so the longer `HEARD_SLOTS` no longer applies.
         """
         self._heard.discard(owner)
         if owner in self._searches:
             self._searches[owner].restart()
 
     def on_crashed(self, owner: NodeName, *, now: float) -> None:
-        """Shorten the probing of a crashed speaker's addresses, unless there is a sign of life."""
+        """Record a speaker's crash, so that fewer unanswered probes free its addresses.
+
+        This lasts for `CRASH_S`, or until the speaker is heard or one of its addresses answers.
+        """
         self._crashed = {name: until for name, until in self._crashed.items() if now < until}
         self._crashed[owner] = now + CRASH_S
         self._not_before.pop(owner, None)
@@ -159,7 +175,7 @@ class AddressProbe:
             search.next_at, search.retry_s, search.is_paused = 0.0, RETRY_S, False
 
     def on_trusted(self, owner: NodeName) -> None:
-        """An owner is trusted again: its silence so far frees nothing, so the probing restarts."""
+        """Discard an owner's probe results and start over, as the gossip no longer suspects it."""
         self._free = {ip: found for ip, found in self._free.items() if found[0] != owner}
         self._not_before.pop(owner, None)
         self._heard.add(owner)
@@ -191,7 +207,10 @@ class AddressProbe:
         return ip in self._free and now < self._free[ip][1]
 
     def on_answer(self, ip: IPAddress, *, now: float) -> None:
-        """Record that an address answered a probe; restart the probes for its owner's others."""
+        """Record a reply to a probe, and restart the probing of the same owner's other addresses.
+
+        Once all of them have been answered, the probing pauses.
+        """
         if ip in self._free:
             self._heard.add(self._free.pop(ip)[0])
         owner = self._owners.get(ip)
@@ -209,7 +228,7 @@ class AddressProbe:
             self.on_heard(owner, now=now)
 
     def on_heard(self, owner: NodeName, *, now: float) -> None:
-        """Pause the probes of an owner's addresses, because it or another host has answered."""
+        """Pause probing an owner's addresses, because it is alive or some host answers for them."""
         self._heard.add(owner)
         search = self._searches.get(owner)
         if search is None:
@@ -267,9 +286,10 @@ class AddressProbe:
         search.pause(self._later(now, search.retry_s))
 
     def _later(self, now: float, retry_s: float) -> float:
-        """Return when probing resumes after a randomly stretched backoff.
+        """Return when probing resumes, after a backoff of one to two times `retry_s`.
 
-        The extra rounds for an owner that was heard are deducted, so they delay no takeover.
+        An owner that has answered is probed for `HEARD_SLOTS` rounds instead of `SLOTS`. The pause
+        is shortened by the difference, so that the extra rounds do not delay a takeover.
         """
         pause_s = retry_s * (1 + self._chance()) - (HEARD_SLOTS - SLOTS) * SLOT_S
         return now + max(pause_s, SLOT_S)

@@ -10,8 +10,10 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 CLAIMED_S: Final = 2.5
-"""Seconds for which a claim marks its sender as the new owner. A new owner announces an address
-five times, 1.1 s apart."""
+"""Seconds for which a host counts as an address's new owner after announcing it by ARP or NDP.
+
+This spans the gaps between a new owner's five announcements, which are 1.1 s apart.
+"""
 
 
 class LateClaims:

@@ -1,8 +1,8 @@
-"""Speakers that the gossip does not reach, and that claim what is announced here.
+"""Settles conflicts with speakers outside the gossip that announce this node's addresses.
 
-Where the gossip is torn and the segment is whole, each side elects an owner, and the owners hear
-each other's frames. They settle it by the order that all speakers elect by, as if both were
-members.
+If the gossip is partitioned but the layer-2 segment is not, each side elects an owner for an
+address, and the two owners see each other's ARP or NDP announcements. They pick the winner by the
+usual election order, as if both were members of one gossip.
 """
 
 from __future__ import annotations
@@ -17,8 +17,11 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName, ServiceKey
 
 PATIENCE: Final = 3
-"""Claims after which this node yields to a rival that should have yielded itself. That rival
-evidently ranks the nodes differently. Claims are at least a second apart."""
+"""How many ARP or NDP announcements by a lower-ranked rival speaker this node tolerates.
+
+After more, this node gives up the address, since the rival evidently ranks the nodes differently.
+The counted announcements are at least a second apart.
+"""
 
 
 class Rival(NamedTuple):
@@ -67,7 +70,10 @@ class Rivals:
         return contest is not None and contest.is_lost
 
     def must_object(self, key: ServiceKey) -> bool:
-        """Return True once per claim of a rival: this node must announce the address again."""
+        """Return whether to announce a Service's address again, to override a rival speaker.
+
+        It returns True only once for each recorded announcement by the rival.
+        """
         contest = self._contests.get(key)
         if contest is None or contest.is_answered:
             return False
@@ -75,7 +81,11 @@ class Rivals:
         return True
 
     def judge(self, key: ServiceKey, verdict: NodeVerdicts) -> NodeVerdicts:
-        """Return the ranking, with the rival first if it will not yield; record who has won."""
+        """Return the node ranking for a Service that a rival speaker announces; record who won.
+
+        The rival is moved to the front if it has won before, never gives up addresses (MetalLB), or
+        has announced the address more than `PATIENCE` times.
+        """
         contest = self._contests[key]
         name = contest.rival.name
         if contest.is_lost or not contest.rival.gives_way or contest.claims > PATIENCE:

@@ -1,9 +1,9 @@
-"""Who announces while a better speaker is silent, dead, or not yet ready: its heir.
+"""Decides which node announces an address while the elected speaker is silent, dead or starting.
 
-Nodes are elected in one order, always. Those that are suspected are passed over: the first after
-them is the heir. It asks the segment for their addresses, and announces only what nobody answers
-for. It goes on until the owner is seen to have them: a speaker that has just joined may need long
-until it announces anything.
+The election's ranking stays the same, but speakers that the gossip suspects are skipped. The first
+remaining node, the *heir*, probes their addresses by ARP or NDP, and announces only those that no
+host answers for. It continues until it sees the elected speaker announce them, which can take long
+after that speaker has joined.
 """
 
 from __future__ import annotations
@@ -23,12 +23,18 @@ if TYPE_CHECKING:
     from ferrolb.model import Endpoints, InterfaceRule, IPAddress, NodeName, Service, ServiceKey
 
 ARRIVED_S: Final = 5.0
-"""Seconds after a speaker joins in which others keep answering for its addresses until it claims
-them. Later, the loser of an election withdraws at once."""
+"""Seconds for which a speaker counts as newly joined.
+
+If it wins an address in this time, the previous owner keeps answering until it sees the new one
+announce the address. Otherwise, the loser of an election withdraws at once.
+"""
 
 SUSPECTED_S: Final = 1.0
-"""Seconds after this node stalled or was suspected in which a claim to its addresses is
-attributed to a temporary successor, which is about to return them."""
+"""Seconds for which other nodes may still announce this node's addresses after a false alarm.
+
+They count from when this process was paused, or the gossip suspected it. A host that claims an
+address in this time is assumed to be a node that took it over and is about to give it back.
+"""
 
 
 class _Taken(NamedTuple):
@@ -68,9 +74,9 @@ class Succession:
 
     @property
     def sought(self) -> dict[IPAddress, InterfaceRule]:
-        """The addresses to probe by ARP or NDP, with their interfaces; cached until they change.
+        """The addresses to probe by ARP or NDP, with their interfaces.
 
-        It is looked at in each round of questions.
+        The result is cached, because every round of probes reads it.
         """
         ips = self.inquiry.sought
         if self._sought is None or self._sought[0] is not ips:
@@ -116,7 +122,8 @@ class Succession:
     def on_found(self, ip: IPAddress, *, now: float) -> None:
         """Record a reply to a probe, and stop probing unless the owner is suspect or dead.
 
-        Else a short freeze soon after a false suspicion would move it.
+        If probing went on after a false suspicion, a short pause of the owner would be enough to
+        move the address.
         """
         owner = self.inquiry.owner_of(ip)
         self.inquiry.on_answer(ip, now=now)
@@ -125,7 +132,11 @@ class Succession:
                 self._settle(key)
 
     def on_claim(self, ip: IPAddress, *, now: float) -> Mapping[ServiceKey, NodeName]:
-        """Record another host's claim; return the taken Services to withdraw, with their owners."""
+        """Record that another host says by ARP or NDP that it has an address.
+
+        Return the Services for which this node took that address over and must now withdraw it,
+        each with its elected owner.
+        """
         self._claims.add(ip, now=now)
         found = {
             key: takeover.owner for key, takeover in self._taken.items() if ip in takeover.addresses
@@ -135,10 +146,11 @@ class Succession:
         return found
 
     def on_rival(self, keys: Collection[ServiceKey], rival: Rival) -> bool:
-        """Record that a speaker outside the gossip announces these Services; False for a member.
+        """Record that a speaker outside the gossip announces these Services too.
 
-        What follows, `decide` says. A speaker that is heard by gossip knows of this one too, and
-        will withdraw.
+        The next `decide` settles which node keeps them. Return False and record nothing if no
+        members are known, or if the speaker is an unsuspected member: it then knows of this node,
+        and will withdraw by itself.
         """
         members = self._views[1].members if self._views is not None else None
         if members is None or rival.name in members:
@@ -147,11 +159,14 @@ class Succession:
         return True
 
     def must_object(self, key: ServiceKey) -> bool:
-        """Return True once per claim of a rival: this node must announce the address again."""
+        """Return whether to announce a Service again, as a speaker outside the gossip claimed it.
+
+        It returns True only once for each such claim.
+        """
         return self._rivals.must_object(key)
 
     def on_doubted(self, *, now: float) -> None:
-        """This very node stood still, or was suspected: others may have taken its addresses."""
+        """Record that this speaker was paused or suspected, so others may have its addresses."""
         self._suspected_at = now
 
     def taken_from(self, owner: NodeName | None = None) -> dict[NodeName, list[IPAddress]]:
@@ -168,7 +183,7 @@ class Succession:
         return not (trusted or frozenset()).isdisjoint(names)
 
     def is_doubted(self, *, now: float) -> bool:
-        """Return whether this node has just stalled or been suspected, so claims are expected."""
+        """Return whether this speaker was paused, or suspected by others, within `SUSPECTED_S`."""
         return now - self._suspected_at < SUSPECTED_S
 
     def decide(
@@ -217,7 +232,7 @@ class Succession:
         *,
         now: float,
     ) -> NodeVerdicts | None:
-        """Return the order of the nodes if a rival comes first; None: there is no such rival."""
+        """Return the nodes' ranking if a speaker outside the gossip wins the Service; else None."""
         members = trusted.members or frozenset()
         rival = self._rivals.rival_of(key, members)
         if rival is None:
@@ -238,9 +253,11 @@ class Succession:
         held: Collection[IPAddress],
         now: float,
     ) -> Announce | Withhold | None:
-        """Keep announcing until a newly joined owner does; return None if that does not apply.
+        """Return the decision for a Service whose newly joined owner does not announce it yet.
 
-        Probing continues for a speaker that has rejoined, because it may have restarted.
+        This node keeps announcing it meanwhile. Probes that are under way continue, because an
+        owner that has rejoined may have restarted without its addresses. Return None if the
+        election's `decision` stands.
         """
         owner = decision.verdict.leader
         if owner is None or service is None or self._views is None:

@@ -34,7 +34,7 @@ MAX_LOG_BYTES: Final = 64 << 20
 _MAX_LINE_BYTES: Final = 8 << 20
 """The size limit for one line of an archived file.
 
-The API server stores objects of up to 1.5 MiB; as JSON they can be some times larger.
+The API server stores objects of up to 1.5 MiB; as JSON they can be several times larger.
 """
 
 _MAX_DIRECTORY_BYTES: Final = 16 << 20
@@ -124,7 +124,7 @@ class Archive:
 
     @contextmanager
     def opened(self) -> Iterator[Members]:
-        """Open the archive for reading; raise `SurveyError` if it is damaged or foreign."""
+        """Open the archive; raise `SurveyError` if it is damaged or not from `ferrolb gather`."""
         if self.path.is_dir():
             yield Members(self.path, None)
             return

@@ -43,7 +43,7 @@ async def ask_preflight(survey: Survey, *, ignore: Collection[str] = ()) -> Answ
 async def read_environment(survey: Survey) -> None:
     """Read the DaemonSets and kube-proxy's ConfigMap, which reveal conflicting software.
 
-    The role that FerroLB provides for users may not watch them.
+    FerroLB's RBAC role for users of the command line does not allow watching these objects.
     """
     await asyncio.gather(
         survey.read_objects(resources.DAEMON_SETS),
@@ -101,7 +101,10 @@ async def ask_status(
 
 
 async def read_everything(survey: Survey) -> Decisions:
-    """Read all objects for `ferrolb status`, and for explaining any object without an API call."""
+    """Read all objects that `ferrolb status` needs, and return the decisions derived from them.
+
+    Afterwards, any object can be explained without a further API request.
+    """
     await _read_services(survey)
     await survey.read_endpoints()
     if any(service.unknown_annotations for service in survey.snapshot().services.values()):

@@ -48,12 +48,13 @@ class _OddSpaceError(ValueError):
 
 
 def parse_documents(data: bytes, name: str, *, is_typed: bool = False) -> list[JsonObject]:
-    """Return the objects in YAML or JSON, with lists flattened; `name` is for errors.
+    """Return the objects in YAML or JSON, with lists flattened; errors call the file `name`.
 
-    If a person wrote it, `is_typed` also refuses valid YAML with an odd character for a space.
+    Set `is_typed` for handwritten files. It also rejects valid YAML whose meaning is changed by a
+    character that only looks like a space.
 
     Raises:
-        SurveyError: it is neither.
+        SurveyError: the data cannot be parsed.
     """
     try:
         documents = _parse(data, is_typed=is_typed)
@@ -78,7 +79,11 @@ def parse_documents(data: bytes, name: str, *, is_typed: bool = False) -> list[J
 
 
 def _describe(data: bytes, name: str, *, line: int | None) -> str:
-    """Return the message for a syntax error in `line`, which the parser may report one late."""
+    """Return the message for a syntax error in `line`, counted from 0.
+
+    It names a tab or space lookalike in that line or the one before, because the parser may notice
+    such a character one line late.
+    """
     if line is None:
         return f"{name} is not valid YAML or JSON."
     if data.lstrip().startswith(b"```"):

@@ -58,9 +58,10 @@ class Explainer:
         return key in await self._survey.find_services(key.namespace, name=key.name)
 
     async def locate(self, key: ServiceKey) -> ServiceKey:
-        """Return the Service that a name without a namespace means; `key` is tried first.
+        """Return the Service that the user means by a name given without a namespace.
 
-        If it is not there, that is the only Service of this name, or the only load balancer.
+        That is `key` if it exists. Otherwise it is the cluster's only LoadBalancer Service of this
+        name, or its only Service of this name. Without a unique match, `key` is returned.
         """
         found = await self._survey.find_services(key.namespace, name=key.name)
         meant = [
@@ -71,7 +72,8 @@ class Explainer:
     async def kind_of(self, key: ServiceKey, *, elsewhere: ServiceKey | None = None) -> str:
         """Return which kind of object has this name: "service", "pool", "node" or "peer".
 
-        If it is none of them, it may mean the Service `elsewhere`, in another namespace.
+        `elsewhere` is a Service of this name in another namespace. If it is given and nothing else
+        matches, the result is "service".
         """
         survey = self._survey
         await asyncio.gather(survey.read_services(key), survey.read_configuration())

@@ -1,4 +1,4 @@
-"""Finds objects whose API group does not exist: a plan must not pass over them as unrelated."""
+"""Finds manifests with an unknown API group, so that `ferrolb plan` does not ignore a typo."""
 
 from __future__ import annotations
 

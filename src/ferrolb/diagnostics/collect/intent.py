@@ -65,7 +65,11 @@ _OTHER_KINDS: Final = ("MetalLB", "ConfigurationState", "ServiceL2Status", "Serv
 _SUFFIXES: Final = (".yaml", ".yml", ".json")
 
 _KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml")
-"""File names that make a folder a kustomization. `kubectl apply -f` skips `Kustomization`."""
+"""The file names by which a folder given with `-f` is recognized as a kustomization.
+
+kustomize also accepts the name `Kustomization`. That is left out, because `kubectl apply -f`
+ignores files without an extension in a folder.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -15,7 +15,7 @@ from ferrolb.diagnostics.collect import resources
 from ferrolb.model import ADDRESS_ASSIGNED, Json, array_at, object_at, text_at
 
 REMOVED: Final = "(removed)"
-"""The placeholder for a redacted text; the commands only need to know that one was set."""
+"""The placeholder for a redacted text, from which diagnostics can tell that a value was set."""
 
 Filter: TypeAlias = Callable[[Json], Json]
 """A function that returns the part of a JSON value to archive, or None to omit it."""
@@ -24,7 +24,8 @@ Filter: TypeAlias = Callable[[Json], Json]
 def only(whole: str = "", /, **parts: Filter) -> Filter:
     """Return a filter for an object, or for each object of a list, that keeps the named fields.
 
-    `whole` has the names, between spaces, of those that are kept with all their content.
+    `whole` is a space-separated list of fields to keep unchanged. Each keyword argument names
+    another field, and gives the filter for its value.
     """
     filters = dict.fromkeys(whole.split(), _unchanged) | parts
 
@@ -208,11 +209,10 @@ BY_KIND: Final[dict[str, Filter]] = {
 
 
 def of_program(container: str) -> Filter:
-    """Return the filter for the fields to archive of a controller's or speaker's Pod or workload.
+    """Return the filter for a controller's or speaker's Pod, workload or ControllerRevision.
 
-    It also applies to revisions. `container` is the one that runs the controller or speaker.
-
-    Its other containers are other products: their names, images and states are kept.
+    `container` names the container that runs the controller or speaker. Of other containers, only
+    names, images and states are archived.
     """
 
     def by_name(own: Filter, other: Filter) -> Filter:
@@ -275,9 +275,10 @@ def own_message(message: Json) -> str:
 
 
 def _own_variable(variable: Json) -> Json:
-    """Redact an environment variable: keep its value only if it is a non-secret setting.
+    """Redact an environment variable: keep its value only if it is a non-secret setting of ours.
 
-    Any other value becomes a reference, which the commands take for unknown rather than for wrong.
+    Other variables than MetalLB's, FerroLB's and frr-k8s's get a dummy `valueFrom`, so that
+    diagnostics treat their value as unknown rather than wrong.
     """
     name = text_at(variable, "name")
     if not name.startswith(("METALLB_", "FERROLB_", "FRRK8S_")):

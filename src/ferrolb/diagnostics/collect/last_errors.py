@@ -54,7 +54,10 @@ async def read_last_errors(client: ApiClient, pods: Iterable[ProgramPod]) -> dic
 
 
 def error_in(line: str, *, has_ended: bool) -> str:
-    """Return the error in a log line, or "". Plain text counts only if the program has ended."""
+    """Return the error in a log line, or "".
+
+    A line that is not JSON is taken as an error only if the program has exited (`has_ended`).
+    """
     try:
         record = msgspec.json.decode(line, type=_Record)
     except (msgspec.DecodeError, RecursionError):

@@ -29,7 +29,7 @@ _PAUSE_S: Final = 1.0
 """The pause before a watch is resumed, in case a proxy ends each one at once."""
 
 _ABSENT_S: Final = 60.0
-"""How long a list is used that cannot be watched, as when its kind is undefined or forbidden."""
+"""Seconds for which a list is cached if it cannot be watched, as when its CRD is missing."""
 
 
 class _Meta(msgspec.Struct):

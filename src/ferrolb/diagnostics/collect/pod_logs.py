@@ -33,7 +33,10 @@ _NO_PREVIOUS: Final = 400
 """The HTTP status of a log request for a previous container that the kubelet has removed."""
 
 _REMOVED: Final = ("unable to retrieve container logs", "failed to try resolving symlinks")
-"""The kubelet's texts, sent with status 200, for a removed container that the Pod still names."""
+"""How the kubelet's error messages begin if the container whose log is requested was removed.
+
+They arrive in place of the log, with HTTP status 200.
+"""
 
 
 class Lines(Protocol):

@@ -64,7 +64,7 @@ class Survey:
         self.client = source.client if isinstance(source, ApiSource) else None
         self._gathered = source.time if isinstance(source, ArchiveSource) else None
         self.saved_errors = source.last_errors if isinstance(source, ArchiveSource) else {}
-        """By Pod, the last error in its log when the archive was written."""
+        """When reading from an archive: the last error in each Pod's log, by Pod name."""
         self._is_whole = not isinstance(source, FileSource)
         if isinstance(source, FileSource) and source.skipped:
             self._unread["files"] = source.skipped[0].removesuffix(".")
@@ -97,9 +97,9 @@ class Survey:
             )
 
     async def read_configuration(self, *, lb_class: str = "") -> None:
-        """Read custom resources, Nodes, Namespaces and the programs' Pods.
+        """Read custom resources, Nodes, Namespaces, and the controller's and speakers' Pods.
 
-        Of several installations, that which serves `lb_class` is chosen.
+        If several load balancers are installed, the one that serves `lb_class` is chosen.
         """
         nodes, namespaces, pods, custom = await asyncio.gather(
             self._read(kube.NODES, _ALL, kube.decode_node),
@@ -190,9 +190,10 @@ class Survey:
         self._snapshot = replace(self._snapshot, logged={**self._snapshot.logged, **errors})
 
     async def find_services(self, namespace: str, *, name: str = "") -> dict[ServiceKey, bool]:
-        """Return Services, each with whether it is a load balancer; the snapshot stays as it is.
+        """Map each Service, or each one called `name`, to whether its type is LoadBalancer.
 
-        Without the right to list all namespaces, only `namespace` is searched.
+        They are not added to the snapshot. If listing all namespaces fails, only `namespace` is
+        searched.
         """
         query = Query(name=name).as_list()
         listing = await self._source.read(kube.SERVICES, query)
@@ -389,7 +390,11 @@ def _slices_of(key: ServiceKey) -> Query:
 
 
 def _guarding_services(configuration: JsonObject) -> list[ServiceKey]:
-    """Return the Services of the webhooks for metallb.io; none if there are other groups too."""
+    """Return the Services that a webhook configuration for `metallb.io` objects calls.
+
+    Webhooks with `failurePolicy: Ignore` are skipped. The result is empty if the configuration also
+    covers other API groups.
+    """
     webhooks = array_at(configuration, "webhooks")
     rules = (rule for webhook in webhooks for rule in array_at(webhook, "rules"))
     if {text_at(group) for rule in rules for group in array_at(rule, "apiGroups")} != {

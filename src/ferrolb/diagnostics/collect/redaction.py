@@ -32,14 +32,15 @@ _OWN_LINE: Final = re.compile(r'"caller": ?"\w+\.py:')
 _OWN_SOURCES: Final = frozenset({"metallb-controller", "metallb-speaker"})
 
 _SELECTABLE: Final = frozenset({"Service", "Node", "Namespace", *kept_fields.OWN_KINDS})
-"""Kinds that keep all labels: a file for `plan` may select by any of them."""
+"""Kinds whose labels are all archived, as manifests for `ferrolb plan` may select by any label."""
 
 
 class Redactor:
     """Strips objects of secrets and of all fields that no command reads, for an archive.
 
-    Give it Services and NetworkPolicies before Pods, which keep the labels that those select by.
-    Give it events last: they keep their message if they are about controller or speakers.
+    The order matters. Redact Services and NetworkPolicies before Pods, because a Pod keeps the
+    labels that their selectors use. Redact events last, because an event keeps its message if it is
+    about a controller or speaker that was seen before.
     """
 
     def __init__(self) -> None:
@@ -122,7 +123,7 @@ def _identity(kind: str, names: JsonObject) -> tuple[str, ...]:
 def _annotations_for_us(obj: JsonObject) -> JsonObject:
     """Return the MetalLB and FerroLB annotations to archive, including misspelt ones.
 
-    Other annotations with a similar name lose their value.
+    If a name resembles ours but is no recognizable misspelling, its value is replaced by `REMOVED`.
     """
     kept: JsonObject = {}
     for name, value in object_at(obj, "metadata", "annotations").items():

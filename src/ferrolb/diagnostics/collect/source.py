@@ -35,7 +35,7 @@ class Query:
     """Required values by field path, such as `involvedObject.name`, as in a field selector."""
 
     def as_list(self) -> Query:
-        """Return the same selection in a form that can be listed and watched."""
+        """Return the query with its name as a field selector, as list and watch requests need."""
         named = {"metadata.name": self.name} if self.name else {}
         return replace(self, name="", fields={**self.fields, **named})
 

@@ -29,7 +29,10 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, Service, ServiceKey
 
 _LAG_S: Final = 1.0
-"""The delay before a Service's change is compared: its cause may arrive by another watch."""
+"""Seconds until a changed Service is compared with FerroLB's choice.
+
+The cause of the change, such as an edited pool, may arrive later through another watch.
+"""
 
 _CONTROLLER: Final = "controller"
 
@@ -83,7 +86,10 @@ class AddressComparer:
             self._services.pop(key, None)
 
     def on_pool(self, name: str, *, now: float) -> None:
-        """Record that a pool has changed; the next snapshot may not show it any more."""
+        """Record that a pool has just changed, so MetalLB may still act on its former version.
+
+        Comparing snapshots would miss a change that is undone before the next one.
+        """
         if self._inputs is not None:
             self._choices.changed_pools.add(name, now=now)
 
@@ -197,7 +203,11 @@ class AddressComparer:
     def _with_patience(
         self, key: ServiceKey | None, found: Comparison | None, now: float
     ) -> list[Comparison]:
-        """Give an unexplained difference longer to settle while MetalLB has written nothing."""
+        """Return the comparison as a list, with a longer reporting delay if MetalLB seems idle.
+
+        The delay becomes `SILENT_S` for an unexplained difference if MetalLB has written nothing
+        since that difference appeared.
+        """
         if found is None or not found.metallb or not found.patience_s:
             self._differing.pop(key, None)
             return [found] if found else []

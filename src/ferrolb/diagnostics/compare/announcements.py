@@ -195,7 +195,11 @@ class AnnouncementComparer:
         return [not_comparable(subject, f"no {kind} is readable; older MetalLBs write none")]
 
     def _classify(self, name: str, found: list[Comparison], now: float) -> Compared:
-        """Attribute differences to a stale configuration, or give blocked speakers more time."""
+        """Refine the unexplained differences between MetalLB's and FerroLB's announcements.
+
+        A difference is explained if MetalLB runs on a stale configuration. It gets more time before
+        it is reported if MetalLB's speaker may be dead, or blocked in connecting to a BGP peer.
+        """
         before = {subject: self._differing.pop((name, subject), now) for subject in self.subjects}
         classified = list(found)
         for index, comparison in enumerate(found):

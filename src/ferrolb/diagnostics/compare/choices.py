@@ -133,7 +133,10 @@ class Choices:
         return None
 
     def _can_reach(self, engine: Shadow, state: Decisions, *, old: Service, new: Service) -> bool:
-        """Return whether a race or a tie between pools could give FerroLB MetalLB's addresses."""
+        """Return whether FerroLB could also have chosen the addresses that MetalLB assigned.
+
+        This allows for recent changes that MetalLB may not have seen, and for equally ranked pools.
+        """
         theirs = addresses_shown(new)
         pools = (pool_of(state, theirs), pool_mark(new))
         if any(pool in self.changed_pools for pool in pools) or any(

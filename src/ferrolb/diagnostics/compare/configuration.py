@@ -22,7 +22,8 @@ _RULES: Final = {
     "bfd profiles section set": Rule.NATIVE_MODE,
     "bfd echo enabled": Rule.BFD_ECHO,
 }
-"""Documented differences, by a phrase in MetalLB's configuration error."""
+"""Maps a phrase in a MetalLB configuration error to the documented reason why FerroLB accepts the
+configuration."""
 
 _SECRETS: Final = "MetalLB rejects a Secret, and the observer reads none"
 _OBSTACLES: Final = {

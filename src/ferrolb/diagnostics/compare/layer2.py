@@ -46,7 +46,10 @@ class Layer2:
         self._contested: dict[ServiceKey, NodeName] = {}
 
     def proven_members(self) -> set[NodeName]:
-        """Return nodes known to be alive: each keeps an address that another could take over."""
+        """Return the nodes whose MetalLB speakers must be alive, judging by what they announce.
+
+        Each still announces an address that another node would have taken over had it died.
+        """
         return set(self._contested.values())
 
     def forget(self, key: ServiceKey) -> None:
@@ -96,7 +99,7 @@ class Layer2:
     def _find_rule(
         self, service: Service, endpoints: Endpoints, theirs: frozenset[NodeName]
     ) -> Rule | None:
-        """Return the documented difference without which FerroLB would elect MetalLB's node."""
+        """Return the documented difference that explains why MetalLB elected another node."""
         rules = list(self._applicable(service, endpoints))
         views = [(rule, self._without[rule]) for rule in rules]
         for rule, view in views + [(rule, self._beside_metallb) for rule in rules[:1]]:

@@ -19,7 +19,7 @@ MAX_EXTENSION_S: Final = 20.0
 """The most that further changes to an object can delay reporting its difference from MetalLB."""
 
 _CATCH_UP_S: Final = 5.0
-"""The time that a silent program of MetalLB gets to catch up, once it writes again."""
+"""Seconds that MetalLB gets to clear its backlog after a pause, before differences are reported."""
 
 _DIFFERENT: Final = (Result.UNEXPLAINED, Result.DOCUMENTED)
 
@@ -39,13 +39,16 @@ class _Entry(NamedTuple):
     result: Result
     since: float
     extended_s: float
-    """How long a difference from MetalLB at least counts as a delay; later changes raise it."""
+    """The least age at which this difference from MetalLB is reported.
+
+    It rises when FerroLB's decision changes again, or when MetalLB resumes after a pause.
+    """
 
 
 class Ledger:
     """Keeps the latest comparison of each MetalLB decision, and reports lasting differences.
 
-    Each decision has its own clock, so changes to other objects prolong no transition.
+    Each difference is timed separately, so changes to other objects do not delay its report.
     """
 
     def __init__(self) -> None:

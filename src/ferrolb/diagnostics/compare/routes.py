@@ -214,7 +214,10 @@ class Routes:
         return Rule.TERMINATING if gives_way and service.is_local else None
 
     def _has_same_prefix(self, service: Service, node: NodeName, peer: str) -> bool:
-        """Return whether the peer gets one of the Service's prefixes for another Service."""
+        """Return whether the node sends the peer a route with one of this Service's prefixes.
+
+        The route may belong to another Service whose address is aggregated to the same prefix.
+        """
         addresses = addresses_of(service)
         pool = self._view.pool_of(service, addresses)
         prefixes = {

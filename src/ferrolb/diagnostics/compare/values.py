@@ -49,7 +49,7 @@ class Result(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Comparison:
-    """MetalLB's and FerroLB's decision at one moment; `Ledger` tells if a difference lasts."""
+    """One decision of MetalLB, compared with FerroLB's at a single moment."""
 
     subject: Subject
     metallb: str = ""

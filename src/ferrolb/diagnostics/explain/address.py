@@ -27,7 +27,7 @@ _MAX_USERS: Final = 20
 
 
 def users_of(decisions: Decisions, ip: IPAddress) -> list[ServiceKey]:
-    """Return the first Services that have the address or ask for it, holders first."""
+    """Return up to `_MAX_USERS` Services that hold or request the address, holders first."""
     found = [
         service
         for service in decisions.snapshot.services.values()

@@ -140,9 +140,9 @@ class Census:
         return self._explained_nodes.get(key) or tuple(sorted(set(self._reported_nodes(key))))
 
     def _explanations(self) -> Iterator[tuple[Service, Diagnosis | None]]:
-        """Yield each suspect Service with its diagnosis, or None after `MAX_EXPLAINED`.
+        """Yield each of `suspects` with its diagnosis; with None after `MAX_EXPLAINED` of them.
 
-        Beyond the limit, Services that are scaled to zero share one explanation.
+        In a cluster with more Services than that, those without endpoints reuse one diagnosis.
         """
         budget, idle = MAX_EXPLAINED, None
         for service in self.suspects():

@@ -46,7 +46,7 @@ _ADVERTISEMENTS: Final = (L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
 _RESERVED: Final = ("spec", "serviceAllocation", "namespaces")
 
 _MAX_REPAIRED: Final = 16
-"""The most address ranges in a suggested correction of a pool; a person has to check it."""
+"""The most `spec.addresses` entries in a suggested fix for a pool, to keep it easy to review."""
 
 
 def misplaced(snapshot: Snapshot, kind: str, name: str = "") -> Finding | None:
@@ -212,7 +212,10 @@ def advertisements_for(decisions: Decisions, pool: PoolName) -> set[ObjectRef]:
 def routed_inside_subnet(
     decisions: Decisions, pool: PoolName, ips: Sequence[IPAddress] = ()
 ) -> Finding | None:
-    """Return a finding if a pool, or `ips` of it, lie in the nodes' subnet and have only BGP."""
+    """Return a finding if a pool lies in the nodes' subnet, but is advertised only by BGP.
+
+    If `ips` are given, only these addresses of the pool are checked.
+    """
     view = decisions.view
     if pool not in view.routed_pools or view.advertisements_of_pool(pool):
         return None

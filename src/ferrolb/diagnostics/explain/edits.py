@@ -32,7 +32,7 @@ class Edit:
 
     @property
     def lines(self) -> tuple[str, ...]:
-        """The edit's kubectl commands; commented out if they drop something the Service wants."""
+        """The edit's kubectl commands; if it has drawbacks, commented out below a warning."""
         if not self.costs:
             return self.do
         return at_a_cost(f"this {' and '.join(dict.fromkeys(self.costs))}", *self.do)
@@ -78,7 +78,7 @@ class Edit:
         return edit.costing("gives up the pool that it asks for")
 
     def costing(self, cost: str) -> Edit:
-        """Return this Service edit with one more drawback to warn of, worded to follow "this"."""
+        """Return this edit with one more drawback; the user is warned with "this <cost>"."""
         return replace(self, costs=(*self.costs, cost))
 
     def careful(self) -> Edit:

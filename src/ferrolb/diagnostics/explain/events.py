@@ -45,14 +45,21 @@ _RECOMPUTED: Final = frozenset(
 """Reasons of Warning events that are not quoted, because their cause is checked directly."""
 
 _OF_CONFIGURATION: Final = frozenset({"ConfigurationError", "ConfigurationRemark"})
-"""Reasons of configuration events that are not quoted if all `REVIEWED_KINDS` are readable."""
+"""The reasons of the Kubernetes events that report problems in the configuration.
+
+These events are not shown if all `REVIEWED_KINDS` are readable, because the configuration is then
+checked directly.
+"""
 
 REVIEWED_KINDS: Final = (POOL_KIND, PEER_KIND, "Node")
-"""The kinds that must be readable to compute the remarks on the configuration."""
+"""The kinds that must be readable to check the configuration for probable mistakes."""
 
 
 def newest_event(snapshot: Snapshot, service: Service, *entries: Entry) -> Finding | None:
-    """Return as a finding the Service's newest event whose reason is a code of `entries`."""
+    """Return a finding for the Service's newest event that matches one of the catalogue `entries`.
+
+    An event matches if its `reason` equals the entry's finding code.
+    """
     reasons = {entry.code for entry in entries}
     found = [
         event for event in _events_of(snapshot, service) if text_at(event, "reason") in reasons
@@ -73,7 +80,7 @@ def last_announcer(snapshot: Snapshot, service: Service) -> str:
 def contested_status(snapshot: Snapshot, service: Service) -> Finding | None:
     """Return a finding if another program also writes the Service's status.
 
-    The controller keeps its warning alive, and ends it by the event `StatusSettled`.
+    That is so if the controller's Warning event about it has no `StatusSettled` event after it.
     """
     reasons = (of_events.STATUS_OVERWRITTEN.code, "StatusSettled")
     found = [

@@ -140,7 +140,8 @@ def _for_all(
 ) -> Finding:
     """Widen a finding on why one node may not announce, so that its remedy admits all `nodes`.
 
-    A label or selector that leaves no node at all cannot be intended, so that remedy has no cost.
+    If a label or selector rules out every node, that cannot be intended, so the remedy comes
+    without the usual warning about side effects.
     """
     if found.entry is of_nodes.EXCLUDED:
         return excluded_by_label(

@@ -63,7 +63,10 @@ if TYPE_CHECKING:
 _MAY_FOLLOW_FROM_IGNORING: Final = frozenset(
     POOL_REASONS[POOL_REASONS.index(Reason.POOL_RETIRED) :]
 ) - {Reason.POOL_INVALID}
-"""Reasons for refusing an address whose real cause may be an ignored annotation or pool name."""
+"""Reasons for refusing an address that may only result from a Service's ignored setting.
+
+If the Service has such a setting, like a misspelt annotation, it is reported as the error instead.
+"""
 
 _SHARING: Final = (Reason.ADDRESS_IN_USE, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
 
@@ -72,7 +75,7 @@ _SHORTAGES: Final = {
     Reason.EXCLUDED: of_pools.ALL_EXCLUDED,
     **dict.fromkeys(_SHARING, of_pools.NOT_SHARED),
 }
-"""By reason for refusing an address, the finding for a permitted pool with no usable address."""
+"""The finding for each reason why a pool that the Service may use has no address left for it."""
 
 
 def needs_all_services(decisions: Decisions, service: Service) -> bool:
@@ -271,7 +274,10 @@ def _no_suitable_pool(
 
 
 def _unreadable_bans(decisions: Decisions, pool: Pool) -> str:
-    """Return the parse errors of annotations that stop a pool from assigning, each after ": "."""
+    """Return the errors of the malformed annotations that keep a pool from assigning addresses.
+
+    Each error is prefixed with ": ", so that the result can be appended to a message.
+    """
     paths = set(map(rule_path, pool.rules.unreadable_bans))
     return "".join(
         f": {error.message}"

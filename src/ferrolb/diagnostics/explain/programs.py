@@ -77,7 +77,7 @@ def class_differs(decisions: Decisions, service: Service | None = None) -> Findi
 
 
 def speaker_problem(decisions: Decisions, node: NodeName) -> Finding | None:
-    """Return why the speaker of a node does not run; None if it does, or may."""
+    """Return a finding if a node's speaker is missing, stopped or silent, as far as is known."""
     snapshot = decisions.snapshot
     pod = snapshot.installation.speakers.get(node)
     if pod is not None:

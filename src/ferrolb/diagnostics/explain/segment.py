@@ -98,7 +98,7 @@ def blocked_gossip(decisions: Decisions, nodes: Collection[str]) -> Finding | No
 
 
 def dropped_echo(decisions: Decisions, nodes: Collection[str]) -> Finding | None:
-    """Return a finding if some of these nodes answer no ICMP echo from their watchers."""
+    """Return a finding if some of these nodes do not answer other speakers' ICMP echo requests."""
     pairs = [
         (watcher, node)
         for watcher, facts in decisions.facts.items()
@@ -115,7 +115,8 @@ def dropped_echo(decisions: Decisions, nodes: Collection[str]) -> Finding | None
 def _keys_differ(decisions: Decisions, first: str, second: str) -> bool:
     """Return whether two speakers' gossip keys differ: only one has a key, or neither can decrypt.
 
-    One speaker alone may have got it from a stranger.
+    Both must report gossip that they cannot decrypt. If only one does, an unrelated host may have
+    sent it.
     """
     own, other = (decisions.facts[NodeName(node)].gossip for node in (first, second))
     if own is None or other is None:
@@ -166,7 +167,8 @@ def unannounced_external_ip(
 ) -> Finding | None:
     """Return a finding if an address in `externalIPs` seems meant to be announced, and is not.
 
-    Elsewhere than in a pool or the nodes' subnets, a router may well lead it to the nodes.
+    Only addresses in a pool or in the nodes' subnets are reported. Others may well be routed to the
+    nodes, and need no announcement.
     """
     snapshot = decisions.snapshot
     is_in_pool = decisions.view.index.pool_of([ip]) is not None

@@ -86,7 +86,7 @@ _REMARKS: Final = {
         of_events.ADDRESSES_MISSING,
     )
 }
-"""By event reason, the kinds of findings for controller events on a Service with an address."""
+"""The controller's events that become findings for a Service with an address, by event reason."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -215,7 +215,10 @@ def _listed(addresses: Sequence[str]) -> str:
 
 
 def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) -> Path:
-    """Return the objects that the Service depends on; while no node announces it, all nodes."""
+    """Return the names of the objects that the Service depends on, by kind.
+
+    Its nodes are those that announce it, or all nodes if none does.
+    """
     snapshot, view, ips = decisions.snapshot, decisions.view, addresses_of(service)
     path: dict[Kind, Collection[str]] = {
         Kind.SERVICE: [str(service.key)],

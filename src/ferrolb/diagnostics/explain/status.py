@@ -131,7 +131,10 @@ def current_findings(census: Census) -> list[Finding]:
 def _failed_connections(
     decisions: Decisions, connections: Mapping[ServiceKey, Connection]
 ) -> Iterator[Finding]:
-    """Yield a finding per cause of failed connections: an error, unless source ranges apply."""
+    """Yield a finding for each cause of failed test connections to Services (`--connect`).
+
+    It is only a warning if `loadBalancerSourceRanges` explains the failure, and otherwise an error.
+    """
     groups: dict[object, dict[ServiceKey, Finding]] = {}
     for key, connection in connections.items():
         if connection.error:

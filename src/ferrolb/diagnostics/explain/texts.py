@@ -1,7 +1,7 @@
-"""Extracts values that no structured field has from the messages of events and conditions.
+"""Parses the messages of events and conditions for values that no structured field holds.
 
-Nothing else in this package looks into a message; it is quoted whole. If a wording changes, a
-reader finds nothing, and the answer is less specific.
+The rest of this package only quotes messages whole. If a message's wording changes, these functions
+find nothing, and the diagnosis is merely less specific.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ _VIOLATION: Final = re.compile(r'violates PodSecurity "(\w+)')
 
 
 def announcer_in(message: str) -> tuple[str, str]:
-    """Return node and protocol of a `nodeAssigned` event, whose wording is MetalLB's.
+    """Return the node and protocol named in a `nodeAssigned` event's message; "" if absent.
 
-    The event has no field for either. FerroLB's speakers name no protocol.
+    The event has no field for either. MetalLB's speakers name both, FerroLB's only the node.
     """
     found = _ANNOUNCING.search(message)
     return (found[1], found[2] or "") if found else ("", "")
@@ -31,6 +31,7 @@ def violated_level_in(message: str) -> str:
 def is_about_resource(missing_right: str, resource: str) -> bool:
     """Return whether a line of the condition `MissingRights` names a resource.
 
-    Released programs write each line as the rule to add, with the resource in double quotes.
+    Controller and speakers write each line as a missing RBAC rule, with the resource in double
+    quotes.
     """
     return f'"{resource}"' in missing_right or f'"{resource}/status"' in missing_right

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 _NO_SUCCESSOR: Final = ", and no other node was eligible"
 
 _BEFORE_QUOTE: Final = "of this: "
-"""The words put between "because" and a quoted text that may not fit the sentence."""
+"""Follows "because" to introduce a logged message verbatim: "because of this: <message>"."""
 
 _BACK: Final = "the speaker on {} was back"
 _NODE_FACTS: Final = {

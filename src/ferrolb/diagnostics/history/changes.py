@@ -28,7 +28,7 @@ class Change:
     node: str = ""
     source: str = ""
     target: str = ""
-    """The node that announced on layer 2 afterwards, as `source` did before; empty: none."""
+    """The node that announced the address on layer 2 after this change; empty if none did."""
     outage_s: float | None = None
     """How long the address was unanswered before this change; None: not known."""
     peers: tuple[str, ...] = ()

@@ -78,7 +78,10 @@ def parse_moment(
     find_zone: Callable[[str], tzinfo | None],
     saved: tuple[datetime, datetime] | None = None,
 ) -> Moment:
-    """Parse a typed time. Without a date, take the latest, or the nearest to the `saved` logs.
+    """Parse a time that the user typed, such as `03:14` or `10m ago`.
+
+    A time without a date means its most recent occurrence. If `saved` gives the first and last time
+    in saved logs, it means the occurrence nearest to that span.
 
     Raises:
         MomentError: it cannot be understood, or is in the future.
@@ -139,7 +142,10 @@ def _absolute(
 
 
 def _with_usual_day(words: str, latest: datetime) -> str:
-    """Return the words with the day first and in digits; a missing year is the most recent."""
+    """Rewrite the date in a typed time as a leading `year-month-day`.
+
+    A missing year becomes the last one that puts the date at most 31 days after `latest`.
+    """
     words = _DAY_LAST.sub(r"\2 \1", words.replace(" at ", " "))
     found = next(filter(None, (pattern.fullmatch(words) for pattern in _OTHER_DAYS)), None)
     if found is None:

@@ -23,7 +23,8 @@ _TOGETHER: Final = timedelta(seconds=2)
 """Equal past events of several Services or nodes within this time are printed as one line."""
 
 _RELATED: Final = timedelta(seconds=10)
-"""A Service's history includes a speaker's failure if it left that node within this time."""
+"""A speaker's failure appears in a Service's history if the Service's address moved away from that
+speaker's node within this time of the failure."""
 
 _LINES: Final = 4
 _WIDE_LINES: Final = 200
@@ -206,7 +207,11 @@ def _grouped(changes: Iterable[Change]) -> list[list[Change]]:
 
 
 def _choose(groups: list[list[Change]], subject: Subject, moment: Moment) -> list[Change] | None:
-    """Pick the events to headline for `--at`: those at that time, an open fault, or the last."""
+    """Pick the group of events that best answers what happened at the time given by `--at`.
+
+    Events at that time come first, then a fault that was still unresolved, then the latest earlier
+    events.
+    """
     until = [group for group in groups if group[0].at < moment.end]
     if within := [group for group in until if group[-1].at >= moment.start]:
         return min(

@@ -32,7 +32,10 @@ class Request(Struct, frozen=True, rename="camel"):
 
 
 class PoolInputs(Struct, frozen=True, rename="camel"):
-    """A pool's logged state at an address assignment; `reserved` means for other Services."""
+    """A pool's settings and state, as logged with an address assignment.
+
+    `reserved` means that the pool is restricted to Services other than the one being assigned.
+    """
 
     ranges: tuple[str, ...] = ()
     manual: bool = False
@@ -47,9 +50,9 @@ class Inputs(Struct, frozen=True):
     """The logged inputs of an assignment or announcement, with selectors already evaluated."""
 
     flags: str = ""
-    """The boolean inputs that held for a logged decision, as words separated by spaces.
+    """The names of the logged decision's boolean inputs that were true, separated by spaces.
 
-    With `partial`, the decision cannot be repeated from the inputs.
+    The flag `partial` means that too few inputs were logged to replay the decision.
     """
     nodes: dict[str, str] = field(default_factory=dict)
     """By node, its unusual states, such as `notReady`, separated by spaces."""
@@ -59,7 +62,7 @@ class Inputs(Struct, frozen=True):
     """The matching BGPAdvertisements with their `peers`."""
     request: Request = Request()
     former: tuple[str, ...] = ()
-    """The addresses of a deleted Service of the same name, if they were assigned again."""
+    """The addresses that the Service got back from a deleted Service of the same name."""
     holders: dict[str, Request] = field(default_factory=dict)
     """The other Services that already had the requested address, each with its own request."""
     pools: dict[str, PoolInputs] = field(default_factory=dict)
@@ -94,7 +97,11 @@ class Record(Struct, frozen=True):
     """The node that announced before this decision; for an assignment, the previous pool."""
     target: str = field(default="", name="to")
     seconds: _Seconds = field(default=0.0, name="for")
-    """How long a node or address was silent before this record, or how long logging was cut."""
+    """A duration that depends on `kind`.
+
+    It is how long the node was silent (speaker), how long the address went unanswered (layer2), or
+    for how long records were left out of the log (omitted).
+    """
     peers: tuple[str, ...] = ()
     before: tuple[str, ...] = ()
     """The Service's previous addresses."""

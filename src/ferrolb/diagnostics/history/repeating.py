@@ -45,7 +45,10 @@ _CLUSTER_IPS: Final = {Family.IPV4: ("127.0.0.1",), Family.IPV6: ("::1",)}
 
 
 def repeat(record: Record, addresses: Sequence[str]) -> tuple[str, str] | None:
-    """Run a logged decision again; return the old and new result, or None if inputs lack."""
+    """Replay a logged decision; return the logged and the new result.
+
+    Return None if the record's kind is unknown, or its inputs are incomplete or damaged.
+    """
     decision = {"layer2": _elect, "bgp": _route, "address": _assign}.get(record.kind)
     if decision is None or record.inputs.has("partial"):
         return None
@@ -131,7 +134,10 @@ def _node(name: NodeName, inputs: Inputs) -> Node:
 
 
 def _assign(record: Record, addresses: Sequence[str]) -> tuple[str, str]:
-    """Replay the choice of pool of a logged assignment; the free addresses are not logged."""
+    """Replay a logged address assignment; return the logged and the new result as text.
+
+    The results name only the pool, because the log does not say which addresses were free.
+    """
     inputs, engine = record.inputs, Engine()
     request, service = inputs.request, _service(_KEY, inputs.request)
     pools = {PoolName(name): _pool(PoolName(name), pool) for name, pool in inputs.pools.items()}

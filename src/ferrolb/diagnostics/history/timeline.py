@@ -33,8 +33,10 @@ MAX_MOVES: Final = 10_000
 """How many of the newest address moves are kept; finding so many takes about half a second."""
 
 _TOGETHER: Final = timedelta(seconds=10)
-"""The time within which records of several programs count as one incident. It is also enough for
-MetalLB's gossip timing."""
+"""The time within which log records of several programs count as one incident.
+
+It is long enough even if speakers detect failures with MetalLB's slower gossip timers.
+"""
 
 _MUTUAL: Final = timedelta(seconds=2)
 """The time within which both sides of a network partition notice it."""
@@ -242,7 +244,7 @@ class _Timeline:
         self._add_for_routes(record.by, replace(change, what=effect, why=what))
 
     def _add_for_routes(self, node: str, change: Change) -> None:
-        """Copy a speaker's or BGP session's event into the history of each Service it routed."""
+        """Copy a speaker's or BGP session's event to each Service advertised through it."""
         self.changes += (
             replace(change, service=name, addresses=advertised.addresses, node=node, peers=())
             for name, advertised in self._routes[node].items()
@@ -341,7 +343,10 @@ class _Timeline:
         return replace(change, what=what, outage_s=outage_s, is_fault=is_fault)
 
     def _split(self, silent: str, reporter: str, at: datetime) -> tuple[str, str, str] | None:
-        """Detect a partition from speakers that lost each other; return code, phrase, lone node."""
+        """Describe a network partition if two speakers each logged the other as silent; else None.
+
+        Return the cause code, a phrase for the user, and the isolated node ("" if that is unclear).
+        """
         of_silent, of_reporter = (
             self._reporters("silent", node, at) for node in (silent, reporter)
         )

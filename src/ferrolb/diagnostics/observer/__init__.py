@@ -1,6 +1,6 @@
-"""`--observe`: runs beside MetalLB, changes nothing, and reports what FerroLB would do otherwise.
+"""`--observe`: runs read-only beside MetalLB, and reports what FerroLB would do differently.
 
-Here belong watches, log, metrics and summary. Comparing is `compare`'s.
+This package has the watches, log, metrics and summary. The comparison is in `diagnostics.compare`.
 """
 
 from __future__ import annotations

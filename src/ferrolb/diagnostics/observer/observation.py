@@ -52,7 +52,8 @@ class Observation:
     ) -> None:
         """Set up the caches and the comparer for `component`: controller or speaker.
 
-        `is_watching` returns whether all changes arrive in order now, and not by a list.
+        `is_watching` returns whether all watches are open. Only then do changes arrive in the order
+        in which they happened; a relist loses that order.
         """
         is_controller = component == "controller"
         self.component: Final = component

@@ -44,7 +44,10 @@ _PIECE: Final = 50
 """How many objects are compared before the event loop may serve watches and probes."""
 
 _OUTDATED_S: Final = 3.0
-"""How long a cache may lack its watch before comparisons stop using it; below `TRANSITION_S`."""
+"""Seconds that a cache's watch may be down before comparisons stop using the cache.
+
+It is below `TRANSITION_S`, so that stale data is not reported as a difference from MetalLB.
+"""
 
 _PUBLISH_S: Final = 10.0
 """The shortest time between two writes of the observer's results to its ConfigMap."""
@@ -118,9 +121,10 @@ class _Observer:
         self._obstacles: list[str] = []
 
     def app(self) -> ASGIApp:
-        """Return the app for probes, metrics and summary.
+        """Return the HTTP app that serves health probes, metrics and the summary of differences.
 
-        It has no authorization, because a TokenReview would be a POST.
+        It admits every client: checking a token means creating a TokenReview, and the observer must
+        work with read-only access to the API.
         """
         registry = new_registry()
         registry.register(self._report)

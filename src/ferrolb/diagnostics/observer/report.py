@@ -43,7 +43,10 @@ class Report(Collector):
     """
 
     def __init__(self, observation: Observation, *, started: datetime, now: float) -> None:
-        """Prepare the observer's metrics; `started` is the wall-clock time of monotonic `now`."""
+        """Create the report on an observation's comparisons with MetalLB.
+
+        `started` and `now` are both the start time, by the wall clock and by the monotonic clock.
+        """
         self._observation = observation
         self._ledger = observation.ledger
         self._started = started
@@ -65,7 +68,11 @@ class Report(Collector):
         yield from (current, total)
 
     def verdict(self) -> str:
-        """Return one line that counts unexplained differences from MetalLB and current results."""
+        """Return a one-line summary of the comparison with MetalLB.
+
+        It counts the unexplained differences since the start, and the current comparisons by
+        result.
+        """
         current, obstacles = self._current(), self._ledger.obstacles()
         counts = ", ".join(
             f"{count} {result.replace('_', ' ')}" for result, count in current.items() if count

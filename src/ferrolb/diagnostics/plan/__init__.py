@@ -1,6 +1,7 @@
-"""What a change would do to addresses and announcements, by the code that the programs decide with.
+"""Predicts what a change would do to Services' addresses and announcements.
 
-Pure: `collect` reads the cluster and turns the user's files into a `Change`.
+It runs the controller's and speakers' own decision code, and does no I/O: `collect` reads the
+cluster and turns the user's files into a `Change`.
 """
 
 from __future__ import annotations

@@ -53,7 +53,8 @@ class Write:
 class Assignments:
     """Simulates the controller, to predict the addresses of Services after a change.
 
-    Each call reports one changed object, and makes the passes that follow at once.
+    Each `set_*` method applies one changed object, and runs the reconciliations that are due at
+    once. `finish` runs the delayed ones.
     """
 
     def __init__(self, before: Decisions) -> None:
@@ -101,7 +102,10 @@ class Assignments:
 
     @cached_property
     def _unstarted(self) -> Engine:
-        """The allocation engine before it has reconciled any Service; it gives their order."""
+        """The allocation engine, without triggering the initial reconciliation that `_engine` runs.
+
+        The work queue uses it to rank Services, also during that reconciliation.
+        """
         return self._before.engine(takeaway_delay_s=TAKEAWAY_DELAY_S)
 
     @cached_property
@@ -116,7 +120,10 @@ class Assignments:
         return engine
 
     def _may_wait(self, service: Service) -> bool:
-        """Return whether a Service may lack a requested address, so it is reconciled at start."""
+        """Return whether a Service may still be waiting for an address that it has requested.
+
+        The simulation reconciles such Services before it applies the change.
+        """
         wanted = 1 if service.ip_family_policy is IPFamilyPolicy.SINGLE_STACK else 2
         is_served = len(service.ingress) == wanted and service.allocated_from in self._pools.pools
         is_as_asked = service.annotation(Annotation.ADDRESS_POOL) in ("", service.allocated_from)

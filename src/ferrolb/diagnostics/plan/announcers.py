@@ -55,7 +55,11 @@ class Announcers:
     def __init__(
         self, state: Decisions, present: Decisions, *, drained: frozenset[NodeName] = frozenset()
     ) -> None:
-        """Prepare to predict announcing nodes in `state`, with links and sessions of `present`."""
+        """Create a predictor of the announcing nodes for the cluster `state`, which may be planned.
+
+        Interfaces and BGP session states are taken from the speakers' reports in `present`, the
+        actual cluster. The nodes in `drained` count as having no speaker.
+        """
         self._state = state
         self._present = present
         self._running = state.running_speakers.intersection(state.snapshot.nodes) - drained
@@ -83,7 +87,10 @@ class Announcers:
         self._routings: dict[Hashable, Routing] = {}
 
     def shared_inputs(self) -> object:
-        """Return what all announcements depend on, except pools, to see if a plan changes it."""
+        """Return the cluster-wide inputs to announcement decisions, other than the pools.
+
+        The value is only for comparing the present cluster with the planned one.
+        """
         configs = {node: self._state.bgp(node) for node in self._running}
         return replace(self._view, pools=PoolSet()), configs, self._peers, self._lost
 

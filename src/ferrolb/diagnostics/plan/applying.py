@@ -19,7 +19,7 @@ _LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 _NAME: Final = re.compile(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?")
 
 _NEWEST: Final = "9999-01-01T00:00:00Z"
-"""Creation time of new objects: in a conflict the older object wins."""
+"""The creationTimestamp of objects yet to be created, so that existing ones win every conflict."""
 
 
 class RefusedError(Exception):
@@ -50,7 +50,10 @@ def apply_object(live: JsonObject | None, written: JsonObject) -> JsonObject:
 
 
 def _writable(obj: Json) -> JsonObject:
-    """Return an object without the parts that the server sets; kubectl always sends annotations."""
+    """Return an object without its status and the metadata that the API server sets.
+
+    The result always has `metadata.annotations`, as what `kubectl apply` sends does.
+    """
     metadata = object_at(obj, "metadata")
     kept: JsonObject = {
         name: metadata[name] for name in ("name", "namespace", "labels") if name in metadata

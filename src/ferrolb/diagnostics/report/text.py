@@ -28,7 +28,10 @@ def command(*words: object) -> str:
 
 
 def advice(text: str) -> str:
-    """Return a shell comment. It has no shell syntax: interactive zsh does not know comments."""
+    """Return the text as a shell comment, with shell metacharacters removed.
+
+    Interactive zsh does not treat `#` as a comment by default, and would interpret them if pasted.
+    """
     return "# " + _SHELL_SYNTAX.sub("", escape(text).replace(";", ","))
 
 

@@ -49,9 +49,12 @@ class Snapshot:
     """By Service, the status condition in which the controller says why it assigned no address."""
     events: Mapping[ServiceKey, Sequence[JsonObject]] = field(default_factory=dict)
     status_writers: Mapping[ServiceKey, str] = field(default_factory=dict)
-    """By `managedFields`, the program that wrote a Service's addresses, if it is no controller."""
+    """By Service, the field manager that wrote its addresses, unless it is FerroLB or MetalLB."""
     logged: Mapping[str, str] = field(default_factory=dict)
-    """By Pod, the last error in its program's log. Logs are read only where a cause is missing."""
+    """By Pod name, the last error that a controller or speaker has logged.
+
+    Logs are read only of Pods that crash, or that may explain a finding.
+    """
     webhooks: tuple[Webhook, ...] = ()
     endpoints: Mapping[ServiceKey, Endpoints] = field(default_factory=dict)
     backends: Mapping[ServiceKey, Backends] = field(default_factory=dict)
@@ -65,7 +68,10 @@ class Snapshot:
     layer2_addresses: Mapping[tuple[ServiceKey, NodeName], frozenset[RequestedAddress]] = field(
         default_factory=dict
     )
-    """The addresses announced by Service and node, where each address has its own election."""
+    """By Service and node, the addresses that the node's ServiceL2Status lists.
+
+    Only Services whose addresses may be on different nodes have such lists.
+    """
     bgp: Mapping[ServiceKey, Mapping[NodeName, tuple[str, ...]]] = field(default_factory=dict)
     """From ServiceBGPStatus: the announcing nodes with the names of their BGPPeers."""
     objects: Mapping[str, Sequence[JsonObject]] = field(default_factory=dict)

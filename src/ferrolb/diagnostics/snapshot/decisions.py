@@ -67,10 +67,10 @@ class Decisions:
         return self._objects.load_pools(accepted, namespaces=self.snapshot.namespaces)
 
     def _pools_of_controller(self) -> AcceptedPools | None:
-        """Return the pools in which the controller reports no error, if it reports any.
+        """Return the pools that the controller reports no error for; None if that is all of them.
 
-        Of two pools that overlap, it keeps the one that it had in force first. The objects do not
-        tell which one that is.
+        Of two overlapping pools, the controller keeps the one that it accepted first. Only its
+        ConfigurationState shows which one that is.
         """
         state, namespace = self.snapshot.state("controller"), self.snapshot.installation.namespace
         valid = [

@@ -23,7 +23,10 @@ _VARIABLES: Final = {
     "METALLB_ML_BIND_PORT": "ml-bindport",
     "METALLB_BGP_TYPE": "bgp-type",
 }
-"""The variables read from controller and speaker Pods, with their flags; others may be secret."""
+"""The environment variables read from controller and speaker Pods, each with its flag's name.
+
+The values of other variables are not kept, because they may be secret.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -117,7 +120,11 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
 
 
 def _is_ours(labels: JsonObject, container: Json) -> bool:
-    """Return whether a Pod is FerroLB's or MetalLB's; another product's may well mention them."""
+    """Return whether a Pod belongs to FerroLB or MetalLB.
+
+    Only its app labels, image and environment variable names are checked, since another product's
+    Pod may mention either name elsewhere.
+    """
     names = (
         text_at(labels, "app"),
         text_at(labels, "app.kubernetes.io/name"),
@@ -147,7 +154,10 @@ def _last_exit(status: Json) -> str:
 
 
 def is_ferrolb(image: str) -> bool:
-    """Return whether an image is FerroLB's; a mirror's path before `metallb/` does not count."""
+    """Return whether a container image is FerroLB's, judging by its name.
+
+    Anything before `metallb/` is ignored: `mirror/ferrolb/metallb/speaker` is MetalLB's image.
+    """
     return "ferrolb" in image.rpartition("metallb/")[2]
 
 
@@ -158,7 +168,11 @@ def find_installation(
     namespace: str = "",
     lb_class: str = "",
 ) -> Installation:
-    """Return the installation in `namespace`; without one, prefer that which serves `lb_class`."""
+    """Return the FerroLB or MetalLB installation in `namespace`.
+
+    If `namespace` is empty, consider all namespaces, and prefer an installation that serves the
+    loadBalancerClass `lb_class`.
+    """
     states = objects.get("ConfigurationState", ())
     names = (
         ({namespace} - {""})
@@ -211,7 +225,8 @@ def _installation(
 def _has_our_conditions(states: Sequence[JsonObject], pods: Sequence[ProgramPod]) -> bool:
     """Return whether FerroLB, and not MetalLB, writes these ConfigurationStates.
 
-    Its conditions alone do not prove that: they outlast a return to MetalLB.
+    FerroLB's conditions remain after a rollback to MetalLB. So if the speakers' node reports name
+    the Pods that wrote them, one of those Pods must still exist.
     """
     if writers := {facts.pod for facts in map(read_facts, states) if facts}:
         return not writers.isdisjoint({"", *(pod.name for pod in pods)})

@@ -45,8 +45,11 @@ class Keys:
 
     token: str = field(default_factory=_new_key)
     ticket: str = field(default_factory=_new_key)
-    """A single-use key that redirects to the token. It is for the browser's command line, which
-    other users can read."""
+    """A single-use key whose URL redirects to the URL with `token`.
+
+    The browser is started with this key instead of the token, because other users of the machine
+    can read its command line.
+    """
 
 
 class Guard:

@@ -43,10 +43,12 @@ _DEFECT: Final = Answer(
 def serve_page(origin: Origin, *, port: int, ready: Callable[[str, str], None]) -> None:
     """Serve the web page of `ferrolb ui` until SIGINT or SIGTERM. Call it in the main thread.
 
-    `ready` gets the page's address, and an address for a browser's command line that works once.
+    `ready` is called with two URLs of the page: a reusable one, and a single-use one that is safe
+    to pass on a browser's command line.
 
     Raises:
-        SurveyError: the port or the first reading failed, or the server has ended.
+        SurveyError: the port cannot be bound, the first read of the cluster failed, or the HTTP
+            server's process ended with an error.
     """
     try:
         listener = bind_socket(_HOST, port)

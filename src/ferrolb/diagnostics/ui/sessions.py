@@ -1,4 +1,4 @@
-"""The BGP and BFD sessions that the speakers report, as nodes by routers."""
+"""The web page's table of BGP and BFD sessions: a row per node, and a column per BGPPeer."""
 
 from __future__ import annotations
 

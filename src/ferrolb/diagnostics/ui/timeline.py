@@ -20,7 +20,7 @@ _PAUSE: Final = timedelta(seconds=10)
 """The longest gap between address moves grouped as one incident; enough for MetalLB's gossip."""
 
 _ARRIVALS: Final = frozenset({"nodeReturned", "preferred", "elected", "announced"})
-"""Cause codes of address moves that the new node set off; all others are due to the old node."""
+"""The cause codes for which an address's move is attributed to its new node, not its old one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,10 @@ class Incident:
 
     @property
     def why(self) -> str:
-        """Why the addresses moved: the shortest wording, as others add details of one Service."""
+        """Why the addresses moved.
+
+        The shortest of the moves' explanations is used: longer ones add details of one Service.
+        """
         return min((change.why for change in self.moves), key=len)
 
     @property

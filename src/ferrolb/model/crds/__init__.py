@@ -1,13 +1,15 @@
-"""The custom resource definitions, as package data: one YAML file a definition.
+"""The CustomResourceDefinitions, as package data: one YAML file for each.
 
 These files are the source; `deploy/crds/` holds generated copies of them. Nothing but the files
 and their reading belongs here.
 
-Field types, ranges, defaults, columns and rules are MetalLB's, so that what is accepted there is
-accepted here: no limits of our own, not even to make a rule cheaper. What MetalLB's schema lets
-pass and should not, `config` reports. AddressPool and BGPPeer have the conversion strategy `None`:
-both versions of AddressPool have the same fields, and of BGPPeer's those that both have stay as
-they are. Only a webhook server could do more.
+Field types, ranges, defaults, columns and validation rules are MetalLB's, so that every object that
+MetalLB accepts is accepted here. We add no limits, not even to lower a CEL rule's estimated cost.
+`decisions.config` reports the mistakes that the schema lets through.
+
+AddressPool and BGPPeer have the conversion strategy `None`. Both versions of AddressPool have the
+same fields. A BGPPeer keeps the fields that both of its versions have; converting the others would
+need a webhook.
 """
 
 from __future__ import annotations

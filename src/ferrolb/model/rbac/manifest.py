@@ -15,7 +15,10 @@ NAMESPACE: Final = "metallb-system"
 _GROUP: Final = "rbac.authorization.k8s.io"
 _FRR_K8S_ROLE: Final = "speaker-frr-k8s"
 _ROLE_NAMES: Final = {Program.CONTROLLER: "controller", Program.SPEAKER: "pod-lister"}
-"""MetalLB's names: applied over its roles, ours take their place instead of adding to them."""
+"""The name of each program's Role and RoleBinding.
+
+They are MetalLB's names, so applying our manifests replaces its roles instead of adding to them.
+"""
 
 _VIEWED: Final = (
     "ipaddresspools",

@@ -11,14 +11,20 @@ from ferrolb.model.rbac.rights import Right
 METALLB: Final = "metallb.io"
 FRR_K8S: Final = "frrk8s.metallb.io"
 LEASE_NAME: Final = "ferrolb-controller"
-"""The name of the leader's Lease, and of the Secret that replaces it under MetalLB's roles. A
-load balancer class adds a suffix."""
+"""The name of the Lease by which controllers elect their leader.
+
+Under MetalLB's RBAC roles, which allow no Leases, a Secret of this name is used instead. A
+controller with a loadBalancerClass appends a hash of the class.
+"""
 _COORDINATION: Final = "coordination.k8s.io"
 _FOLLOW: Final = ("list", "watch")
 _ELECT: Final = ("create", "get", *_FOLLOW, "update")
 
 _ALSO_ELSEWHERE: Final = ("ipaddresspools", "l2advertisements", "bgpadvertisements")
-"""Resources that the controller must read in its own namespace, and may read in others."""
+"""Resources that the controller needs to read only in its own namespace.
+
+The right to read them cluster-wide is optional; it reveals objects in the wrong namespace.
+"""
 
 
 class Program(StrEnum):
@@ -491,7 +497,10 @@ _SPARE_OF_CONTROLLER: Final = frozenset(
         ("apiextensions.k8s.io", "customresourcedefinitions", "get"),
     }
 )
-"""Rights that are optional for the controller only; some releases' roles lack them."""
+"""RBAC rights that the controller, but not the speaker, can work without.
+
+Their absence is not reported, because the roles installed by some releases lack them.
+"""
 
 _SPARE: Final = frozenset(
     {
@@ -510,8 +519,10 @@ _SPARE: Final = frozenset(
         _REVIEW,
     }
 )
-"""Optional rights, whose absence is not reported: MetalLB's roles lack some of them, and the
-programs work without; see `stands_for`."""
+"""RBAC rights that both programs can work without, and whose absence is not reported.
+
+MetalLB's roles lack some of them. `_INSTEAD` has the requests that replace a forbidden `patch`.
+"""
 
 _INSTEAD: Final = {
     ("", "services/status", "update"): ("services/status", "patch"),
@@ -519,7 +530,10 @@ _INSTEAD: Final = {
     (METALLB, "ipaddresspools/status", "update"): ("ipaddresspools/status", "patch"),
     (METALLB, "ipaddresspools", "get"): ("ipaddresspools/status", "patch"),
 }
-"""Maps the RBAC right of a fallback API request to the preferred right to grant instead (C-1)."""
+"""Maps rights that are only needed when patching a status is forbidden to that `patch` right.
+
+If such a fallback is denied too, users are told to grant `patch` (C-1).
+"""
 
 
 def is_spare(program: Program, right: Right) -> bool:
@@ -533,9 +547,10 @@ def is_spare(program: Program, right: Right) -> bool:
 
 
 def stands_for(program: Program, right: Right) -> Right:
-    """Return the RBAC right to grant for a denied one: for a fallback request, the preferred one.
+    """Return the RBAC right that users should grant after `right` was denied.
 
-    Its namespace is empty where the program needs it everywhere.
+    It is the same right, unless the request was a fallback for a forbidden status patch: then it is
+    `patch`. Its namespace is empty if the program needs it cluster-wide.
     """
     resource, verb = _INSTEAD.get(_key(right), (right.resource, right.verb))
     wanted = Right(group=right.group, resource=resource, verb=verb)

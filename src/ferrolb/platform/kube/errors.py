@@ -1,6 +1,7 @@
-"""What can go wrong between us and the API, by HTTP status; the HTTP library's errors are causes.
+"""The exceptions for failed Kubernetes API requests, mostly one for each HTTP status.
 
-No text here carries a token: messages come from the API's Status object or name an error class.
+The HTTP library's exceptions appear only as `__cause__`. No message contains a bearer token: each
+comes from the API's Status object or names an error class.
 """
 
 from __future__ import annotations
@@ -75,7 +76,10 @@ class LoginError(UnreachableError):
 
 
 class UnendedLineError(UnreachableError):
-    """A streamed response ended within a line, `rest`: a fault, unless it is a Pod's log."""
+    """A streamed response ended in the middle of a line; `rest` is that incomplete line.
+
+    Readers of Pod logs catch this, because the kubelet appends its errors without a newline.
+    """
 
     def __init__(self, message: str, *, rest: bytes) -> None:
         super().__init__(message)
@@ -157,7 +161,7 @@ _GATEWAY_CODES: Final = (502, 503, 504)
 
 
 def is_outage(error: BaseException) -> bool:
-    """Return whether an error means that the API server is down: no response, or a proxy's."""
+    """Return whether an error means that the API server is down: no response, or 502 to 504."""
     return isinstance(error, UnreachableError) or (
         isinstance(error, ServerError) and error.code in _GATEWAY_CODES
     )

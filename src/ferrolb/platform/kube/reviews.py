@@ -43,17 +43,17 @@ async def review_token(client: ApiClient, token: str) -> UserInfo | None:
     """Return a bearer token's user, by a TokenReview; None if the token is invalid.
 
     Raises:
-        ApiError: the server did not say.
+        ApiError: the TokenReview request failed.
     """
     status = await _review(client, TOKEN_REVIEWS, {"token": token})
     return status.user if status.authenticated else None
 
 
 async def may_get(client: ApiClient, user: UserInfo, path: str) -> bool:
-    """Return whether a user may `get` a path that is no resource of the API.
+    """Return whether a user may `get` a non-resource URL, such as `/metrics`.
 
     Raises:
-        ApiError: the server did not say.
+        ApiError: the SubjectAccessReview request failed.
     """
     spec: JsonObject = {
         "user": user.username,

@@ -13,7 +13,10 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress
 
 _CACHED: Final = 1024
-"""The size of the caches of parsed addresses. Members are few and send often, so they stay."""
+"""The size of the LRU caches of converted socket addresses.
+
+Gossip members are few and send often, so their addresses are not evicted.
+"""
 
 
 def socket_address(address: tuple[str, int] | tuple[str, int, int, int]) -> SocketAddress:

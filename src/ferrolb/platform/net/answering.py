@@ -39,8 +39,10 @@ _MAX_EVENTS: Final = 64
 
 
 STALL_S: Final = 1.0
-"""A longer pause of the program is a stall. After a shorter one it has lost no address, since
-the gossip suspects it no sooner."""
+"""Seconds without a turn of the event loop after which the process counts as having been frozen.
+
+A shorter pause is too brief for other speakers to suspect this one and take over its addresses.
+"""
 
 BEAT_S: Final = 0.5
 """The longest sleep of the loop: it notes the time at least so often, to detect stalls."""
@@ -56,7 +58,7 @@ class Beat:
         self.is_stall = False
         """Whether the program stalled before this turn of the loop, so queued frames are old."""
         self.on_stall: Callable[[], None] = lambda: None
-        """Called after the program stood still."""
+        """Called when the event loop runs again after a pause longer than `STALL_S`."""
 
     def note(self) -> None:
         """Record that the loop runs now, and call `on_stall` if it had stalled."""
@@ -193,7 +195,8 @@ class _Selector(BaseSelector):
     def answer_waiting(self) -> None:
         """Answer the queued ARP and NDP requests, at most once in `POLL_EVERY_S`.
 
-        What arrived during a stall is left to `select`, which reports the stall first.
+        Do nothing if the process was just frozen, since its addresses may have moved. `select`
+        handles those requests, after calling `Beat.on_stall`.
         """
         now, beat = monotonic(), self.beat
         if now - self._polled_at < POLL_EVERY_S:
@@ -213,7 +216,10 @@ class _Selector(BaseSelector):
             return True
 
     def _poll(self, wait_s: float) -> list[tuple[int, int]]:
-        """Wait for epoll events for `wait_s` (-1: no limit), or until the next beat."""
+        """Wait up to `wait_s` for epoll events (-1: no limit).
+
+        While a `Beat` watches for a frozen process, wait at most `BEAT_S`, and update it.
+        """
         if self.beat is None:
             return self._epoll.poll(wait_s, _MAX_EVENTS)
         events = self._epoll.poll(min(wait_s, BEAT_S) if wait_s >= 0 else BEAT_S, _MAX_EVENTS)

@@ -38,8 +38,10 @@ READ_BYTES: Final = 65536
 """The most received bytes that are buffered for a peer; then reading from its socket pauses."""
 
 TURN_BYTES: Final = 8192
-"""The most bytes of a peer that are decoded in one turn of the loop: some hundred messages, or
-10 ms. So other work goes on while a router sends all routes of the Internet."""
+"""The most bytes from a peer that are decoded in one iteration of the event loop.
+
+That is a few hundred messages, or 10 ms, so other tasks run while a router sends a full table.
+"""
 
 LINGER_S: Final = 1.0
 """How long a connection stays open after our last message, which closing could discard."""
@@ -85,7 +87,7 @@ class BgpSession:
         self._endpoint = endpoint
         self._addresses: Sequence[IPAddress] = (endpoint.address,)
         self.remote = endpoint.address
-        """The peer's address in the last session; before the first, the endpoint's."""
+        """The peer's address in the last established session; initially `endpoint.address`."""
         self.source: IPAddress | None = None
         """The own address in the last attempt to connect; None if there was no route."""
         self._attempts = 0
@@ -117,7 +119,7 @@ class BgpSession:
     def update_next_hops(self) -> None:
         """Choose the next hops again, because the node's addresses have changed.
 
-        A connection whose own address is gone keeps them, as that address may return.
+        A connection whose local address was removed keeps its next hops, as the address may return.
         """
         for connection, stream in list(self._streams.items()):
             if any(self._addresses_beside(stream.local)):
@@ -284,7 +286,7 @@ class BgpSession:
         return ConnectFailed(os.strerror(number) if number else str(error), number)
 
     def _next_hops(self, local: IPAddress) -> Mapping[AddressFamily, IPAddress]:
-        """Return the own address for each family, as this connection's interface has it."""
+        """Return the next hop to advertise for each family, from the interface with `local`."""
         beside = self._addresses_beside(local)
         if self._is_unnumbered:
             return unnumbered_next_hops(local, beside)
@@ -325,7 +327,10 @@ class _Stream(asyncio.Protocol):
         return data
 
     def finish(self, last: bytes, *, peer_closes_first: bool = False) -> None:
-        """Write the last bytes; the peer closes when it has read them, or is cut off."""
+        """Send `last` and close the connection; abort it if still open after `LINGER_S`.
+
+        With `peer_closes_first`, no FIN follows the data. If `last` is empty, abort at once.
+        """
         self._is_finished = True
         if not last or self.transport.is_closing():
             self.transport.abort()

@@ -24,23 +24,26 @@ class BgpListener:
     """One port on all addresses of this node. Connections from non-peers are closed unread."""
 
     def __init__(self, port: int, *, find: Callable[[IPAddress], BgpSession | None]) -> None:
-        """Bind the listening sockets.
+        """Create the listener for incoming BGP connections, and bind its sockets.
 
         Args:
-            port: routers connect to 179.
-            find: returns the session with the router of an address; None: there is none.
+            port: the TCP port to listen on, normally 179.
+            find: returns the BGP session for a router's address, or None if there is none.
 
         Raises:
-            OSError: it cannot be had.
+            OSError: the port cannot be bound.
         """
         self._find = find
         self._passwords: Mapping[IPAddress, str] = {}
         self._unsigned: set[IPAddress] = set()
-        """Peers with a password that cannot be used. Dialling them says why."""
+        """Peers whose TCP MD5 password could not be set; their incoming connections are closed.
+
+        The error is not reported here, since the outgoing connection to the peer reports it.
+        """
         self._sockets = _open(port)
 
     def set_passwords(self, passwords: Mapping[IPAddress, str]) -> None:
-        """Have the connections of these peers signed from now on, and those of no others."""
+        """Set these peers' TCP MD5 passwords on the listening sockets, and remove all others."""
         before, self._passwords = self._passwords, passwords
         for peer in before.keys() | passwords.keys():
             tcp, password = self._sockets.get(peer.version), passwords.get(peer, "")

@@ -1,4 +1,4 @@
-"""TCP sockets as BGP wants them: signed, from a certain address, fit for TTL security."""
+"""Creates TCP sockets for BGP, with TCP-MD5, a chosen source address, and TTL security."""
 
 from __future__ import annotations
 
@@ -24,12 +24,17 @@ Since Linux 5.11 this also ends connections to a peer that is too busy to read, 
 hold timer has to expire first (RFC 9687)."""
 
 ASK_S: Final = 15
-"""Seconds between TCP keepalives, which reveal a peer that has rebooted. Without a hold time
-nothing else would, and it would never learn the routes again."""
+"""Seconds between TCP keepalives, which detect that a peer has rebooted.
+
+With a BGP hold time of 0, the dead session would otherwise stay open, and the peer would never be
+sent the routes again.
+"""
 
 UNSENT_BYTES: Final = 65536
-"""Kernel buffer for a peer that does not read. It would be 4 MB, and the peer would have to read
-all of that before it learned anything newer."""
+"""The limit for unsent data in the kernel's socket buffer (TCP_NOTSENT_LOWAT).
+
+Without it, a slow peer could have to read 4 MB of stale updates before it got a current one.
+"""
 
 _TCP_MD5SIG: Final = 14
 _IP_MINTTL: Final = 21

@@ -43,10 +43,9 @@ async def count_connections(
 ) -> Counter[IPAddress]:
     """Count the connections to these addresses, except those from the node's `own` addresses.
 
-    This reads the whole table, and lets other tasks run after each 150 entries or so.
-
-    `forgets_ended` deletes the entries of those that have ended. It is meant for addresses that
-    get no new connections here: one of these could replace an entry just before its deletion.
+    This reads the whole conntrack table, and lets other tasks run after each 150 entries or so.
+    `forgets_ended` also deletes the entries of closed connections. Use it only for addresses that
+    get no new connections on this node: a new one could reuse an entry just before its deletion.
 
     Raises:
         OSError: the kernel refuses.

@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 _REQUEST: Final = {4: 8, 6: 128}
 _REPLY: Final = {4: 0, 6: 129}
 _ICMP_AT: Final = {4: 20, 6: 0}
-"""Where a raw socket has the ICMP header. A reply has IP options only if its request had some."""
+"""The offset of the ICMP header in a packet read from a raw socket, by IP version.
+
+The IPv4 header has 20 bytes: our requests have no IP options, so neither do the replies.
+"""
 
 _SEND_BUFFER_BYTES: Final = 1_048_576
 """Echoes to dead nodes wait for ARP in this buffer, and must leave room for those to others."""
@@ -37,7 +40,10 @@ class Echoes:
     """
 
     def __init__(self, opened: Callable[[socket.socket], None] = lambda _: None) -> None:
-        """`opened` takes each new socket, for a caller that wants to wait for replies."""
+        """Create a sender of ICMP echoes, with a random identifier and no sockets yet.
+
+        `opened` is called with each new socket, so that the caller can wait for replies on it.
+        """
         self._opened = opened
         self._identifier = os.urandom(4)  # with the sequence number
         self._confirmed: set[bytes] = set()

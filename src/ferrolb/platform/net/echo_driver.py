@@ -1,4 +1,4 @@
-"""Sends the echoes of the failover machine, and gives it the replies."""
+"""Sends the ICMP echoes by which the failover state machine monitors nodes, and reports replies."""
 
 from __future__ import annotations
 
@@ -18,18 +18,18 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
 
 MAX_UNANSWERED: Final = 1024
-"""Addresses whose reply is awaited; the oldest is forgotten first."""
+"""Most addresses tracked as awaiting an ICMP echo reply; the oldest is forgotten first."""
 
 MAX_CONNECTING: Final = 64
-"""Connections under way to nodes that answer no echo."""
+"""Most concurrent TCP connection attempts that test nodes which do not answer ICMP echoes."""
 
 
 class Gossip(Protocol):
-    """The way to a node that answers no echo."""
+    """The gossip operations used to test whether a node is alive if it ignores ICMP echoes."""
 
     @property
     def port(self) -> int:
-        """That of every member."""
+        """The gossip port, which is the same on every node."""
 
     def is_present(self, name: NodeName) -> bool:
         """Return whether a node is a member, and not suspected."""
@@ -39,7 +39,10 @@ class Gossip(Protocol):
 
 
 class EchoDriver:
-    """Runs in an `AnsweringLoop`. Call `set_timer` after the machine's `take_actions`."""
+    """Pings nodes for the failover state machine, and passes the replies to it.
+
+    It needs a running `AnsweringLoop`. Call `set_timer` after the state machine's `take_actions`.
+    """
 
     def __init__(
         self,
@@ -49,7 +52,10 @@ class EchoDriver:
         address_of: Callable[[NodeName], IPAddress | None],
         act: Callable[[], None],
     ) -> None:
-        """`act` is called when the machine has news."""
+        """Create the sender of ICMP echoes for the failover state machine `machine`.
+
+        `act` is called when the state machine may have new actions to perform.
+        """
         self._machine = machine
         self._members = members
         self._address_of = address_of
@@ -69,7 +75,7 @@ class EchoDriver:
         self._echoes.close()
 
     def set_timer(self) -> None:
-        """Send the machine's next echoes when they are due."""
+        """Set the timer for the next ICMP echoes that the failover state machine wants sent."""
         if (due := self._machine.next_echo()) < inf:
             self._timer.set_no_later_than(due)
 
@@ -83,7 +89,10 @@ class EchoDriver:
         self.set_timer()
 
     def _echo(self, echo: Echo) -> None:
-        """Send an echo. A node with no known address stays silent."""
+        """Send an ICMP echo to a node; with `echo.with_ping`, also test its gossip port.
+
+        Nothing is sent if the node's address is unknown, so the node appears not to answer.
+        """
         ip = echo.address or self._address_of(echo.node)
         if ip is None:
             return
@@ -110,7 +119,10 @@ class EchoDriver:
         return has_news
 
     async def _connect(self, name: NodeName, ip: IPAddress) -> None:
-        """No speaker would answer a ping, but its kernel accepts or refuses a connection."""
+        """Test by a TCP connection to the gossip port whether a node without a speaker is alive.
+
+        Both an accepted and a refused connection show that its kernel runs.
+        """
         if await is_listening(ip, self._members.port) is not None:
             self._machine.on_echo_reply(name, None, by_kernel=False, now=now())
             self._act()

@@ -44,7 +44,10 @@ def remove_address(index: int, ip: IPAddress) -> None:
 
 
 def may_change_addresses() -> bool:
-    """Return whether this process has the capability. No interface has the index 0."""
+    """Return whether this process has `NET_ADMIN`, which it needs to add and remove addresses.
+
+    The test removes an address from interface 0, which never exists, so it changes nothing.
+    """
     try:
         remove_address(0, IPv4Address(0))
     except PermissionError:

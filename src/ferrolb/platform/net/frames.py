@@ -1,7 +1,7 @@
 """Runs `arp_ndp.Announcer` on packet sockets: a request is answered in the callback that read it.
 
-What can delay a reply is a callback of the event loop that runs long, and the frames of other
-sockets, of which at most 64 are taken in turn. No task, queue or log line lies between.
+No task, queue or logging lies between request and reply. A reply can be delayed by a slow callback
+of the event loop, and by other sockets, each of which handles up to `MAX_FRAMES` frames per turn.
 """
 
 from __future__ import annotations
@@ -47,11 +47,15 @@ MAX_FRAMES: Final = 64
 one interface delays neither another interface nor the API for longer."""
 
 STEADY_S: Final = 0.000_2
-"""If wake-ups are closer together than this and each finds one frame, only one is read: an empty
-read would add 2.5 µs to each request's 13. After a longer wait, several may be queued."""
+"""Wake-ups of a socket that are closer together than this count as a steady stream of frames.
+
+While such frames arrive singly, each wake-up reads only once. A second read, only to find the
+socket empty, would add 2.5 µs to the 13 µs of a request. After a longer gap, several frames may be
+queued.
+"""
 
 MAX_SINGLES: Final = 16
-"""After so many wake-ups in a row that read only one frame, the next checks for more."""
+"""The most wake-ups in a row that read a single frame without checking the socket for more."""
 
 MAX_STALE: Final = 4096
 """The most frames drained after the process was frozen: more than a receive buffer can hold."""
@@ -83,16 +87,16 @@ class FrameObserver(Protocol):
         """A frame could not be sent."""
 
     def yields(self, claim: Claimed) -> bool:
-        """Another host claims an address announced here; return whether it is that host's now."""
+        """Return whether this node gives up an address that another host claims by ARP or NDP."""
 
     def claimed(self, ip: IPAddress, mac: MacAddress) -> None:
-        """Another host claims an address announced here, which stays here."""
+        """Another host claims an address by ARP or NDP, and this node keeps announcing it."""
 
     def found(self, found: Found) -> None:
         """Another host has answered a probe for an address."""
 
     def stalled(self) -> None:
-        """This program stood still for so long that others may have taken its addresses."""
+        """This process was paused for so long that other nodes may have taken its addresses."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,9 +186,9 @@ class FrameDriver:
             asyncio.get_running_loop().call_soon(self._serve)
 
     def catch_up(self) -> None:
-        """Deal with every frame that has come in, before an address is acquired.
+        """Handle the queued frames; call this before starting to announce an address.
 
-        Its last owner answers them too: that one has not heard of the change yet.
+        Otherwise this node would answer queued requests that the previous owner answers too.
         """
         for reader in self._readers.values():
             reader.catch_up()
@@ -196,7 +200,10 @@ class FrameDriver:
         self.wake()
 
     def probe_held(self, ip: IPAddress) -> None:
-        """Probe for other owners of an address announced here; an answer is a claim."""
+        """Ask by ARP or NDP whether another host has an address that this node announces.
+
+        The observer gets a reply as a conflicting claim to the address.
+        """
         self._send(self._announcer.probes_held(ip))
 
     def probe_unheld(self, ip: IPAddress) -> None:

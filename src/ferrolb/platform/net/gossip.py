@@ -21,22 +21,32 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip import Event, Membership
 
 DATAGRAMS_PER_WAKE_UP: Final = 64
-"""Datagrams taken in before the event loop has its turn. More delays everything else under a flood;
-fewer costs a turn of the loop for each."""
+"""The most gossip datagrams that are read before other tasks may run.
+
+A higher limit delays those tasks during a flood; a lower one needs more event loop iterations.
+"""
 
 WAKE_UP_S: Final = 0.003
-"""Time limit for reading datagrams in one wake-up: without a key, a stranger's datagram may be
-20 ms of work. There is no limit for each source, since sources can be forged."""
+"""Time limit for reading gossip datagrams before other tasks may run.
+
+If the gossip is not encrypted, any host can send a datagram that takes 20 ms to process. There is
+no limit per source address, since sources can be forged.
+"""
 
 EVENTS_PER_WAKE_UP: Final = 100
-"""No further datagram is read after so many events. Reporting them takes about as long as reading
-them, and the time limits count only the reading."""
+"""A batch of datagram reads ends once it has produced this many gossip events.
+
+Handling the events takes about as long as reading the datagrams, and the batch's time limit covers
+only the reading.
+"""
 
 DATAGRAMS_PER_DEADLINE: Final = 512
 DEADLINE_WAKE_UP_S: Final = 0.02
-"""The limits of number and time for reading datagrams before a timer is handled. After a stall
-of this process, queued replies must come first: they contradict what the timer would
-conclude."""
+"""Time limit for reading queued datagrams before a gossip timeout is handled.
+
+`DATAGRAMS_PER_DEADLINE` limits their number. After a stall of this process, replies may wait in the
+socket; if they stayed unread, the timeout would make live members suspect.
+"""
 
 RECEIVE_BUFFER_BYTES: Final = 1_048_576
 """The UDP receive buffer: a second's gossip in a large cluster, in case this process stalls. The
@@ -52,7 +62,10 @@ TIMER_MIN_S: Final = 0.001
 
 
 class GossipBindError(NetError):
-    """The address cannot be bound: report it and exit; a restart may help if it comes later."""
+    """The gossip's address cannot be bound: report it and exit.
+
+    A restart may help, if the address has become available by then.
+    """
 
     def __init__(self, address: SocketAddress, cause: OSError) -> None:
         super().__init__(f"cannot bind the gossip to {address}: {cause.strerror or cause}")
@@ -75,11 +88,11 @@ class GossipDriver:
         """Make a driver that does not run yet.
 
         Args:
-            membership: not started.
-            on_event: called with each event, after what the machine wanted sent is on its way. It
-                may change the machine, and calls `wake` then.
-            bind: what is bound, UDP and TCP; None: the address that the member advertises.
-                0.0.0.0 and :: are every interface, and both families, as in memberlist.
+            membership: the gossip's state machine, not started yet.
+            on_event: called with each event, after pending output has been sent. If it changes
+                `membership`, it must call `wake`.
+            bind: the address for UDP and TCP; None: the address that the member advertises. 0.0.0.0
+                and :: are every interface, and both families, as in memberlist.
         """
         self._membership = membership
         self._bind = bind
@@ -93,7 +106,7 @@ class GossipDriver:
         self._is_woken = False
         self._left = asyncio.Event()
         self.listening = asyncio.Event()
-        """Set once the sockets are bound and the machine has started."""
+        """Set once the sockets are bound and the gossip has started."""
         self.unsent = 0
         """Datagrams that the kernel did not take, since the start; the protocol repeats them."""
 
@@ -103,7 +116,7 @@ class GossipDriver:
         return self._membership
 
     async def run(self) -> None:
-        """Gossip until cancelled; does not say goodbye, which is what `leave` is for.
+        """Gossip until cancelled. To tell the other members about the end, call `leave` first.
 
         Raises:
             GossipBindError: the address cannot be bound.
@@ -144,7 +157,7 @@ class GossipDriver:
         self.wake()
 
     def wake(self) -> None:
-        """Send the machine's pending output soon; call it after changing the machine."""
+        """Send the gossip's pending output soon; call this after changing `membership`."""
         if self._loop is not None and not self._is_woken:
             self._is_woken = True
             self._loop.call_soon(self._on_wake)
@@ -157,7 +170,7 @@ class GossipDriver:
     async def leave(self) -> None:
         """Announce that this member leaves; return when the others know, after 1 s at most.
 
-        `run` must still be running; cancel it afterwards. Without it nothing is sent.
+        Nothing is sent unless `run` is still running, so cancel `run` only afterwards.
         """
         if self._loop is None:
             return
@@ -168,26 +181,29 @@ class GossipDriver:
                 await self._left.wait()
 
     def on_accepted(self, source: SocketAddress) -> StreamId | None:
-        """Hand an incoming connection to the machine."""
+        """Report an incoming TCP connection to the gossip; return its id, or None to refuse it."""
         stream = self._membership.on_stream_accepted(source, now=monotonic())
         self._follow_up([])
         return stream
 
     def on_opened(self, stream: StreamId) -> None:
-        """Hand an opened connection to the machine."""
+        """Tell the gossip's state machine that an outgoing TCP connection is established."""
         self._follow_up(self._membership.on_stream_opened(stream, now=monotonic()))
 
     def on_bytes(self, stream: StreamId, data: bytes) -> None:
-        """Hand what a connection has received to the machine."""
+        """Pass bytes received on a TCP connection to the gossip's state machine."""
         self._follow_up(self._membership.on_stream_bytes(stream, data, now=monotonic()))
 
     def on_ended(self, stream: StreamId) -> None:
-        """Report a FIN, after the waiting datagrams: read later, they would be signs of life."""
+        """Report a peer's TCP FIN, which may mean that it crashed, to the gossip's state machine.
+
+        Queued datagrams are read first: after the FIN, they would make a crashed peer seem alive.
+        """
         events = self._take_in(DATAGRAMS_PER_WAKE_UP, lasting_s=WAKE_UP_S)
         self._follow_up(events + self._membership.on_stream_ended(stream, now=monotonic()))
 
     def on_closed(self, stream: StreamId) -> None:
-        """Notify the machine that a connection is gone."""
+        """Tell the gossip's state machine that a TCP connection is gone."""
         self._follow_up(self._membership.on_stream_closed(stream, now=monotonic()))
 
     def _on_readable(self) -> None:
@@ -223,7 +239,7 @@ class GossipDriver:
         return events
 
     def _follow_up(self, events: Sequence[Event]) -> None:
-        """Send the machine's pending output, set the timer, and report the events."""
+        """Send the gossip's pending output, set its timer, and pass the events to `on_event`."""
         try:
             self._send()
             self._streams.connect(self._membership.streams_to_open())

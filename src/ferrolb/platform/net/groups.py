@@ -88,7 +88,11 @@ class GroupMemberships:
         self._by_group.clear()
 
     def _join(self, group: Group) -> int:
-        """Join by the first socket with room; 0, or the errno of the refusal."""
+        """Join a multicast group; return 0 on success, or else the errno.
+
+        It uses the first socket that can hold another membership, and opens a new one if all are
+        full.
+        """
         for holder in self._holders:
             if holder.is_full:
                 continue

@@ -101,7 +101,7 @@ class Link:
 
 
 class LinkTable:
-    """Builds the current links and addresses from rtnetlink messages, applied in order. Pure."""
+    """Builds the current links and addresses from a sequence of rtnetlink messages, without I/O."""
 
     def __init__(
         self, incarnations: Mapping[int, int] = MappingProxyType({}), deaths: int = 0
@@ -123,7 +123,10 @@ class LinkTable:
             self._incarnations.setdefault(message.index, self._deaths)
 
     def successor(self) -> LinkTable:
-        """Return an empty table for a new dump, which keeps the links' incarnations."""
+        """Return an empty table to be filled from a new rtnetlink dump.
+
+        Known links keep their `Link.incarnation`, so that they are not mistaken for recreated ones.
+        """
         known = {index: self._incarnations[index] for index in self._links}
         return LinkTable(known, self._deaths)
 
@@ -168,7 +171,10 @@ class LinkTable:
 
 
 def _base(link: LinkMessage) -> tuple[int | None, int] | None:
-    """Return the link below this one on its segment; of a local veth pair, the older end."""
+    """Return namespace id and index of a link's parent, if both are on one Ethernet segment.
+
+    In a veth pair within this namespace, the end with the lower index counts as the parent.
+    """
     is_paired = link.kind == "veth" and link.lower_namespace is None and link.lower < link.index
     if link.lower and (is_paired or link.kind in _ON_SAME_SEGMENT):
         return link.lower_namespace, link.lower

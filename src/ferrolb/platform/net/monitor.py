@@ -32,7 +32,7 @@ MAX_DATAGRAM_BYTES: Final = 64 * 1024
 """The receive size for a netlink datagram; the kernel sends at most 32 KiB in one."""
 
 MAX_DATAGRAMS: Final = 64
-"""The most datagrams read in one wake-up: a storm of changes must not keep frames waiting."""
+"""The most netlink datagrams read at once, so that a flood does not delay ARP and NDP replies."""
 
 RESTART_S: Final = 0.05
 """Pause before links and addresses are dumped again; it bounds the work in a storm of changes."""
@@ -127,7 +127,10 @@ class LinkMonitor:
             sock.send(encode_dump_request(self._dumps_left[0], sequence=self._sequence))
 
     def _notify(self, *, is_new_reading: bool) -> None:
-        """Call `on_change` if the links differ, or after a new dump: an index may be reused."""
+        """Call `on_change` if the links have changed, or were all read anew from the kernel.
+
+        In the latter case, a link that looks unchanged may have been recreated with the same index.
+        """
         links = self._table.links()
         if links != self._links or is_new_reading:
             self._links = links

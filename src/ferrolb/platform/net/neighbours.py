@@ -59,9 +59,9 @@ def _routes_to(ips: Collection[IPAddress]) -> dict[IPAddress, RouteMessage | Non
 
 
 def addresses_of(mac: MacAddress) -> frozenset[IPAddress]:
-    """Return the addresses that the kernel reaches, or has reached lately, at a MAC address.
+    """Return the IP addresses that the kernel's neighbour table maps to this MAC address.
 
-    Asks the kernel, which answers at once; nothing where it does not.
+    It never blocks. If the netlink request fails, the result is empty or incomplete.
     """
     found: set[IPAddress] = set()
     try:

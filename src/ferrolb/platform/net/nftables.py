@@ -213,7 +213,10 @@ class Transaction:
         self._messages.append(request(kind, self._family, self._table, *attributes, flags=flags))
 
     def chain(self, name: str, rules: Iterable[bytes], *, prerouting: int | None = None) -> None:
-        """Fill a chain. With a priority in `prerouting`, it sees every packet that arrives."""
+        """Add a chain with these rules to the transaction.
+
+        If `prerouting` is given, the chain is attached to the prerouting hook with that priority.
+        """
         hook = b""
         if prerouting is not None:
             hook = nested(4, attribute(1, 0), attribute(2, prerouting % 2**32))

@@ -22,9 +22,10 @@ never. With any other, it answers for those of all interfaces."""
 
 
 def read_arp_ignore(interface: str) -> int:
-    """Return what `arp_ignore` comes to for an interface: the greater one counts, its own or `all`.
+    """Return an interface's effective `arp_ignore`: the greater of its own and that of `all`.
 
-    Where it cannot be read, 1: better no report than a wrong one.
+    If it cannot be read, return 1 (answer only for the interface's own addresses). That avoids
+    false warnings that the kernel answers for a Service's address.
     """
     try:
         return max(

@@ -52,8 +52,11 @@ class _Means(NamedTuple):
     """The optional nf_tables features that the rules may use on this kernel."""
 
     has_dup: bool
-    """Whether the kernel has `dup`. Talos has only TEE, which takes no map, and so needs a rule
-    for each serving node."""
+    """Whether the kernel has nftables' `dup` expression, which copies a packet to another host.
+
+    Talos has only iptables' TEE target. That cannot look up the destination in a map, and so needs
+    one rule for each destination node.
+    """
     has_reset: bool
     """Whether `reject` is allowed in prerouting, as it is from Linux 5.9 on."""
 
@@ -73,10 +76,10 @@ class PassingRules:
         self._means: dict[int, _Means] = {}
         self._rules: dict[int, int] = {}  # how many were written, by IP version
         self.has_seen_traffic = False
-        """Whether the rules have seen a packet of a Service whose connection conntrack translates.
+        """Whether the rules have seen a packet to a Service address that netfilter DNATs.
 
-        With a proxy that bypasses netfilter, they never do. The tables keep this for the next
-        speaker.
+        With a service proxy that bypasses netfilter, they never do. A counter in the nftables
+        tables preserves this flag across restarts of the speaker.
         """
 
     def are_intact(self) -> bool:
@@ -84,9 +87,9 @@ class PassingRules:
         return all(self._read(version) == count for version, count in self._rules.items())
 
     def write(self, passing: Passing, versions: Iterable[int]) -> None:
-        """Install nftables rules that pass unknown connections to other nodes, for `LEASE_S`.
+        """Install nftables rules that forward packets of unknown connections to other nodes.
 
-        They cover the given IP versions. This may block.
+        They cover the given IP versions, and expire after `LEASE_S` seconds. This call may block.
         """
         self._rules = {}
         for version in versions:
@@ -195,11 +198,12 @@ def _by_tee(
 
 
 def _unknown_packets(family: _Family) -> list[bytes]:
-    """Return the matches for packets of connections that this node does not have.
+    """Return the nftables matches for packets of connections that conntrack does not know.
 
-    Conntrack calls such a packet new, or invalid if it is a FIN, a reset or an ICMP error. A packet
-    of a known connection is invalid if it is out of the window, and passing that on would end in a
-    reset. Only where conntrack adopts no running connections, all unknown packets are invalid.
+    Conntrack classifies such a packet as NEW, or as INVALID if it is a FIN, a reset or an ICMP
+    error. Other INVALID packets are not matched: they may be out-of-window packets of a known
+    connection, which another node would answer with a reset. The exception is
+    `nf_conntrack_tcp_loose=0`: then all unknown mid-connection packets are INVALID, and must match.
     """
     tcp = _protocol(socket.IPPROTO_TCP)
     is_running = tcp + _tcp_flags(_SYN, Is.EQUAL)

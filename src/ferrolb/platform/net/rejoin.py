@@ -26,12 +26,13 @@ class Rejoin:
         peers: Callable[[], Iterable[SocketAddress]],
         interval_s: float = REJOIN_S,
     ) -> None:
-        """Store the settings; nothing is joined before `run`.
+        """Create the loop that joins missing speakers to the gossip; `run` starts it.
 
         Args:
-            driver: runs the member.
-            peers: returns where the others should be now; the own address may be among them.
-            interval_s: pause between two rounds; at most so long lasts a healed partition.
+            driver: runs this speaker's side of the gossip.
+            peers: returns the speakers' current addresses, which may include this speaker's.
+            interval_s: the pause between two attempts, and so the longest that the gossip stays
+                split after a network partition has ended.
         """
         self._driver = driver
         self._peers = peers
@@ -54,10 +55,10 @@ class Rejoin:
                 continue
 
     def _round(self) -> None:
-        """Join all peers at whose address there is no live member, concurrently.
+        """Join, concurrently, all peers at whose IP address there is no live gossip member.
 
-        Ports do not matter: of a Pod only the address is known. Dead members are not asked for
-        themselves: those whose Pod is gone would be asked for ever.
+        Ports are not compared, since only a Pod's IP address is known. A dead member is contacted
+        only if `peers` still returns it; otherwise one whose Pod is gone would be retried for ever.
         """
         present = {member.address.ip for member in self._driver.membership.members}
         missing = [peer for peer in self._peers() if peer.ip not in present]

@@ -47,9 +47,11 @@ async def is_proxy_healthy(
 ) -> bool:
     """Return whether the proxy at this address has written its rules and keeps them current.
 
-    kube-proxy calls itself healthy from its start, while it has no rules yet. Only its metrics
-    tell, so they count if their port is open. It writes one IP version after the other. Those
-    count that are `used` by Services, unless neither the Node nor the proxy has them.
+    kube-proxy reports itself healthy before it has written any rules. So if its metrics port is
+    open, the metrics must also show a completed sync.
+
+    It syncs IPv4 and IPv6 separately. Each IP version that is `used` by Services must be synced,
+    unless neither the Node (`of_node`) nor the proxy has that version.
     """
     try:
         async with asyncio.timeout(ANSWER_S):

@@ -35,9 +35,10 @@ class NoStatusError(NetError):
 
 
 async def serve_status(pieces: Callable[[], Iterable[bytes]]) -> None:
-    """Serve the status in chunks on a Unix socket, to root and the own user, until cancelled.
+    """Serve this program's status on a Unix socket, to root and its own user, until cancelled.
 
-    Between two chunks every other task has a turn, so each should cost little to make.
+    `pieces` yields the status in chunks. Other tasks run only between two chunks, so each chunk
+    should be quick to produce.
     """
     with socket.socket(socket.AF_UNIX) as listener:
         try:

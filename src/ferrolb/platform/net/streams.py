@@ -18,11 +18,17 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip import SocketAddress, StreamId, StreamRequest, StreamWrite
 
 ACCEPTS_PER_WAKE_UP: Final = 32
-"""Connections accepted in one turn of the event loop, and those waiting in the kernel for it: a
-stranger's thousands take turns with everything else. A member has one or two an interval."""
+"""The listen backlog, and the most TCP connections accepted in one event loop iteration.
+
+It keeps a flood of connections from starving other tasks. Normal gossip brings only one or two at a
+time.
+"""
 
 LINGER_S: Final = 10.0
-"""How long a peer may take to read the rest of a connection that is done; memberlist's own time."""
+"""Seconds that a peer has to read the remaining data of a connection that we close.
+
+The value is memberlist's TCP timeout.
+"""
 
 LINGERING_MAX: Final = 128
 """The most finished connections that wait for their peer to read. Beyond it the oldest is
@@ -30,15 +36,19 @@ aborted, which bounds the memory that stalled readers hold."""
 
 IDLE_S: Final = 15
 """Idle seconds before a TCP keepalive, which keeps firewalls from forgetting the connection.
-Exchanges with MetalLB's speakers end before the first."""
+
+Connections with MetalLB's speakers are too short-lived to get a keepalive.
+"""
 
 PROBE_S: Final = 3
 PROBES: Final = 5
-"""After that many unanswered keepalives the connection fails, and is made again."""
+"""The number of unanswered TCP keepalives after which a connection fails."""
 
 HIGH_DESCRIPTOR: Final = 768
-"""The least number for a duplicated descriptor: above those of the packet sockets, and below the
-smallest usual limit of 1,024."""
+"""The lowest file descriptor number that `close_first_at_exit` uses for a socket's duplicate.
+
+It is above the descriptors of the packet sockets, and below the smallest usual limit of 1,024.
+"""
 
 
 class StreamInputs(Protocol):
@@ -150,7 +160,7 @@ class Streams:
         self._inputs.on_opened(stream)
 
     def received(self, stream: StreamId, data: bytes) -> None:
-        """Pass received bytes to the machine, unless it has closed the stream."""
+        """Pass received bytes to the gossip, unless it has closed the connection."""
         if stream in self._open:
             self._inputs.on_bytes(stream, data)
 
@@ -180,7 +190,7 @@ class Streams:
                 self._inputs.on_closed(request.stream)
 
     def _finish(self, stream: StreamId, transport: asyncio.Transport) -> None:
-        """Close once everything has been written, within a time limit."""
+        """Close a connection once its buffered data is sent; abort it if that takes too long."""
         del self._open[stream]
         if transport.is_closing():
             return

@@ -59,7 +59,7 @@ def reachable_host(host: str) -> str:
 
 
 def kubeconfig_text(endpoint: Endpoint) -> str:
-    """Return the kubeconfig of an endpoint, complete in itself."""
+    """Return a kubeconfig for an API server, with the CA certificate and the token embedded."""
     authority = base64.b64encode(endpoint.ca_pem.encode("ascii")).decode("ascii")
     config = {
         "apiVersion": "v1",

@@ -9,9 +9,11 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 ADVERTISED: Final = "192.0.2.1"
-"""Address under which pods reach the API server: of the range for documentation, so it is unused.
-The caller that runs the nodes has it answered on each of them. It cannot be one of the loopback
-range."""
+"""The address at which Pods reach the API server of a test control plane.
+
+It must not be a loopback address, so it is taken from the unused documentation range. The code that
+runs the nodes must make the API server reachable at this address on each of them.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -23,9 +25,10 @@ class NodeAccess:
 
     @property
     def egress(self) -> Path:
-        """Socket of an HTTP proxy (CONNECT) that the nodes' side runs.
+        """The path of the Unix socket by which the API server reaches kubelets and Pods.
 
-        Through it the API server reaches kubelets and pods, which are in other networks.
+        They are in other networks, so the code that runs the nodes serves an HTTP CONNECT proxy
+        there.
         """
         return self.folder / "egress"
 

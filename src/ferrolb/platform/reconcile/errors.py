@@ -4,4 +4,4 @@ from __future__ import annotations
 
 
 class ReconcileError(Exception):
-    """A machine was given an input that cannot happen in its state: the caller has a defect."""
+    """The work queue or the reflector got an input that is invalid in its state: a caller's bug."""

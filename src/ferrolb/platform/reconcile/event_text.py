@@ -34,7 +34,8 @@ def event_digest(uid: str, note: EventNote) -> bytes:
 def event_name(name: str, digest: bytes) -> str:
     """Return a name for the Event: a DNS subdomain that begins with the object's name.
 
-    Other releases must come to the same name, to find the events of this one and count on.
+    Keep the result stable across releases, so that an upgraded program finds the existing Event and
+    continues its `count`.
     """
     suffix = digest.hex()
     text = _NOT_IN_NAME.sub("-", name.lower())[: MAX_NAME - len(suffix) - 1]

@@ -1,8 +1,8 @@
 """Event aggregation: which Events a program writes, how often, and under which names.
 
-Repeats are counted, similar messages folded, chatty objects throttled, and the event of a lasting
-condition is said again before it expires. The machine holds what is still to be written; a shell
-takes it, does the requests and reports back.
+Repeats are counted, similar messages combined, each object's Events rate-limited, and the Event of
+a lasting condition is rewritten before it expires. This module does no I/O: `EventRecorder` takes
+the pending writes, sends them, and reports the results.
 """
 
 from __future__ import annotations
@@ -40,14 +40,14 @@ REFRESH_FROM_S: Final = 900.0
 """The least age at which the event of a lasting condition is written again."""
 
 REFRESH_SPREAD_S: Final = 2100.0
-"""Refreshes are spread over this time, up to minute 50: API servers keep events for one hour.
+"""The length of the period over which rewrites that keep Events from expiring are spread.
 
-With `REFRESH_GAP_S` this sustains 5,400 conditions that begin together; of more than that, some
-events expire before they are said again.
+It ends when an Event is 50 minutes old; API servers delete it after an hour. At one rewrite per
+`REFRESH_GAP_S`, 5,400 Events created together can be kept alive; with more, some expire first.
 """
 
 REFRESH_GAP_S: Final = 0.5
-"""The least seconds between two rewrites that keep Events from expiring; it limits API load."""
+"""The minimum seconds between any two rewrites of expiring Events, to limit the API load."""
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
@@ -58,12 +58,17 @@ class EventLimits:
     """How many Events the aggregator remembers, queues and refreshes; each takes about 1 kB."""
 
     known: int = 4096
-    """The size of each cache: of events, of rate limits, and of groups of similar events. An
-    evicted entry costs two more requests, or gives a fresh allowance of `BURST`."""
+    """The size of each cache: of Events, of per-object rate limits, and of similar Events.
+
+    An evicted Event takes two more API requests when it recurs. An evicted rate limit starts anew.
+    """
     pending: int = 20_000
     """The most events that may wait to be written: a start with 10,000 Services must lose none."""
     held: int = 10_000
-    """The most events that are kept alive by refreshing; twice what `REFRESH_GAP_S` sustains."""
+    """The most Events that are rewritten periodically to keep them from expiring.
+
+    This is about twice as many as can be rewritten in time, at one per `REFRESH_GAP_S`.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -110,7 +115,7 @@ class Admission(StrEnum):
 
     QUEUED = "queued"
     THROTTLED = "throttled"
-    """The object's rate limit is exceeded; the event only adds to the count of the next like it."""
+    """Not queued, as its object has had too many Events; it is counted when the Event recurs."""
     OVERFLOW = "overflow"
     """The Event was dropped, because too many wait to be written."""
 
@@ -204,7 +209,10 @@ class EventAggregator:
         return self._enqueue(entry)
 
     def take(self) -> EventWrite | None:
-        """Return the next event to write; one of the three `on_` methods below must follow."""
+        """Return the next Event to write, or None.
+
+        Report the result with `on_written`, `on_dropped` or `on_interrupted`.
+        """
         if not self._pending:
             return None
         key, entry = self._pending.popitem(last=False)
@@ -221,7 +229,10 @@ class EventAggregator:
         )
 
     def on_written(self, key: EventKey, *, earlier: int = 0) -> None:
-        """Note that an Event was written; `earlier` is its count from previous programs."""
+        """Note that an Event was written.
+
+        `earlier` is added to its `count`: the occurrences that previous processes had stored in it.
+        """
         entry = self._in_flight.pop(key)
         entry.is_known = True
         entry.count += earlier
@@ -238,12 +249,10 @@ class EventAggregator:
         self._requeue(entry)
 
     def hold(self, key: Hashable, subject: EventSubject, note: EventNote, *, now: float) -> bool:
-        """Refresh an event that was just recorded before it expires, until `release(key)`.
+        """Keep a just recorded Event from expiring by rewriting it, until `release(key)`.
 
-        Holding the same note again changes nothing; another note takes its place.
-
-        Returns:
-            False when too many conditions last; this one is not said again.
+        A further call with the same key replaces the Event if it differs. Return False if too many
+        Events are kept alive already; this one will then expire.
         """
         hold = self._holds.get(key)
         if hold is not None and hold.note == note and hold.subject.uid == subject.uid:
@@ -261,11 +270,11 @@ class EventAggregator:
         self._ripe.discard(key)
 
     def lasting(self) -> set[tuple[Hashable, EventNote]]:
-        """Return the Events being kept from expiring, each as its object's identity and note."""
+        """Return the Events that `hold` keeps from expiring, as pairs of object and content."""
         return {(hold.subject.identity, hold.note) for hold in self._holds.values()}
 
     def next_deadline(self) -> float | None:
-        """Return when the next Event must be rewritten lest it expire; None if none is held."""
+        """Return when an Event must next be rewritten to keep it from expiring, or None."""
         if self._ripe:
             return self._refresh_at
         due = self._fresh.next_due()

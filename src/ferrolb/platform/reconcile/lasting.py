@@ -42,10 +42,10 @@ class Recorder(ABC):
         *,
         is_recorded: bool = False,
     ) -> list[EventNote]:
-        """Set the Events that are repeated for `owner`, end its others, and return the new.
+        """Replace the Events that are repeated for `owner` by `events`; return the added ones.
 
-        New ones are recorded, unless the caller has done so (`is_recorded`). An object that was
-        deleted and created again is another subject.
+        Added Events are also recorded now, unless the caller has done so (`is_recorded`). If the
+        object `subject` was deleted and created again, all its Events count as added.
         """
         return self.keep_all(owner, ((subject, note) for note in events), is_recorded=is_recorded)
 

@@ -17,9 +17,12 @@ from ferrolb.platform.reconcile.backoff import Backoff
 K = TypeVar("K", bound=Hashable)
 
 PAUSES: Final = Backoff(base_s=0.5, cap_s=60.0)
-"""Waits between writes of the same value: half a second once it was undone for the second time,
-then ever longer. With a longer cap a Service keeps the other program's value for longer after that
-program has stopped; with a shorter one the API server gets more writes that do not last."""
+"""The backoff for repeating a write that another program keeps undoing.
+
+It starts once the write has been undone twice. With a longer cap, a Service keeps the other
+program's value for longer after that program has stopped; with a shorter one, the API server gets
+more futile writes.
+"""
 
 CALM_S: Final = 900.0
 """Seconds that a write has to last until it counts as undisputed. Tools that restore objects to
@@ -38,7 +41,7 @@ class Need:
     found: object
     """The value that the object has now."""
     cause: object = None
-    """The user's input behind the write; if it has changed, the write is not a repetition."""
+    """The user's input from which the wanted value follows; a change of it skips the backoff."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,9 +69,9 @@ class Overwrites(Generic[K]):
     def wait_s(self, key: K, need: Need, *, now: float) -> float:
         """Return the seconds to wait before redoing a write that another program undid, or 0.
 
-        A write never waits when people have changed what they ask for. One with another value than
-        last time waits for the first pause only: it may be news, or our answer to a program that
-        keeps changing its value.
+        There is no wait if the user's input, `need.cause`, has changed. If only the wanted value
+        has changed, the shortest wait applies: it may be a real update, or just our reaction to a
+        program that keeps writing different values.
         """
         last = self._last(key, now)
         if last is None or not last.repeats or not _is_undone(last, need):

@@ -14,28 +14,36 @@ from ferrolb.platform.reconcile.ranked import Rank, RankedKeys
 K = TypeVar("K", bound=Hashable)
 
 DEFAULT_BACKOFF: Final = Backoff(base_s=0.005, cap_s=30.0)
-"""The delays before a failed key is retried. From 5 ms: most failures are conflicts, which end
-with the next watch event. Up to 30 s: the other failures are faults of the API, and the
-watches (`hasten`) and probes notice the end of an outage sooner."""
+"""The delays before a failed key is retried.
+
+They start at 5 ms, because most failures are write conflicts, which the next watch event resolves.
+They may grow to 30 s, because the end of an API outage cuts them short: see `Queue.hasten` and
+`PROBES`.
+"""
 
 FEW: Final = 16
 """Up to so many keys whose requests got no response are retried individually. With more, an
 outage is assumed, and one key at a time probes the API for all."""
 
 PROBES: Final = Backoff(base_s=0.2, cap_s=2.0)
-"""Delays between the passes that test whether the API is back. The cap of 2 s leaves 3 s for a
-thousand pending writes, which should be done 5 s after an outage."""
+"""Delays between the single retries that test whether an API outage is over.
+
+Pending writes should be done 5 s after an outage. The cap of 2 s leaves 3 s for a thousand of them.
+"""
 
 HOLD_S: Final = 1.0
-"""Longest wait of the ready keys for a key of a lower rank that was added during its own pass.
-A write takes milliseconds; a key that hangs or keeps changing must not stop the others."""
+"""The longest time for which ready keys are held back to let a more urgent key go first.
+
+This happens when the urgent key was queued again while it is still being reconciled. That usually
+takes milliseconds, but a key that hangs or keeps changing must not block the others.
+"""
 
 
 class Queue(Generic[K]):
     """A FIFO work queue of keys to reconcile, without duplicates, with delays and retries.
 
-    A key added while it is being worked is handed out once more after that, never beside it. With
-    a `rank`, keys of a lower one come first.
+    A key that is added while a worker has it is handed out again only after that worker is done. If
+    a `rank` function is given, keys with a lower rank come first.
     """
 
     def __init__(
@@ -102,7 +110,7 @@ class Queue(Generic[K]):
     def add_after(self, key: K, delay_s: float, *, now: float) -> None:
         """Queue `key` to be reconciled after `delay_s`; of several delays the earliest counts.
 
-        It stands beside `add`: a pass before that time does not fulfil it.
+        The delayed entry stays even if `add` has the key reconciled before that time.
         """
         due, known = now + delay_s, self._delayed.due(key)
         if known is None or due < known:
@@ -130,7 +138,7 @@ class Queue(Generic[K]):
         """Note that a key was reconciled successfully, and reset its backoff.
 
         Raises:
-            ReconcileError: the key is not out.
+            ReconcileError: the key was not handed out by `take`, or is back already.
         """
         self._give_back(key)
         if self._failures.pop(key, None) is not None:
@@ -142,12 +150,12 @@ class Queue(Generic[K]):
     ) -> float | None:
         """Schedule a retry of a key whose reconciliation failed; return the wait in seconds.
 
-        The wait grows with each failure in a row, and is never below `at_least_s`. With
-        `is_answered` false it may be None: there are many such keys, and this one waits until a
-        pass over another is answered.
+        The wait grows with each failure in a row, and is never below `at_least_s`. `is_answered` is
+        false if the API did not respond. If that happens to many keys, None is returned: the key
+        then waits until the API responds again.
 
         Raises:
-            ReconcileError: the key is not out.
+            ReconcileError: the key was not handed out by `take`, or is back already.
         """
         self._give_back(key)
         failures = self._failures.get(key, 0) + 1
@@ -167,7 +175,7 @@ class Queue(Generic[K]):
     def hasten(self, *, now: float = inf) -> None:
         """Retry all failed keys without waiting for their backoff, as after an API outage.
 
-        Keys that failed with an `at_least_s` have that rest, if `now` is given.
+        If `now` is given, a minimum wait that was passed to `failed` as `at_least_s` still applies.
         """
         self._let_all_in()
         for key in [key for key in self._failures if key not in self._waiting]:
@@ -190,7 +198,10 @@ class Queue(Generic[K]):
         return earliest(due, self._probe_at) if self._waiting and not self._is_answered else due
 
     def _has_to_wait(self, key: K, *, now: float, at_least_s: float) -> bool:
-        """Note that a key's API request got no response; return whether it waits out an outage."""
+        """Note that a key's API request got no response; return whether its retry is suspended.
+
+        When many keys get no response, an outage is assumed, and they wait for its end.
+        """
         self._unanswered.add(key)
         self._is_answered = False
         if len(self._unanswered) <= self._few or key in self._ready:

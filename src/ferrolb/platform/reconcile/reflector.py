@@ -1,11 +1,11 @@
 """The state machine that decides when a reflector lists, watches, or backs off.
 
-The machine knows nothing of objects, only of keys, versions and time. Requests go out as values;
-what happened comes in by one `on_…` method for each thing that can happen.
+It does no I/O, and sees only objects' keys, resourceVersions and the time. The caller sends the
+request that it returns, and reports the outcome through an `on_…` method.
 
-After a lost connection the next server may have been restored from a backup. Its versions start
-again from the backup's, and once they have passed ours it resumes our watch without complaint.
-Nothing in its answers shows that, so every lost connection is followed by a list, the *check*.
+While a connection is lost, the API server may be restored from a backup. Its resourceVersions then
+restart from the backup's, and once they have passed ours it resumes our watch without an error,
+leaving the cache wrong. So every lost connection is followed by a new list, called the *check*.
 """
 
 from __future__ import annotations
@@ -65,7 +65,7 @@ class Input(Enum):
 
 
 class Pause(Enum):
-    """The wait before a reflector's next request: none, a backoff, or an absent resource's."""
+    """The wait before the next request: none, a backoff, or a missing resource's poll interval."""
 
     NONE = auto()
     BACKOFF = auto()
@@ -114,18 +114,25 @@ Other pairs raise `ReconcileError`.
 
 DEFAULT_BACKOFF: Final = Backoff(base_s=0.2, cap_s=5.0)
 """The delays between a reflector's retries: about as long as the outage has lasted, up to 5 s.
-That bounds how late its end is noticed, and is half of the time in which a new address has to
-be answered. A thousand speakers return within these 5 s. One task that probed for all watches
-would save requests only while the API is away, when they cost it nothing."""
+
+So the API server's return is noticed within 5 s, half of the 10 s in which a new address should be
+reachable, and the speakers' reconnections are spread over that time. Each watch retries by itself:
+a shared probe would only save requests that never reach the server anyway.
+"""
 
 MAX_STRIKES: Final = 2
-"""Watches in a row that may be unreadable or silent. More strikes notice a broken watch later;
-fewer make a server without bookmarks list oftener."""
+"""After this many unreadable or silent watches in a row, the reflector lists again.
+
+A higher value notices a broken watch later. A lower one causes more needless lists if the API
+server sends no bookmarks.
+"""
 
 DEFAULT_CHECKS: Final = Backoff(base_s=0.2, cap_s=120.0)
-"""The growing delays from a lost connection to the list that follows it. Behind a balancer that
-cuts connections every few seconds, there is a list only every one to two minutes, and a
-restored backup is noticed that late."""
+"""The backoff from a lost connection to the list that verifies the cache.
+
+If a proxy cuts connections every few seconds, this limits the lists to one every one to two
+minutes. It then takes as long to notice that the API server was restored from a backup.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -136,13 +143,18 @@ class ReflectorTiming:
     healthy_after_s: float = 5.0
     """Seconds after which an open watch counts as healthy even without any event."""
     failing_s: float = 30.0
-    """How long watches may be answered by errors until a list is tried: servers that start, and
-    balancers without any, answer so, and then the watch goes on where it was."""
+    """Seconds for which a watch is retried after server errors, before listing again instead.
+
+    Such errors often come from a starting API server, or a proxy without backends. Afterwards the
+    watch can resume without a list.
+    """
     absent_retry_s: float = 60.0
     """Seconds between two tries to list an absent resource; each is one small request."""
     absent_grace_s: float = 30.0
-    """How long objects are kept while their resource seems absent: servers that start, or roles
-    that are being replaced, answer so for a moment."""
+    """Seconds for which cached objects are kept while listing them returns 404 or 403.
+
+    That happens briefly while an API server starts or an RBAC role is replaced.
+    """
     checks: Backoff = DEFAULT_CHECKS
     """The delay from a resumed watch to the list that verifies the cache; it grows if repeated."""
     calm_s: float = 600.0
@@ -194,7 +206,11 @@ class ReflectorState(Generic[K]):
     def __init__(
         self, *, jitter: Jitter, timing: ReflectorTiming | None = None, checks_first: bool = False
     ) -> None:
-        """With `checks_first`, relist at once after a lost connection; else watch first."""
+        """Create the state machine of a reflector, whose first request will be a list.
+
+        After a lost connection it resumes the watch, and lists later to verify the cache. With
+        `checks_first`, it lists at once.
+        """
         self._jitter = jitter
         self._checks_first = checks_first
         self._timing = timing or ReflectorTiming()
@@ -224,14 +240,17 @@ class ReflectorState(Generic[K]):
 
     @property
     def is_checked(self) -> bool:
-        """Whether a list has verified the cache since the server could last have been restored.
+        """Whether the cache is known not to predate a restore of the API server from a backup.
 
-        It is false from a lost connection or an expired version until the next complete list.
+        It is false from a lost connection or an expired resourceVersion until the next full list.
         """
         return self._is_checked
 
     def check_deadline(self) -> float | None:
-        """Return when to close the watch, for the relist that follows a lost connection."""
+        """Return when to interrupt the watch and list again; None if no list is scheduled.
+
+        Such a list verifies the cache after a lost connection.
+        """
         return None if self._check_at == math.inf else self._check_at
 
     @property
@@ -287,7 +306,7 @@ class ReflectorState(Generic[K]):
     def on_absent(self, *, known: Iterable[K], now: float) -> ListComplete[K] | None:
         """Note a 404 or 403 for the list of an optional resource.
 
-        It counts as an empty list: at once if nothing is known, else after the grace time.
+        It counts as an empty list: at once if no object is cached, else after `absent_grace_s`.
         """
         gone = frozenset(known)
         if self._absent_since is None:
@@ -317,7 +336,7 @@ class ReflectorState(Generic[K]):
         self._enter(Input.REFUSED, now)
 
     def on_unwatchable(self, *, now: float) -> None:
-        """Note that RBAC forbids watching an optional resource; poll it by slow lists instead."""
+        """Note that RBAC forbids watching an optional resource; list it periodically instead."""
         self._enter(Input.ABSENT, now)
 
     def on_unreachable(self, *, now: float, at_least_s: float = 0.0) -> None:

@@ -25,13 +25,15 @@ Their CRD may be being deleted; a server then deletes one object every 4 ms.
 LAST_DELETION_S: Final = 2.0
 """Seconds that a kind's last deleted object stays in effect, in case its CRD is being deleted.
 
-The 404 then follows after 1.1 s. Deletions that are closer together than this form one series.
+If it is, the watch fails with 404 about 1.1 s later. This is also the longest gap between two
+deletions that are attributed to the same deletion of a CRD.
 """
 
 CAUSE_S: Final = 10.0
 """Deletions at most this long before a 404 or 410 are attributed to the deletion of the CRD.
 
-A server that still finds objects after deleting them checks again after 5 s.
+It allows for the 5 s that an API server waits before it checks again whether all objects of the CRD
+are gone.
 """
 
 
@@ -39,7 +41,11 @@ class Retention(Generic[K, V]):
     """Decides which objects deleted along with their CRD stay in effect. `now` is monotonic."""
 
     def __init__(self, *, delays: bool) -> None:
-        """With `delays`, each deleted object stays until it is clear whether its CRD went too."""
+        """Create an empty record of one kind's existing and deleted objects.
+
+        With `delays`, each deleted object stays in effect until it is clear whether its CRD was
+        deleted too. Without, it is dropped at once, and restored if the CRD turns out missing.
+        """
         self._delays = delays
         self._existing: set[K] = set()
         self._series: dict[K, V] = {}
@@ -68,7 +74,11 @@ class Retention(Generic[K, V]):
             self._retained.clear()
 
     def on_object(self, key: K, *, now: float) -> None:
-        """Note that an object exists, and so does its CRD: deleted objects can be released."""
+        """Record that an object exists, which proves that its CRD does too.
+
+        A new object ends the retention of deleted ones. If the CRD was missing and `delays` is set,
+        they stay for another `TAKEAWAY_DELAY_S`, while they may be re-created.
+        """
         if self.is_lost:
             self.is_lost = False
             if self._delays:  # the others are created one after the other
@@ -102,6 +112,10 @@ class Retention(Generic[K, V]):
             self._retained.update(self._series)
 
     def on_expired(self, *, now: float) -> None:
-        """Note a watch's 410; right after the last object's deletion, take the CRD as replaced."""
+        """Handle a watch that has failed with 410 Gone.
+
+        If the kind's last object was deleted within `CAUSE_S`, assume that the CRD was deleted and
+        re-created, and keep the deleted objects in effect.
+        """
         if not self._existing and now - self._deleted_at <= CAUSE_S:
             self.on_undefined(now=now)

@@ -1,7 +1,7 @@
 """An HTTP server that limits the number and idle time of connections, for unprotected ports.
 
-uvicorn speaks HTTP, but waits for ever for a request, and a minute for a handshake. Descriptors
-that strangers hold would be missing where addresses are announced.
+uvicorn alone waits forever for a request, and a minute for a TLS handshake. Idle clients could thus
+use up the file descriptors that the process needs to announce addresses.
 """
 
 from __future__ import annotations
@@ -28,11 +28,14 @@ if TYPE_CHECKING:
     from starlette.types import ASGIApp
 
 MAX_CONNECTIONS: Final = 64
-"""The most open connections. A further one closes an older one, so that probes get through
-whatever strangers do. With HTTPS each takes 300 kB."""
+"""The most open connections; with HTTPS each takes 300 kB.
+
+At the limit, a new connection evicts an old one, so that idle clients cannot lock out the kubelet's
+health probes.
+"""
 
 _PATIENCE_S: Final = 10.0
-"""Time limit for a TLS handshake, and for a request beyond the keep-alive time."""
+"""Seconds allowed for a TLS handshake; added to the keep-alive time, also for a request."""
 
 _KEEP_ALIVE_S: Final = 5
 _STOP_S: Final = 1
@@ -45,8 +48,10 @@ _NOT_HTTPS: Final = (
     b"HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\n\r\n"
     b"Client sent an HTTP request to an HTTPS server.\n"
 )
-"""The response to plain HTTP on an HTTPS port, in Go's words, which people look up. The scrape
-annotations of MetalLB 0.16 do not say that it is HTTPS."""
+"""The response to plain HTTP on an HTTPS port, worded as by Go so that a web search explains it.
+
+Prometheus may send such requests: MetalLB 0.16's scrape annotations do not specify HTTPS.
+"""
 
 
 async def serve_http(
@@ -59,8 +64,8 @@ async def serve_http(
 ) -> None:
     """Serve `app` on `listener` until cancelled; then give open requests one second.
 
-    With `tls` it is HTTPS. A connection without a request is closed after `keep_alive_s`; beyond
-    `max_connections` the oldest is, first of those that have asked nothing.
+    With `tls` it is HTTPS. An idle connection is closed after `keep_alive_s`. Beyond
+    `max_connections`, the oldest connection without a response yet is closed, or else the oldest.
     """
     logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # else a line for each bad request
     config = Config(

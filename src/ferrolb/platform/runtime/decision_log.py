@@ -38,7 +38,10 @@ _SAME_MOMENT_S: Final = 0.05
 """Equal decisions about several Services within so many seconds may share a log line."""
 
 _MAX_PART_BYTES: Final = 7000
-"""The size limit for a line's fields, and for its Services: runtimes split lines at 16 KiB."""
+"""The size limit for each of a log line's two parts: its fields and its list of Services.
+
+Together they must stay below 16 KiB, at which container runtimes split lines.
+"""
 
 _FRAME_BYTES: Final = 200
 """The bytes that a log line needs besides its fields and the node's name."""
@@ -46,7 +49,11 @@ _FRAME_BYTES: Final = 200
 _OMISSIONS_S: Final = 300.0
 _OMISSIONS_BYTES: Final = 260_000
 _OMITTED_NAMES: Final = 3
-"""For log lines that report unlogged decisions: their interval, bytes a day, and names in each."""
+"""The most names in a log line that reports decisions left out of the log.
+
+Such lines are `_OMISSIONS_S` apart, and `_OMISSIONS_BYTES` of the daily budget are reserved for
+them.
+"""
 
 _MAX_AT_START: Final = 300
 """The most Services whose decisions are logged at start-up.
@@ -59,7 +66,10 @@ class DecisionLog:
     """Logs allocation and announcement decisions in batches, within a daily byte budget."""
 
     def __init__(self, *, node: str, bytes_per_day: int) -> None:
-        """Log at most `bytes_per_day` for the speaker on `node`, or the controller if empty."""
+        """Create a decision log that writes at most `bytes_per_day`.
+
+        `node` is the name of the speaker's node, or empty in the controller.
+        """
         self._node = node
         self._budget = LogBudget(bytes_per_day - _OMISSIONS_BYTES)
         self._waiting: list[tuple[float, object, Iterable[IPAddress] | None, Callable[[], Fields]]]
@@ -85,7 +95,11 @@ class DecisionLog:
         *,
         is_start: bool = False,
     ) -> None:
-        """Queue a Service's decision for the log; `describe` runs later, on immutable values."""
+        """Queue a decision about a Service for the log.
+
+        `describe` returns the fields to log. It is called only when the line is written, so it must
+        not read state that may change until then.
+        """
         self._at_start += is_start
         if not is_start or self._at_start <= _MAX_AT_START:
             self._wait(key, ips, describe)

@@ -1,8 +1,8 @@
 """The HTTP endpoints of a program: liveness, readiness, metrics.
 
 They are served from the program's own event loop on purpose: a loop that hangs answers no probe,
-and that is the one condition in which a restart helps (C-28). An API outage is none, and neither is
-a socket that cannot be opened: `/healthz` stays well through both.
+and that is the one condition in which a restart helps (C-28). A restart fixes neither an API outage
+nor a socket that cannot be opened, so `/healthz` keeps succeeding in both cases.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ _DEFINITIONS: Final = "definitions"
 
 
 class Health:
-    """What `/readyz` says: not ready until the first sync is through, ready after that (C-28).
+    """The state behind `/readyz`: a program is unready until all start-up steps are done (C-28).
 
-    After that only what a program itself cannot do makes it unready, as a socket that it cannot
-    open; an outage of the API does not. Liveness never fails for that: a restart would take away
-    what still works. `remarks` are lines to be shown beside either answer.
+    Later it becomes unready only for a failure of its own, such as a socket that it cannot open,
+    and not for an API outage. Such a failure never affects liveness, because a restart would
+    interrupt what still works. `remarks` returns extra lines for `/readyz` to show, ready or not.
     """
 
     def __init__(self, *, remarks: Callable[[], list[str]] = list) -> None:
@@ -199,8 +199,8 @@ def _listen(host: str, port: int) -> socket.socket:
 def require_definitions(definitions: Definitions, health: Health) -> None:
     """Keep the program unready while a CRD that it needs has been missing since its start.
 
-    That stops a rolling update, which would replace the programs that still know the deleted
-    objects.
+    That halts a rolling update. The old Pods still remember the objects that were deleted with the
+    CRD, and replacing them would lose that configuration.
     """
 
     def update() -> None:

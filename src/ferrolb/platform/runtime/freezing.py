@@ -8,7 +8,10 @@ from contextlib import suppress
 from typing import Final, Literal
 
 _OFTEN: Final = (700, 10, 1)
-"""The collector's thresholds: full collections are ten times as frequent, and that much shorter."""
+"""The thresholds for `gc.set_threshold`.
+
+Full collections run ten times as often as by default, so each has fewer new objects to scan.
+"""
 
 _GROWTH: Final = 1.1
 """The factor by which allocated memory blocks must grow before `gc.freeze` is called again."""
@@ -25,12 +28,13 @@ class _Frozen:
 def freeze_loaded_objects() -> None:
     """Collect garbage once, and exclude all existing objects from later collections.
 
-    What a program has loaded and listed stays for its lifetime. A full collection would walk over
-    all of it, for milliseconds in which no request is answered. Call this before requests can
-    arrive. Whenever memory has grown by a tenth, the new objects are frozen too.
+    Imported modules and objects listed from the API mostly live as long as the process. A full
+    collection would scan them all, for milliseconds in which no request is answered. Call this
+    before requests can arrive. Whenever memory has grown by a tenth, the new objects are frozen
+    too.
 
-    A frozen object that later becomes cyclic garbage is never freed. Objects from the API form no
-    cycles, and a program grows by a tenth only so many times.
+    A frozen object that later becomes cyclic garbage is never freed. That leak is small: objects
+    from the API form no cycles, and freezing stops when memory stops growing.
     """
     gc.collect()
     _return_free_memory()
@@ -41,7 +45,10 @@ def freeze_loaded_objects() -> None:
 
 
 def _return_free_memory() -> None:
-    """Return the freed buffers of the first lists to the system: 2 MiB with 2,000 Services."""
+    """Return freed heap memory to the operating system.
+
+    The initial LIST responses leave about 2 MiB of it with 2,000 Services.
+    """
     with suppress(ImportError, AttributeError):  # only glibc has `malloc_trim`
         import ctypes  # noqa: PLC0415 - an optional part of Python
 

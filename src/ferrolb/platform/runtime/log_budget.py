@@ -11,21 +11,30 @@ _BURST: Final = 0.3
 
 _WINDOW_S: Final = 600.0
 _FLAPPING: Final = 6
-"""An object with more logged decisions in ten minutes is flapping, and gets less log budget."""
+"""The most decisions about one object in ten minutes before it counts as flapping.
+
+Further ones are logged only while the log's token bucket is nearly full.
+"""
 
 _BULK: Final = 100
-"""Decisions about more objects in ten minutes are a bulk change, which gets less log budget.
+"""The most objects with decisions in ten minutes before further ones count as a bulk change.
 
-Only so many objects are counted, to bound memory.
+A bulk change may use only part of the log's token bucket. Its objects are not tracked individually,
+to bound memory.
 """
 
 _RESERVE_FROM_FLAPPING: Final = 0.9
 _RESERVE_FROM_BULK: Final = 0.4
-"""The fractions of the log's token bucket that flapping objects or bulk changes may not use."""
+"""The fractions of the log's token bucket that must remain after logging a decision about a
+flapping object, or one that is part of a bulk change."""
 
 
 class LogBudget:
-    """A token bucket for decision log bytes, with reserves that flapping or bulk cannot use up."""
+    """A token bucket that limits how many bytes of decision records are logged.
+
+    Objects that change constantly, and changes to many objects at once, may use only part of it, so
+    that other decisions are still logged.
+    """
 
     def __init__(self, bytes_per_day: int) -> None:
         self._left = self._burst = _BURST * bytes_per_day

@@ -17,7 +17,11 @@ _ACCOUNT_FILE: Final = Path("/var/run/secrets/kubernetes.io/serviceaccount/names
 def own_namespace(
     flag: str, environment: Mapping[str, str], *, account_file: Path = _ACCOUNT_FILE
 ) -> str:
-    """Return the flag, else `METALLB_NAMESPACE`, else the service account's, else the default."""
+    """Return the namespace that the program works in.
+
+    It is the first that is set of: the command-line `flag`, `METALLB_NAMESPACE`, the service
+    account's namespace, and `metallb-system`.
+    """
     if flag:
         return flag
     if environment.get("METALLB_NAMESPACE"):

@@ -21,23 +21,35 @@ ERROR_REASON: Final = "ConfigurationError"
 REMARK_REASON: Final = "ConfigurationRemark"
 
 MAX_EVENTS: Final = 5
-"""The most events about one object. More than nine alike would be combined into one."""
+"""The most Events recorded about one configuration object.
+
+It is below ten, from which similar Events are aggregated into a single one.
+"""
 
 
 class ObjectEvents:
-    """Records Events on configuration objects with errors or remarks, again after futile edits."""
+    """Records Kubernetes Events on configuration objects that have errors or remarks.
+
+    If an object is edited and the problem remains, its Events are recorded again.
+    """
 
     def __init__(
         self, sources: Sequence[tuple[Resource, Cache[Any]]], recorder: EventRecorder
     ) -> None:
-        """Look up the objects that Events are about in the caches `sources`, several per kind."""
+        """Create a reporter that records Events on configuration objects through `recorder`.
+
+        `sources` are the caches in which those objects are looked up; a kind may have several.
+        """
         self._sources = sources
         self._recorder = recorder
         # of the objects that have events: an edit that does not help is answered again
         self._generations: dict[ObjectRef, Json] = {}
 
     def tell(self, found: Iterable[ConfigError | ConfigRemark]) -> None:
-        """Record Events for these configuration errors and remarks; stop repeating all others."""
+        """Record Events for the current configuration errors and remarks.
+
+        Each Event is repeated until a later call no longer includes its error or remark.
+        """
         events: dict[ObjectRef, dict[EventNote, None]] = {}
         for finding in found:
             events.setdefault(finding.object, {})[_note(finding)] = None

@@ -1,7 +1,8 @@
-"""Serves metrics only to clients that the cluster's roles allow, as MetalLB does since 0.16.
+"""Serves metrics only to clients that RBAC authorizes, as MetalLB does since 0.16.
 
-The API server is asked whose token it is, and whether they may `get` the path `/metrics`. What it
-said counts for a while: a scraper comes every few seconds, and also when the API server is away.
+The API server is asked who owns a client's bearer token, and whether that user may `get` the path
+`/metrics`. Its answers are cached, because scrapes come every few seconds and should also work
+during an outage of the API server.
 """
 
 from __future__ import annotations

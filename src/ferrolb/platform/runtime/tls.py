@@ -46,7 +46,7 @@ def new_server_context(options: TlsOptions | None = None) -> ssl.SSLContext:
 
 
 def show_certificate(context: ssl.SSLContext, certificate: bytes, key: bytes) -> None:
-    """Show this certificate (PEM) on every connection that begins from now on.
+    """Make a TLS server context present this certificate (PEM) on all new connections.
 
     Raises:
         ssl.SSLError: certificate and key do not belong together, or cannot be read.
@@ -59,10 +59,11 @@ def show_certificate(context: ssl.SSLContext, certificate: bytes, key: bytes) ->
 async def follow_certificate(
     context: ssl.SSLContext, folder: Path, is_shown: asyncio.Event
 ) -> None:
-    """Show `tls.crt` and `tls.key` of a folder, and again whenever they change, until cancelled.
+    """Load a folder's `tls.crt` and `tls.key` into `context` on every change, until cancelled.
 
-    `is_shown` is set once they have been there. Another program renews them, as kubelet does
-    with a Secret that is mounted; until both fit together again, the last ones are shown.
+    `is_shown` is set after the first successful load. Another program renews the files, as the
+    kubelet does for a mounted Secret. While certificate and key do not match, the last valid pair
+    stays in use.
     """
     shown, told = b"", ""
     while True:

@@ -52,13 +52,13 @@ class UnannouncedWarner:
         """Set up warning Events for Services that no node announces.
 
         Args:
-            explain: why no node announces a Service; None: a node does, or there is no need.
-                A plain text causes the event without counting the Service as unannounced.
-            subject: the Service as the subject of an event; None: it is gone.
-            recorder: takes the events.
-            turn: set while nothing more urgent is to be done.
-            silences: delays the warnings; must not be shared.
-            note: makes the event from what `explain` returned.
+            explain: returns why no node announces a Service, or None if no warning is needed.
+                A plain string causes the Event, but leaves the Service out of `reasons`.
+            subject: returns the Service as the subject of an Event, or None if it is deleted.
+            recorder: records the Events.
+            turn: set while the program has no more urgent work; checks wait for it.
+            silences: tracks when each warning is due; each warner needs its own.
+            note: builds the Event from the text that `explain` gave.
         """
         self._explain = explain
         self._subject = subject
@@ -95,9 +95,9 @@ class UnannouncedWarner:
         self._dirty.clear()
 
     async def wait(self, *, until: float | None = None) -> None:
-        """Wait until a Service needs checking or a warning is due; at least `LOOK_DELAY_S`.
+        """Wait until a Service needs checking, a warning is due, or the loop's time is `until`.
 
-        `until` is when there is something else to do.
+        Then wait `LOOK_DELAY_S` to batch changes, and up to `PATIENCE_S` for more urgent work.
         """
         deadlines = (
             deadline for deadline in (self._delays.next_deadline(), until) if deadline is not None

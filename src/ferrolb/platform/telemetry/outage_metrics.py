@@ -19,7 +19,11 @@ MetalLB's timing."""
 
 
 class UnannouncedGauge:
-    """The gauge of unannounced Services. One program counts each, so queries take the sum."""
+    """The gauge of Services that no node announces, by reason.
+
+    Each Service is counted by only one program, the controller or a speaker, so queries should sum
+    over all Pods.
+    """
 
     def __init__(self, registry: Registry, reasons: Iterable[str]) -> None:
         """Export a series for each reason why a Service can be unannounced, even at zero."""

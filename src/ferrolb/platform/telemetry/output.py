@@ -39,7 +39,10 @@ class PatientOutput(io.RawIOBase):
     """Accepts lines for a file descriptor without blocking or raising; it may drop them."""
 
     def __init__(self, descriptor: int, *, tell_gap: Callable[[int], str]) -> None:
-        """Wrap a descriptor; `tell_gap` returns the line that reports so many dropped lines."""
+        """Create a non-blocking writer for a file descriptor.
+
+        `tell_gap` takes a number of dropped lines, and returns the notice to print in their place.
+        """
         self.name = descriptor
         self._tell_gap = tell_gap
         # reentrant: what is printed while garbage is collected may come amid another line
@@ -167,7 +170,7 @@ _outputs: Final[list[PatientOutput]] = []
 def be_patient(*, tell_gap: Callable[[int], str]) -> None:
     """Make writes to `sys.stdout` and `sys.stderr` non-blocking; a second call does nothing.
 
-    Where a test or a caller has put a stream of its own there, it stays.
+    A stream that has already been replaced, for example by a test, is left alone.
     """
     if sys.stdout is sys.__stdout__:
         sys.stdout = _patient(sys.stdout, tell_gap)

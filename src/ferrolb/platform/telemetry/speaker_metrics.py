@@ -22,10 +22,12 @@ _LAYER2: Final = "layer2"
 """The value of the label `protocol` for which counters are kept per address."""
 
 MAX_FORMER: Final = 4096
-"""How many addresses keep their counters after this node has ceased to announce them. They stay,
-as MetalLB's do, so that rates survive a move to and fro; without a limit a cluster that gives ever
-new addresses would make the speaker grow for ever. Each costs some 300 bytes and five lines a
-scrape; the one given up first goes first."""
+"""How many addresses keep their counters after this node has stopped announcing them.
+
+The counters stay, as in MetalLB, so that rates remain right if an address moves away and back. The
+limit bounds the speaker's memory: each address costs some 300 bytes, and five lines per scrape. The
+address that was withdrawn longest ago is dropped first.
+"""
 
 
 @dataclass(slots=True)

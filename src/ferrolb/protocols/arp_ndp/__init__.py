@@ -1,7 +1,7 @@
-"""ARP and Neighbor Discovery: codecs, what a frame is answered with, when gratuitous frames go.
+"""ARP and Neighbor Discovery: codecs, replies to requests, and the schedule of gratuitous frames.
 
-Pure: frames, interfaces and `now` come in; frames, group memberships and reasons go out. Which
-node owns an address is decided elsewhere (`announce`); sockets are the shell's (`net`).
+There is no I/O here: frames, interfaces and `now` come in; frames, multicast memberships and drop
+reasons go out. `decisions.announce` elects an address's node, and `platform.net` has the sockets.
 """
 
 from __future__ import annotations

@@ -59,9 +59,11 @@ class Listener(Protocol):
     def on_request(
         self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
     ) -> MacAddress | None:
-        """A client asks for an address; return the MAC address of another node to answer with.
+        """Handle a client's ARP or NDP request for a Service's address.
 
-        Of the requests that this node answers for itself, only an interface's first one comes here.
+        Return another node's MAC address to answer on that node's behalf, or else None. Of the
+        requests for addresses that this node announces, only the first on each interface is passed
+        here.
         """
 
     def on_frame(
@@ -69,7 +71,8 @@ class Listener(Protocol):
     ) -> None:
         """Handle an ARP or NDP frame in which another host says that it has an address.
 
-        `is_answer` is as for `Claimed`.
+        `is_answer` means that the frame is only a reply, which a switch may have sent on the host's
+        behalf.
         """
 
 
@@ -84,9 +87,10 @@ class Announcer:
     """
 
     def __init__(self, *, refresh_s: float, budget: ArpBudget | None = None) -> None:
-        """Announce each address again every `refresh_s` seconds; 0: never.
+        """Create an ARP and NDP responder without addresses or interfaces.
 
-        With a `budget`, gratuitous ARP waits until that has room.
+        It repeats each address's gratuitous frames every `refresh_s` seconds; 0 means never.
+        `budget` limits the rate of gratuitous ARP.
         """
         self._budget = budget
         self.reach: Final = Reach()
@@ -125,7 +129,7 @@ class Announcer:
         return self._holdings.counts
 
     def groups(self) -> Set[Group]:
-        """Return the solicited-node groups to be in; the same object until they change."""
+        """Return the solicited-node multicast groups to join; cached until they change."""
         if self._groups is None:
             indexes = self._indexes
             others = (
@@ -249,8 +253,8 @@ class Announcer:
     def expect_successor(self, ip: IPAddress, *, now: float) -> None:
         """Postpone an address's repeated announcements, as another node is about to take it.
 
-        A repeated announcement that crossed its first one would pull the clients back, and break
-        their connections a second time.
+        If one arrived after the new owner's first announcement, it would pull the clients back to
+        this node, and break their connections a second time.
         """
         for index in self._responders:
             self._schedule.postpone((index, ip.packed), now=now)
@@ -325,9 +329,12 @@ class Announcer:
     ) -> list[Gratuitous]:
         """Return the ARP or NDP request for an address on one interface, if it can be sent.
 
-        It goes to one host, or to all. An ordinary one bears this node's address. The others are a
-        host's check for duplicates, except for an IPv6 address that is held: the answer to that
-        check goes to all clients.
+        With `is_ordinary`, it goes to all hosts and has this node's IP address as its sender.
+        Otherwise it is an ARP probe or duplicate address detection (DAD), sent to `mac` or, if that
+        is None, to all hosts.
+
+        For an IPv6 address that this node announces, an ordinary solicitation replaces multicast
+        DAD, because another host's reply to DAD would reach all clients.
         """
         responder = self._responders.get(self._indexes.get(name, 0))
         if responder is None or not responder.speaks_protocol_of(ip):
@@ -347,7 +354,10 @@ class Announcer:
         ]
 
     def seek(self, rules: Mapping[IPAddress, InterfaceRule]) -> None:
-        """Set the addresses, not announced here, whose owners' frames are reported as `Found`."""
+        """Set the addresses of other nodes that this node probes for.
+
+        A frame in which a host says that it has one of them is reported as `Found`.
+        """
         self._sought = {ip.packed: (ip, rule) for ip, rule in rules.items()}
 
     def probes_unheld(self, ip: IPAddress) -> list[Gratuitous]:
@@ -373,7 +383,10 @@ class Announcer:
         self._new.pop(ip.packed, None)
 
     def probes(self, ip: IPAddress) -> list[Gratuitous]:
-        """Return ARP probes or duplicate address detection for an address of `await_owner`."""
+        """Return ARP or NDP probes that check whether a new address is already in use.
+
+        The address must have been passed to `await_owner`.
+        """
         _, rule = self._new.get(ip.packed, (ip, None))
         return [responder.probe(ip) for responder in self._speaking(ip, rule)]
 
@@ -397,7 +410,7 @@ class Announcer:
     def _delay(self, target: Target, now: float) -> float | None:
         """Return until when an address's gratuitous frames must wait; None to send them now.
 
-        For ARP they are a request and a reply.
+        Gratuitous ARP counts as two frames against the rate limit: a request and a reply.
         """
         responder, ip = self._responders[target[0]], self._held[target[1]]
         if self._wake_greeter and self._may_be_silenced(responder, ip, now):
@@ -410,7 +423,10 @@ class Announcer:
         return self._budget.take(responder.interface.name, frames=frames, is_probe=False, now=now)
 
     def _may_be_silenced(self, responder: InterfaceResponder, ip: IPAddress, now: float) -> bool:
-        """Return whether test broadcasts may yet find a preferred interface on this segment."""
+        """Return whether this interface may soon have to leave an address to a preferred one.
+
+        That is so while the first test of whether the two share a segment is pending.
+        """
         return any(
             self.twins.is_open(responder.interface.index, index, now=now)
             and self._rank(other, ip) > self._rank(responder, ip)
@@ -467,7 +483,10 @@ class Announcer:
     def _report_request(
         self, responder: InterfaceResponder, frame: bytes, now: float
     ) -> Reply | None:
-        """Pass a client's ARP or NDP request to the listener; return the reply that it wants."""
+        """Pass a client's ARP or NDP request to the listener.
+
+        If the listener returns another node's MAC address, return a reply on that node's behalf.
+        """
         request = read_request(frame)
         if self._listener is None or request is None or request.target not in self.reach.watched:
             return None
@@ -481,10 +500,11 @@ class Announcer:
         return None if mac is None else answer_for(mac, request, responder.interface)
 
     def _must_wait(self, outcome: Outcome, *, is_stale: bool, now: float) -> bool:
-        """Return whether to ignore a frame, as its address is just returning from another node.
+        """Return whether to ignore a frame because this node is waiting to take its address back.
 
-        If this process was paused beyond `RETURN_S`, a claim may be that of a better node. It is
-        reported, and the wait begins again, so that the address can be withdrawn in time.
+        `take_back` starts that wait. If this process was paused past its end, a queued claim to the
+        address may come from a rightful new owner. Such a claim is not ignored, and the wait
+        restarts, so that the address can be withdrawn before it is announced again.
         """
         if not isinstance(outcome, Reply | Claimed) or outcome.ip not in self._returning:
             return False
@@ -610,7 +630,10 @@ class Announcer:
         return self._holdings.is_named(ip, interface.name), is_inside, -place
 
     def _forget_overheard(self, responder: InterfaceResponder) -> None:
-        """Forget that clients asked for an address here, if a preferred interface heard it too."""
+        """Forget those requests on a lost interface that a preferred interface received too.
+
+        Clients still reach these addresses, so the loss must not count as a failure for them.
+        """
         for other in self._responders.values():
             if other is not responder and not is_virtual_router(other.interface.mac):
                 for ip in map(ip_address, responder.requested & other.requested):

@@ -1,7 +1,7 @@
 """Encodes and decodes Ethernet frames with ARP for IPv4 (RFC 826).
 
-The addresses are those of the wire, packed: no frame is worth an `ipaddress` object before it is
-known to be about an address of ours.
+Addresses stay packed bytes, because creating `ipaddress` objects would waste time on frames that
+are not about our addresses.
 """
 
 from __future__ import annotations
@@ -89,7 +89,7 @@ class ArpAnswers:
     __slots__ = ("_fixed",)
 
     def __init__(self, mac: MacAddress) -> None:
-        """Answer with the interface's own MAC."""
+        """Precompute the fixed part of the ARP replies of the interface with this MAC address."""
         self._fixed = mac + _HEAD + ARP_REPLY.to_bytes(2, "big") + mac
 
     def to(self, asker: bytes, asker_ip: bytes, target_ip: bytes) -> bytes:

@@ -12,7 +12,8 @@ FRAMES: Final = 11
 FEW: Final = 3
 """Up to this many addresses, a speaker's limit is `FRAMES` ARP frames a second per interface.
 
-That leaves one of twelve for the answer to another speaker's probe, which cannot wait.
+The aim is at most twelve frames a second. `FRAMES` is one less, because a reply to another
+speaker's ARP probe cannot be delayed.
 """
 
 FRAMES_PER_ADDRESS: Final = 6
@@ -23,9 +24,10 @@ WINDOW_S: Final = 1.05
 """The window of the rate limit: a little over a second, since frames' delays vary."""
 
 KEPT_FOR_PROBES: Final = 3
-"""Frames of the ARP rate limit that announcements leave free for the probes of a takeover.
+"""How many frames of the ARP rate limit gratuitous ARP must leave free for probes.
 
-Probes may use about half of the limit.
+A probe asks whether any host has an address, before this node takes it over. Probes may use up to
+about half of the limit.
 """
 
 
@@ -55,7 +57,7 @@ class ArpBudget:
     def on_answered(self, interface: str, *, now: float) -> None:
         """Count our ARP reply to another host's probe or announcement against the rate limit.
 
-        Any host can cause such replies, so only a few count.
+        At most `KEPT_FOR_PROBES` are counted per window, or any host could use up the whole limit.
         """
         sent = self._recent(interface, now)[True]
         if len(sent) < KEPT_FOR_PROBES:

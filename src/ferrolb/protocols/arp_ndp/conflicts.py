@@ -101,7 +101,7 @@ class ConflictWatch:
     def on_deadline(self, *, now: float) -> tuple[list[IPAddress], list[ConflictEnded]]:
         """Return which addresses to probe, and which conflicts are over.
 
-        At most `ROUNDS_PER_TICK` questions at a time: what is left stays due.
+        One call returns at most `ROUNDS_PER_TICK` addresses to probe; the rest stay due.
         """
         questions: list[IPAddress] = []
         ended: list[ConflictEnded] = []

@@ -40,11 +40,11 @@ Target: TypeAlias = tuple[int, bytes]
 
 
 class GratuitousSchedule:
-    """Says which address is to be announced through which interface, and when.
+    """Schedules gratuitous ARP and NDP frames: which address, through which interface, and when.
 
-    Bursts belong to a target, the refresh to an address. A target that is stopped is silent from
-    that moment on. First rounds come before all others when there is more to do than the pace
-    allows.
+    A burst of announcements is scheduled per address and interface, and ends at once on `stop`. The
+    periodic refresh is scheduled per address. When the rate limit is reached, the first
+    announcement of a burst has priority over repeats.
     """
 
     def __init__(
@@ -53,9 +53,10 @@ class GratuitousSchedule:
         refresh_s: float,
         delay: Callable[[Target, float], float | None] = lambda _target, _now: None,
     ) -> None:
-        """Refresh each address every `refresh_s` seconds; 0: never.
+        """Create an empty schedule of gratuitous announcements.
 
-        `delay` is asked before each round, and returns a later time for it or None.
+        `refresh_s` is the interval of periodic ones; 0 turns them off. `delay` is called when an
+        announcement is due, and returns a time to postpone it to, or None to send it now.
         """
         self._delay = delay
         self._refresh_s = refresh_s

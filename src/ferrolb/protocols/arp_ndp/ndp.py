@@ -163,7 +163,7 @@ class NdAnswers:
     __slots__ = ("_head", "_option", "_sum", "link_local")
 
     def __init__(self, mac: MacAddress, link_local: IPv6Address) -> None:
-        """Answer with the interface's own MAC, from its link-local address."""
+        """Precompute the constant parts of an interface's Neighbor Advertisements."""
         self.link_local = link_local.packed
         frame = encode_nd(
             NdMessage(
@@ -232,8 +232,9 @@ def _check(frame: bytes, end: int, code: int, target: bytes) -> None:
 def _sum(frame: bytes | bytearray, end: int) -> int:
     """Return a number that, modulo 65535, is the ICMPv6 checksum's sum of 16-bit words.
 
-    As 65536 is 1 modulo 65535, the whole of it can be read as one number; the two addresses lie
-    in front of the message, where the pseudo-header has them (RFC 8200 section 8.1).
+    As 65536 is 1 modulo 65535, the bytes can be read as one big integer instead of word by word.
+    The same slice covers the pseudo-header's source and destination addresses (RFC 8200 section
+    8.1), because they directly precede the message in the frame.
     """
     number = int.from_bytes(frame[_ADDRESSES_START:end], "big")
     length = end - _ICMP_START

@@ -87,11 +87,12 @@ class Drop:
 
 @dataclass(frozen=True, slots=True)
 class Claimed:
-    """Another host says that an address of ours is its own.
+    """Another host says by ARP or NDP that it has an address which this node announces.
 
-    Only on an interface where we announce it: another segment may use it too. The claim is reported
-    and not fought: while an address moves, the old owner answers until the new one's first frame.
-    A question is answered all the same, unless the address is to move there.
+    This applies only on interfaces where we announce the address, since another segment may use it
+    too. The claim is reported, but the address is not defended: during a normal move, the old node
+    answers until it sees the new node's first frame. If the frame is also an ARP request, it still
+    gets a reply, unless this node is giving up the address.
     """
 
     ip: IPAddress

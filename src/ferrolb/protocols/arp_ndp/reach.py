@@ -70,7 +70,10 @@ class Reach:
                     requested.discard(packed)
 
     def requested(self, name: str) -> set[bytes]:
-        """Return the addresses that clients have resolved on an interface; the caller adds more."""
+        """Return the packed addresses that clients have requested by ARP or NDP on an interface.
+
+        The set is not a copy: the caller records further requests by adding to it.
+        """
         return self._requested.setdefault(name, set())
 
     def follow(
@@ -83,9 +86,9 @@ class Reach:
         """Update the node's interfaces, and record which have failed or recovered.
 
         Args:
-            working: those that can send frames.
-            down: those that could with a carrier, and their subnets.
-            existing: the names of all. An interface that is neither working nor down has not
+            working: the interfaces that can send frames.
+            down: by name, the subnets of the interfaces that would work if their link were up.
+            existing: the names of all interfaces. One that is neither working nor down has not
                 failed: it has become the port of a bridge, for example.
         """
         before = self._working
@@ -113,10 +116,10 @@ class Reach:
             self._subnets.setdefault(failed.name, frozenset())
 
     def segments(self, wanted: Container[str] = ()) -> frozenset[str]:
-        """Return the segments that working interfaces are attached to.
+        """Return the identifiers of the segments that working interfaces are attached to.
 
-        An interface without a subnet may be a Pod's, which come and go. It counts only if it has
-        received requests, or if its segment is `wanted`.
+        An interface without a subnet may be a short-lived one of a Pod. It is included only if it
+        has received ARP or NDP requests for a Service, or if its segment is in `wanted`.
         """
         found = (
             segment
@@ -146,7 +149,8 @@ class Reach:
     def _is_replaced(self, name: str) -> bool:
         """Return whether a working interface now gets a failed one's ARP and NDP requests.
 
-        A spare port does not replace a card with an address: `rp_filter` may drop what it receives.
+        If the failed interface had a subnet, those that were already working beside it are not
+        considered: they are spare ports, whose incoming traffic `rp_filter` may drop.
         """
         subnets, served = self._subnets[name], self._requested.get(name, set())
         spares = self._beside.get(name, self._working) if subnets else ()

@@ -1,10 +1,12 @@
 """Answers ARP and NDP requests on one interface, and builds its probes and announcements.
 
 A probe for duplicate addresses (RFC 4862 section 5.4.3) is answered to ff02::1 with Solicited=0 and
-Override=1; one that was sent to this node's MAC address is answered to its sender's. Neighbor
-unreachability probes are answered, and never sent. ARP replies are never broadcast on request (RFC
-5227 section 2.6). The answer to a unicast ARP probe bears the address twice, like an announcement:
-that tells it from the answer of a switch or a kernel.
+Override=1. If the probe was sent to this node's MAC address, the answer goes to the sender's MAC
+address. Neighbor unreachability probes are answered, but never sent.
+
+Replies to ARP requests are never broadcast (RFC 5227 section 2.6). The reply to a unicast ARP probe
+has the probed address as both sender and target IP, like gratuitous ARP. That distinguishes it from
+the reply of a switch or a kernel.
 """
 
 from __future__ import annotations
@@ -58,8 +60,11 @@ No host has this address (RFC 7600 section 6), so they get no answer.
 
 _FLOW_LABEL: Final = slice(15, 18)
 _OWN_FLOW: Final = b"\x0f\xe7\x70"
-"""The flow label of speakers' solicitations. They go out through all interfaces, so they must not
-count as a client's. An ARP probe needs no such mark: it has no sender address."""
+"""The IPv6 flow label that distinguishes speakers' Neighbor Solicitations from clients'.
+
+A client's request shows through which interface clients reach an address. A speaker's does not,
+because it is sent through all interfaces. ARP probes need no label: they have no sender IP.
+"""
 
 
 class Owned(NamedTuple):
@@ -78,7 +83,11 @@ class InterfaceResponder:
     def __init__(
         self, interface: Interface, *, watched: Container[bytes], requested: set[bytes]
     ) -> None:
-        """Each of the `watched` addresses that a client asks for is added to `requested`."""
+        """Create a responder for one interface, with no addresses to answer for yet.
+
+        When a client asks by ARP or NDP for an address in `watched`, the responder adds that
+        address to the caller's set `requested`.
+        """
         self.interface = interface
         self._watched = watched
         self.requested = requested
@@ -102,11 +111,11 @@ class InterfaceResponder:
         return tuple(Gratuitous(index, ip, frame) for frame in gratuitous_arp(mac, packed))
 
     def question(self, ip: IPAddress, sender: IPv4Address | None = None) -> Gratuitous:
-        """Return the frame that probes for any owner, or another owner, of an address.
+        """Return a frame that asks all hosts who has an address, without claiming the address.
 
-        It claims nothing: an ARP probe bears no sender address (RFC 5227 section 1.1), a
-        solicitation that of the interface. Hosts that answer for others leave probes alone. With a
-        `sender` it is an ordinary ARP request, which every host answers.
+        For IPv6 it is a Neighbor Solicitation from the interface's link-local address. For IPv4 it
+        is an ARP probe, which has no sender IP (RFC 5227 section 1.1) and which ARP proxies ignore.
+        With `sender` it is an ordinary ARP request, which also hosts that ignore probes answer.
         """
         packed, mac, link_local = ip.packed, self.interface.mac, self.interface.link_local
         if isinstance(ip, IPv6Address) and link_local is not None:
@@ -129,9 +138,10 @@ class InterfaceResponder:
         return Gratuitous(self.interface.index, ip, frame)
 
     def greeting(self) -> Gratuitous:
-        """Return a broadcast by which the node's other interfaces recognize this one.
+        """Return an ARP test broadcast, to find this node's other interfaces on the same segment.
 
-        VLANs of one card share a MAC address, so the unused target MAC address holds the index.
+        VLANs of one network card share a MAC address, so the frame identifies its sender by the
+        interface index, which it carries in ARP's unused target MAC field.
         """
         mac, index = self.interface.mac, self.interface.index
         packet = ArpPacket(
@@ -140,10 +150,10 @@ class InterfaceResponder:
         return Gratuitous(index, DUMMY, encode_arp(packet))
 
     def probe(self, ip: IPAddress, mac: MacAddress | None = None) -> Gratuitous:
-        """Return the frame by which a host finds out whether an address is free.
+        """Return an ARP probe or IPv6 duplicate address probe, which asks if an address is in use.
 
-        For IPv6 it has no sender either (RFC 4862 section 5.4.2), and every host hears the
-        answer, unless the question is put to one host alone, with that MAC address.
+        Neither has a sender IP (RFC 5227 section 1.1, RFC 4862 section 5.4.2). With `mac` it is
+        sent to that host alone. Without it, every host hears the answer to an IPv6 probe.
         """
         packed, own = ip.packed, self.interface.mac
         if not isinstance(ip, IPv6Address):
@@ -164,11 +174,13 @@ class InterfaceResponder:
         return Gratuitous(self.interface.index, ip, frame)
 
     def unicast_probe(self, ip: IPAddress, mac: MacAddress) -> Gratuitous:
-        """Return a unicast probe that only a live owner with that MAC address answers.
+        """Return a frame that tests whether the host at `mac` still answers for an address.
 
-        It goes to that host alone: switches answer what they would have to flood, and never let it
-        through to where they answer for. For IPv4 it is a claim: its answer bears the address
-        twice, as no answer to a mere question does. For IPv6 it is a probe.
+        It is unicast because a switch with ARP or ND suppression answers broadcast and multicast
+        requests itself, even for a dead host.
+
+        For IPv4 it has `ip` as both sender and target IP. So has its reply, which distinguishes
+        that from the reply to an ordinary request. For IPv6 it is a duplicate address probe.
         """
         if isinstance(ip, IPv6Address):
             return self.probe(ip, mac)
@@ -179,9 +191,10 @@ class InterfaceResponder:
     def judge(
         self, frame: bytes, held: dict[bytes, IPAddress], own_macs: frozenset[bytes]
     ) -> Outcome:
-        """Return the reply, claim or drop reason for a frame; `held` are the node's addresses.
+        """Classify a received frame: a request to answer, a rival for our address, or one to drop.
 
-        It is read completely first, so that what is dropped is counted by its true reason.
+        `held` are the addresses that this node announces on any interface. The frame is decoded
+        completely first, so that the metrics count a dropped frame under the right reason.
         """
         kind = frame[12:14]
         try:
@@ -194,7 +207,10 @@ class InterfaceResponder:
         return DROPS[DropReason.ETHERTYPE if len(kind) == 2 else DropReason.TRUNCATED]
 
     def owned_by_sender(self, frame: bytes, own_macs: frozenset[bytes]) -> Owned | None:
-        """Return the address and the MAC address that another host's frame names, if any."""
+        """Return the IP and MAC address that the sender of an ARP or NDP frame says are its own.
+
+        Return None for this node's own frames, malformed frames and Neighbor Solicitations.
+        """
         try:
             if frame[12:14] == ETHERTYPE_ARP:
                 packet = decode_arp(frame)
@@ -294,7 +310,7 @@ def is_client_solicitation(message: NdMessage, frame: bytes) -> bool:
 
 
 def greeter_of(frame: bytes) -> int:
-    """Return which interface sent this ARP test broadcast, by index; 0 for another own frame."""
+    """Return the index of the interface that sent a `greeting` frame; 0 for any other frame."""
     if frame[12:14] != ETHERTYPE_ARP or (packet := decode_arp(frame)).target_ip != DUMMY.packed:
         return 0
     return int.from_bytes(packet.target_mac)
@@ -306,10 +322,11 @@ def _is_arp_answer(packet: ArpPacket) -> bool:
 
 
 def _is_nd_answer(message: NdMessage) -> bool:
-    """Return whether a switch may have sent a Neighbor Advertisement in the owner's place.
+    """Return whether a Neighbor Advertisement is a reply, as opposed to a gratuitous one.
 
-    Linux bridges also answer probes from `::`, which takes the Solicited flag away. They send from
-    the address itself; speakers send from the interface's link-local one.
+    A reply may come from a switch that answers in the owner's place. It usually has the Solicited
+    flag, but a Linux bridge's reply to a duplicate address probe does not. That one is recognized
+    by its source IP, which is the advertised address; speakers send from their link-local address.
     """
     return bool(message.flags & FLAG_SOLICITED) or message.source == message.target
 

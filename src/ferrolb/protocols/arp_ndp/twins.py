@@ -24,7 +24,8 @@ ROUNDS: Final = 3
 ROUND_S: Final = 1.0
 """Seconds between the test broadcasts that detect two of this node's interfaces on one segment.
 
-Two that miss `ROUNDS` of each other's broadcasts both answer again.
+Two interfaces that miss `ROUNDS` of each other's broadcasts count as on separate segments, so each
+answers ARP and NDP.
 """
 
 ECHO_S: Final = 0.05
@@ -47,7 +48,10 @@ class Twins(NamedTuple):
     """Two interfaces that may be on one segment."""
 
     first: Interface
-    """The pair's preferred interface: it answers unless an advertisement or a subnet decides."""
+    """The interface that answers ARP and NDP by default if the two share a segment.
+
+    The other one answers if only it is named by an L2Advertisement, or in the address's subnet.
+    """
     second: Interface
 
     @property
@@ -91,7 +95,8 @@ class TwinWatch:
     def set_interfaces(self, interfaces: Iterable[Interface], preferred: Container[int]) -> None:
         """Set the node's interfaces, and rank them for answering on a shared segment.
 
-        The `preferred` ones come first, then those with an address: `rp_filter` may need it.
+        The `preferred` ones come first. Those with an IP address come next, because `rp_filter` may
+        drop traffic that arrives on an interface without one.
         """
         ranked = sorted(
             interfaces,
@@ -111,7 +116,7 @@ class TwinWatch:
         self._regroup()
 
     def is_open(self, first: int, second: int, *, now: float) -> bool:
-        """Return whether the first check if two interfaces share a segment is still pending."""
+        """Return whether two interfaces still await their first test for a shared segment."""
         judged_at = self._judged_at.get(frozenset((first, second)), inf)
         return now < judged_at and self._are_compared(first, second)
 
@@ -141,8 +146,9 @@ class TwinWatch:
     def on_request(self, index: int, frame: bytes, *, is_answered: bool, now: float) -> bool:
         """Note a broadcast ARP or NDP request; return whether to retest for shared segments.
 
-        A test is due if two interfaces answer one request, or if an interface that leaves the
-        answers to another was the only one to get its last request.
+        A test is due if two interfaces answer the same request, as they may share a segment now. It
+        is also due if a non-answering interface got a request that another one, thought to be on
+        its segment, did not get.
         """
         before, self._asked_at[index] = self._asked_at.get(index, inf), now
         if is_answered:
@@ -156,10 +162,10 @@ class TwinWatch:
     def greeters(
         self, used: Set[int], *, delay: Callable[[int], float | None], now: float
     ) -> list[int]:
-        """Return the `used` interfaces that now send a broadcast to detect shared segments.
+        """Return the `used` interfaces that must now send a broadcast to detect shared segments.
 
-        `groups` may change. `delay` is asked before each broadcast, and returns a later time for it
-        or None.
+        `delay` gets an interface's index, and returns a time to which its broadcast is postponed,
+        or None. When the last round is over, this call updates `groups`.
         """
         pairs = set(self._pairs_of(used))
         new = pairs - self._judged_at.keys()

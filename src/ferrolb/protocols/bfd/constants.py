@@ -7,7 +7,7 @@ from typing import Final
 
 CONTROL_PORT: Final = 3784
 ECHO_PORT: Final = 3785
-"""The UDP ports of single-hop control packets and of echo packets (RFC 5881 section 4)."""
+"""The UDP port of BFD echo packets (RFC 5881 section 4)."""
 
 MULTIHOP_PORT: Final = 4784
 """The UDP port of multihop control packets (RFC 5883 section 5)."""

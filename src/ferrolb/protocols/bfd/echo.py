@@ -16,10 +16,11 @@ _CS6: Final = 0xC0
 
 
 class Echo:
-    """Schedules echo packets, and detects loss by count: a stalled sender has lost none.
+    """Schedules BFD echo packets, and detects their loss.
 
-    It can fail only after a packet has returned. Many routers offer echo and then filter it, and
-    their sessions would otherwise never last.
+    It counts unanswered packets instead of elapsed time, so a pause of this process is not taken
+    for loss. It reports no loss until a first packet has returned: many routers offer echo and then
+    filter it, and their sessions would otherwise keep failing.
     """
 
     def __init__(self) -> None:

@@ -28,7 +28,8 @@ class BfdError(WireError):
 class ControlPacket(NamedTuple):
     """A BFD control packet.
 
-    It has no C bit: our BFD ends with the speaker, and we use no route of the peer.
+    The Control Plane Independent (C) bit has no field. Ours is always clear, as our BFD stops with
+    the speaker. The peer's does not matter, as we use none of its routes.
     """
 
     state: State

@@ -6,12 +6,16 @@ from math import inf
 from typing import Final, Generic, TypeVar
 
 RESERVED_S: Final = 300.0
-"""How long a port stays free for the program that held it. A BFD daemon that restarts or is
-upgraded cannot start while the speaker has its port."""
+"""Seconds for which the speaker does not bind a BFD port after another program has used it.
+
+That program may be a BFD daemon that is restarting, and would fail if its port were taken.
+"""
 
 REMOVAL_S: Final = 60.0
-"""How long MetalLB's FRR may take to end after its removal; Pods get 30 s by default. A program
-that holds a port for longer is another one, or has not been removed."""
+"""Seconds that MetalLB's FRR may need to exit after its removal; Pods get 30 s by default.
+
+If a BFD port is still in use after that, the program using it is assumed to stay on the node.
+"""
 
 PortT = TypeVar("PortT")
 
@@ -25,11 +29,14 @@ class PortHistory(Generic[PortT]):
         self._held_at: dict[PortT, float] = {}
 
     def on_held(self, port: PortT, *, now: float) -> None:
-        """Record that another program has the port."""
+        """Record that another program has this BFD port bound now."""
         self._held_at[port] = now
 
     def reserved(self, *, now: float) -> set[PortT]:
-        """Return the BFD ports to leave free for their recent holder, and forget the others."""
+        """Return the BFD ports not to bind, since another program used them recently.
+
+        Older uses are forgotten.
+        """
         since = max(now - RESERVED_S, self.frr_removed_at + REMOVAL_S)
         self._held_at = {port: at for port, at in self._held_at.items() if at > since}
         return set(self._held_at)

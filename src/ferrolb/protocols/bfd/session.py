@@ -44,7 +44,10 @@ class Session:
     def __init__(
         self, settings: Settings, discriminator: int, *, jitter: Callable[[], float]
     ) -> None:
-        """`jitter` returns 0.75 to 1.0, by which intervals are shortened (section 6.8.7)."""
+        """Create a BFD session in the state Down.
+
+        `jitter` returns a factor from 0.75 to 1.0 for each transmit interval (section 6.8.7).
+        """
         self.settings = settings
         self.discriminator = discriminator
         self.state = State.DOWN
@@ -218,7 +221,11 @@ class Session:
         return max(self.settings.desired_min_tx_us, least_us), self.settings.required_min_rx_us
 
     def _advertise(self) -> None:
-        """Advertise the wanted intervals; while up, the safer ones apply until Final (6.8.3)."""
+        """Put the desired intervals into our control packets from now on (section 6.8.3).
+
+        If the session is up, a change starts a poll sequence. Until the peer's Final, the shorter
+        of the old and new transmit intervals applies, and the longer receive interval.
+        """
         wanted = tx_us, rx_us = self._wanted_intervals()
         self._is_polling = self.state is State.UP and wanted != self._advertised
         self._advertised = wanted

@@ -25,10 +25,11 @@ class Settings:
 
 
 def settings_of(profile: BfdProfile, *, is_multihop: bool) -> Settings:
-    """Convert a BFDProfile, with MetalLB's defaults. Echo is single-hop; `minimumTtl` multihop.
+    """Convert a BFDProfile to the settings of one session, with MetalLB's defaults.
 
-    Without it any TTL is accepted. That is what MetalLB does in effect: FRR's bgpd registers its
-    multihop sessions with a limit of 255 hops.
+    Echo mode applies only to single-hop sessions, and `minimumTtl` only to multihop ones. Without
+    `minimumTtl`, a multihop session accepts any TTL. So does MetalLB in effect: FRR's bgpd
+    registers its multihop sessions with a limit of 255 hops.
     """
     echo_interval_ms = None if is_multihop else profile.echo_interval_ms
     return Settings(

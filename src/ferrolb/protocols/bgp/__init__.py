@@ -1,8 +1,8 @@
-"""BGP: messages, the machine of one peer, and the routes that are sent to it.
+"""BGP: messages, the state machine of one peer, and the routes that are sent to it.
 
-Pure: connections, bytes and `now` come in; bytes, connections to be made and events go out. What a
-peer announces is counted and dropped. Sockets are the shell's (`net`), and which routes there are
-is decided elsewhere.
+It does no I/O: the caller passes in connection events, received bytes and the time, and gets back
+bytes to send, requests to connect, and events. Routes from the peer are counted and discarded.
+Sockets are in `platform.net`, and `decisions.announce` chooses the routes to send.
 """
 
 from __future__ import annotations

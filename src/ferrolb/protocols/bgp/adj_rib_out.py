@@ -45,7 +45,10 @@ class Outbound:
     is_draining: bool = False
 
     def complete(self, attributes: PathAttributes, next_hop: IPAddress) -> PathAttributes:
-        """Add what every route of a session has: the path, the next hop, LOCAL_PREF."""
+        """Return a route's attributes with this session's AS_PATH, next hop and LOCAL_PREF.
+
+        While the session is draining, the community GRACEFUL_SHUTDOWN is added too.
+        """
         communities = attributes.communities
         local_pref = attributes.local_pref
         if self.is_draining:
@@ -118,9 +121,10 @@ class AdjRibOut:
         self._changed |= dict.fromkeys(self._wanted)
 
     def take_updates(self, outbound: Outbound) -> Iterator[bytes]:
-        """Yield the UPDATEs for the pending route changes; they count as sent at once.
+        """Return the UPDATEs for the pending route changes, and record these as sent.
 
-        New routes come first, so that a client is never without one.
+        Announcements precede withdrawals, so that an address stays reachable when one prefix
+        replaces another.
         """
         groups: dict[int, tuple[PathAttributes, list[Prefix]]] = {}
         gone: list[Prefix] = []
@@ -182,7 +186,11 @@ _OVERHEAD: Final = HEADER_BYTES + 4 + 4
 
 
 def _update(kind: AttributeType | None, head: bytes, prefixes: bytes, rest: bytes) -> bytes:
-    """Return an UPDATE with prefixes in the attribute of that type; None: after all attributes."""
+    """Encode an UPDATE from its encoded `prefixes` and other path attributes (`rest`).
+
+    The prefixes go into a multiprotocol attribute of type `kind`, after `head`. If `kind` is None,
+    they go into the NLRI field at the end of the message.
+    """
     if kind is None:
         body = b"\0\0" + len(rest).to_bytes(2, "big") + rest + prefixes
     else:  # such an attribute comes first (RFC 7606 section 5.1)

@@ -40,11 +40,12 @@ def encode_as_path(path: Iterable[Segment], *, size: int) -> bytes:
 
 
 def decode_as_path(value: bytes, *, size: int) -> tuple[Segment, ...]:
-    """Read a path.
+    """Decode an AS_PATH whose AS numbers have `size` octets.
 
     Raises:
-        WireError: an unknown or empty segment, an overlong segment, or a segment of a
-            confederation, as this speaker is in none (RFC 7606 section 7.2); AS 0 (RFC 7607).
+        WireError: a segment is empty, truncated or of unknown type; it is a confederation segment,
+            although this speaker is in no confederation (RFC 7606 section 7.2); or it contains AS 0
+            (RFC 7607).
     """
     reader = Reader(value)
     path = []
@@ -68,9 +69,9 @@ def needs_as4_path(path: Iterable[Segment]) -> bool:
 
 
 def merge_as4_path(path: tuple[Segment, ...], real: tuple[Segment, ...]) -> tuple[Segment, ...]:
-    """Return the path with its real AS numbers (RFC 6793 section 4.2.3).
+    """Merge a 2-octet AS_PATH with its AS4_PATH, `real` (RFC 6793 section 4.2.3).
 
-    What older routers have put before them since is kept from AS_PATH.
+    Routers without 4-octet support prepend only to AS_PATH, so its extra leading hops are kept.
     """
     surplus = sum(segment.hops for segment in path) - sum(segment.hops for segment in real)
     if surplus < 0:

@@ -46,7 +46,11 @@ class Flaw:
 
     handling: Handling
     error: BgpError
-    """The error by RFC 4271. It resets the session if the UPDATE has no route to withdraw."""
+    """The error as RFC 4271 would report it.
+
+    It is raised if treat-as-withdraw applies but the UPDATE announces no routes (RFC 7606 section
+    5.2).
+    """
 
 
 @dataclass(frozen=True, slots=True)

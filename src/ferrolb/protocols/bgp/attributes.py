@@ -45,7 +45,7 @@ class PathAttributes:
 def encode_attributes(attributes: PathAttributes, terms: SessionTerms) -> bytes:
     """Encode the path attributes except MP_REACH_NLRI, in ascending order of their types.
 
-    An IPv6 next hop belongs there, and is left out here.
+    An IPv6 next hop is part of MP_REACH_NLRI, so it is not encoded either.
     """
     path = attributes.as_path
     size = 4 if terms.has_four_octet_as else 2

@@ -79,7 +79,7 @@ class Connection:
         self._is_dialed = is_dialed
         self._retry_at: float | None = None
         self._answer_by: float | None = None
-        """When to report that the peer does not answer; retries do not reset it."""
+        """When to report that the peer does not answer; new connection attempts do not delay it."""
         self._is_plain = False
         """Our OPEN had no capabilities."""
         self._up_since = 0.0

@@ -26,8 +26,10 @@ OPEN_HOLD_S: Final = 30.0
 four minutes, which would delay the retry; routers need less than a second."""
 
 ANSWER_S: Final = 5.0
-"""A peer that is silent for so long before there is a session is reported; attempts go on. Routers
-answer within milliseconds, and a lost packet is repeated after 1 s."""
+"""Seconds after which a peer that does not answer connection attempts is reported as silent.
+
+The attempts continue. Routers answer within milliseconds, and TCP resends a lost packet after 1 s.
+"""
 
 SEND_HOLD_MIN_S: Final = 480.0
 """A peer that reads nothing for so long, or for twice the hold time, is dropped (RFC 9687)."""

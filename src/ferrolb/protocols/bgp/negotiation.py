@@ -57,7 +57,11 @@ class PeerSettings:
     is_graceful_restart: bool = False
     restart_time_s: int = RESTART_TIME_S
     is_over_ipv6: bool = False
-    """IPv6 next hops for IPv4 are offered even while there is an IPv4 address, as it may go."""
+    """Whether the peer's address is IPv6.
+
+    Our OPEN then offers IPv6 next hops for IPv4 routes (RFC 8950) even if the node has an IPv4
+    address, because it may lose that address during the session.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -120,9 +120,10 @@ def answer_to(error: BgpError) -> Notification:
 
 
 def decode_notification(body: bytes) -> Notification:
-    """Read a NOTIFICATION, whose length has been checked; nothing in it can be wrong.
+    """Decode a NOTIFICATION's body, whose length the caller has checked; this never fails.
 
-    Of a hard reset only the wrapped reason matters, as this speaker keeps no routes.
+    For a Hard Reset (RFC 8538), return the NOTIFICATION that it wraps. The wrapper only asks to
+    drop the peer's routes, and this speaker stores none.
     """
     if len(body) >= 4 and (body[0], body[1]) == (ErrorCode.CEASE, Cease.HARD_RESET):
         body = body[2:]

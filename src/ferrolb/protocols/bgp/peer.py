@@ -30,11 +30,11 @@ class Peer:
     """
 
     def __init__(self, settings: PeerSettings, *, jitter: Callable[[], float]) -> None:
-        """Make a peer that waits for `start`.
+        """Create the state machine of one BGP peer; it is idle until `start`.
 
         Args:
-            settings: of this peer.
-            jitter: returns 0.75 to 1.0, by which intervals are shortened (RFC 4271 section 10).
+            settings: the configuration of the session.
+            jitter: returns a random factor from 0.75 to 1.0 for timers (RFC 4271 section 10).
         """
         self._context = Context(settings=settings, jitter=jitter)
         self._dialed = Connection(self._context, is_dialed=True)
@@ -151,9 +151,10 @@ class Peer:
         return earliest(self._dialed.next_deadline(), self._accepted.next_deadline())
 
     def data_to_send(self, connection: ConnectionId, *, now: float) -> bytes:
-        """Return the next bytes for a connection that takes some; empty: there are none.
+        """Return the next bytes to send on a writable connection; empty if there are none.
 
-        Ask again after writing them. Routes that change meanwhile are sent in their latest state.
+        Call it again after writing them. Routes that change meanwhile are sent in their latest
+        state.
         """
         found = self._find(connection)
         return b"" if found is None else found.write(now=now)

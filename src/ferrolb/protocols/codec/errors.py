@@ -6,7 +6,7 @@ from __future__ import annotations
 class WireError(Exception):
     """Input is malformed: drop it, count it, and never let it end a program.
 
-    Packages derive their own errors from it, each with the answer that its protocol wants.
+    Each protocol derives its own errors from it, which may say what to reply to the sender.
     """
 
 

@@ -64,9 +64,10 @@ class Reader:
         self._advance(size)
 
     def sub(self, size: int) -> Reader:
-        """Return a reader of the next `size` bytes only, and pass over them.
+        """Return a reader of only the next `size` bytes, and advance this reader past them.
 
-        It is the nested limit: whatever a length field says, what it governs cannot be left.
+        Use it for a length-prefixed field, so that parsing its content cannot read beyond the
+        field.
         """
         start = self._advance(size)
         return Reader(self._data, start, self._at)

@@ -20,7 +20,7 @@ class Writer:
     __slots__ = ("_buffer", "_limit")
 
     def __init__(self, *, limit: int | None = None) -> None:
-        """Write at most `limit` bytes, say what a datagram can carry; None: any number."""
+        """Create an empty buffer that holds at most `limit` bytes; None means no limit."""
         self._buffer = bytearray()
         self._limit = limit
 

@@ -134,8 +134,11 @@ USER_MESSAGE_MAX_BYTES: Final = 65_536
 """Longest user message over TCP."""
 
 RELAYS_MAX: Final = 256
-"""Indirect pings under way for others. With all members asking three helpers for one dead peer a
-second, a member has three of them on average."""
+"""The most indirect pings that this member has pending on behalf of other members.
+
+That is ample: if all members ask three others each second to ping a dead one, each has three
+pending on average.
+"""
 
 RELAYS_PER_S: Final = 100
 """Indirect pings a second, so that a stranger cannot make a member ping others at any rate."""

@@ -51,7 +51,7 @@ class Context:
         self._sequence = random.randrange(SEQUENCE_MODULUS)
 
     def set_timer(self, timer: Timer, due: float) -> None:
-        """Set or move a timer; of two due at one moment the one of the smaller kind goes first."""
+        """Set or reschedule a timer; timers due at the same time fire in the order of `kind`."""
         self.timers.set(timer, due, timer.kind)
 
     def next_sequence(self) -> int:

@@ -41,7 +41,10 @@ class FailureDetector:
         *,
         is_watcher: Callable[[bytes], bool],
     ) -> None:
-        """`is_watcher` decides by a member's metadata whether it runs this detector too."""
+        """Create a failure detector that pings no member yet.
+
+        `is_watcher` tells from a member's gossip metadata whether it runs this detector too.
+        """
         self._context = context
         self._roster = roster
         self._urgent = urgent

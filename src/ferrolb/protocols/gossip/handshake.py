@@ -22,7 +22,8 @@ TOKEN_BYTES: Final = 16
 GOODBYE: Final = b"\0"
 """The byte sent before closing a crash-detection connection, so that the FIN means no crash.
 
-Any byte after the handshake counts. It needs no key: a forged reset has the same effect.
+The receiver takes any byte after the handshake as a goodbye. It is not authenticated, since an
+attacker could hide a crash just as well by forging a TCP reset.
 """
 
 _TAG: Final = b"ferrolb lifeline 1 "

@@ -12,10 +12,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 KEY_BYTES: Final = 32
-"""AES-256, as MetalLB since v0.14."""
+"""The size of the gossip's key in MetalLB since v0.14: AES-256."""
 
 OLD_KEY_BYTES: Final = 16
-"""AES-128, as MetalLB before that."""
+"""The size of the gossip's key in MetalLB before v0.14: AES-128."""
 
 KEY_SIZES: Final = (16, 24, 32)
 
@@ -32,10 +32,10 @@ _UNPADDED: Final = 1
 
 
 class Aead(Protocol):
-    """AES-GCM with one key; an adapter of the caller's, for this package knows no crypto library.
+    """AES-GCM with one key. The caller implements it, so this package imports no crypto library.
 
-    Its methods are not named as those of such libraries, so that the type checker refuses their
-    objects: these raise where `open` returns None.
+    The method names differ from those of such libraries on purpose, so that the type checker
+    rejects an unwrapped cipher object. That would raise an exception where `open` must return None.
     """
 
     def seal(self, nonce: bytes, data: bytes, aad: bytes) -> bytes:

@@ -68,7 +68,7 @@ _REVIEW: Final = Timer(TimerKind.LIFELINE)
 _RETRY: Final = Timer(TimerKind.LIFELINE, -1)
 """The timer for reopening crash-detection connections.
 
-Lifeline timers with a stream as subject end a handshake.
+Its subject is -1, to tell it from the handshake timeouts, whose subject is a stream id.
 """
 
 
@@ -107,10 +107,10 @@ class _Crash:
 
 
 class Lifelines:
-    """Keeps idle TCP connections to neighbouring members, whose end reveals a crash at once.
+    """Keeps idle TCP connections to neighbouring members, to detect a crash at once by its FIN.
 
-    Of two neighbours, the one with the smaller name connects. Calls about other streams are
-    ignored.
+    Of two neighbours, the one with the smaller name connects. The methods ignore the gossip's other
+    TCP connections.
     """
 
     def __init__(
@@ -122,7 +122,10 @@ class Lifelines:
         streams: Streams,
         is_supported: Callable[[bytes], bool],
     ) -> None:
-        """`is_supported` says by a member's metadata if it keeps crash-detection connections."""
+        """Create the crash detector, with no connections yet.
+
+        `is_supported` tells from a member's metadata whether it accepts such connections.
+        """
         self._context = context
         self._roster = roster
         self._urgent = urgent
@@ -226,7 +229,10 @@ class Lifelines:
             self._close(StreamId(timer.subject), now)
 
     def _is_trusted(self, line: _Line) -> bool:
-        """Return whether a FIN would mean that the peer crashed; not after a false alarm."""
+        """Return whether a FIN on this connection would count as a crash of the peer.
+
+        It would not before the handshake, or if the same process was wrongly taken for crashed.
+        """
         if line.peer is None:
             return False
         crash = self._crashes.get(line.node)

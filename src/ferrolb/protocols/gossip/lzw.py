@@ -78,7 +78,10 @@ def deflate(data: bytes) -> bytes:
 
 
 def _end_code_width(writer: _BitWriter, highest: int, width: int) -> int:
-    """Return the width of the end code, after the bookkeeping that the last data code causes."""
+    """Return the width in bits of the LZW end code; write a clear code first if the table is full.
+
+    The last data code counts as a new table entry, `highest`, which may make codes one bit wider.
+    """
     if highest == _CODE_MAX:
         writer.put(_CLEAR, _WIDTH_MAX)
         return _WIDTH_MIN

@@ -140,19 +140,21 @@ class Membership:
         self._arm_gossip(now=now)
 
     def watch(self, is_watcher: Callable[[bytes], bool]) -> None:
-        """Ping some others many times a second, and report silent ones to all members.
+        """Enable fast failure detection; call this before `start`.
 
-        Only before `start`. `is_watcher` decides by its metadata whether a member does so too.
+        This member then pings a few others many times a second, and reports silent ones to all
+        members. `is_watcher` tells from another member's metadata whether it has this enabled.
         """
         self._detector = FailureDetector(
             self._context, self._roster, self._urgent, is_watcher=is_watcher
         )
 
     def keep_lifelines(self, is_supported: Callable[[bytes], bool]) -> None:
-        """Detect crashes of neighbours by idle connections; only before `start`.
+        """Enable crash detection by idle TCP connections to a few members; call it before `start`.
 
-        Suspicions are then reported as events; denials and the goodbye go to all members at once.
-        `is_supported` decides by its metadata whether a member does so too.
+        Suspicions are then reported as events. When this member refutes a suspicion or leaves, it
+        tells all members at once. `is_supported` tells from another member's metadata whether it
+        keeps such connections too.
         """
         self._lifelines = Lifelines(
             self._context,
@@ -208,9 +210,9 @@ class Membership:
             context.set_timer(BEAT, now + context.random.random() * PING_S)
 
     def attend(self, names: Iterable[NodeName]) -> None:
-        """Set the members, dead or alive, that are pinged rapidly besides the ring neighbours.
+        """Set extra members, dead or alive, for the fast failure detection to ping.
 
-        It has no effect without `watch`.
+        This has no effect unless `watch` has enabled that detection.
         """
         if self._detector is not None:
             self._detector.attended = tuple(names)
@@ -223,8 +225,8 @@ class Membership:
     def join(self, peers: Iterable[SocketAddress], *, now: float) -> None:
         """Join the cluster by exchanging member lists with these peers, several at a time.
 
-        One `JoinSucceeded` or `JoinFailed` each, except for peers that need not be asked: the
-        own address, one being asked already, a peer that another peer's answer has made known.
+        Each peer yields a `JoinSucceeded` or `JoinFailed` event, unless it is skipped: because it
+        is this member, is already being contacted, or was in another peer's member list.
         """
         self._streams.join(peers, now=now)
 
@@ -461,7 +463,7 @@ class Membership:
             context.set_timer(_GOSSIP, next_in_phase(self._gossip_phase, interval, now))
 
     def _finish_call(self, *, now: float) -> list[Event]:
-        """Update timers, suspects and lifelines after an input, and return the queued events."""
+        """Update timers, suspects and crash-detecting connections; return the queued events."""
         self._arm_gossip(now=now)
         context = self._context
         if _LEAVE in context.timers and not (

@@ -291,7 +291,7 @@ def decode_message(reader: Reader) -> Message:
     """Decode one message of a UDP datagram; trailing bytes are ignored, as by memberlist.
 
     Raises:
-        WireError: it is none.
+        WireError: the message is malformed, or of an unknown type.
     """
     kind = reader.u8()
     if kind == MessageType.USER:

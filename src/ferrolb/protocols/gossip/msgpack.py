@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.codec import Reader
 
 Scalar: TypeAlias = int | bytes | bool | None
-"""A value of a field. Floats, extensions and nested values are skipped, and stand as None."""
+"""A decoded msgpack value. Floats, extensions, arrays and maps are skipped, and become None."""
 
 NIL: Final = b"\xc0"
 TRUE: Final = b"\xc3"

@@ -54,12 +54,13 @@ class StreamParser:
         return len(self._buffer)
 
     def feed(self, data: bytes) -> StreamMessage | None:
-        """Add received TCP bytes; return the message once it is parsed, and ignore the rest.
+        """Add received TCP bytes; return the message once it is parsed, and None until then.
 
-        A long one takes several calls: see `is_busy`.
+        Bytes after the message are ignored. A long message is parsed in steps: while `is_busy` is
+        set, call this again with empty bytes.
 
         Raises:
-            WireError: it will never be one; close the connection.
+            WireError: the bytes cannot become a valid message; close the connection.
         """
         self.is_busy = False
         if self._reading is None:

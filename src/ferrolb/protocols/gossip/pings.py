@@ -1,4 +1,4 @@
-"""Single pings beside memberlist's probes. An unanswered one has no effect."""
+"""Extra gossip pings outside memberlist's failure detection; a missing ack raises no suspicion."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.values import SocketAddress
 
 PINGS_MAX: Final = 1024
-"""Unanswered pings that are remembered: several seconds of dense retries. The oldest go first."""
+"""The most unanswered pings that are remembered; the oldest is dropped first.
+
+It is enough for several seconds of rapid retries.
+"""
 
 
 class Pings:

@@ -172,10 +172,11 @@ class Prober:
         )
 
     def _choose(self, *, now: float) -> Node | None:
-        """Return the member to probe.
+        """Return the next member to probe.
 
-        Members that have never answered get every other turn at most: however many are claimed
-        to be there, the crash of a real one is noticed, among hundreds within a minute.
+        Members that have never answered get only every other turn while there are members that
+        have. So no number of forged members can hide the crash of a real one: among hundreds, it is
+        still noticed within a minute.
         """
         self._is_newcomers_turn = not self._is_newcomers_turn
         newcomer = self._newcomer() if self._is_newcomers_turn else None
@@ -188,8 +189,8 @@ class Prober:
     def _next_proven(self, *, now: float) -> Node | None:
         """Return the next member in the probe order that has answered before.
 
-        memberlist probes no member where the order ends; with two members that doubles the time
-        until a crash is noticed.
+        At the end of the order it starts over at once. HashiCorp's memberlist skips a probe there,
+        which with two members doubles the time until a crash is noticed.
         """
         for _ in range(2):
             order = self._roster.order

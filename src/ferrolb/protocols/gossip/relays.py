@@ -80,10 +80,10 @@ class Relays:
 
 
 def send(context: Context, roster: Roster, to: SocketAddress, message: bytes) -> None:
-    """Send a message, with piggybacked gossip if the address is a member's.
+    """Send a message, with piggybacked gossip if the destination is a known member.
 
-    A stranger gets no more than the message: else a forged ping of 20 bytes would be answered with
-    1,400. It does get that: a speaker that has just been added pings before it is known here.
+    An unknown address gets the message alone, or else a forged ping of 20 bytes would cause a reply
+    of 1,400. It must still get a reply, because a new speaker pings before it is known here.
     """
     if roster.knows_address(to):
         context.outbox.send(to, message, limit=roster.transmit_limit)

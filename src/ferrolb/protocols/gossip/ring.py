@@ -16,15 +16,20 @@ REACH: Final = 2
 """How many ring neighbours a member monitors on either side; adjacent ones may fail together."""
 
 NEIGHBOURS_MAX: Final = 16
-"""Most neighbours of one member; it matters while many are suspect or do not take part."""
+"""The most ring neighbours of one member.
+
+Members that are suspect or lack the monitoring feature do not count towards `REACH`, so the list of
+neighbours could otherwise grow without limit.
+"""
 
 
 def neighbours(
     me: Node, ring: Sequence[Node], *, takes_part: Callable[[bytes], bool]
 ) -> list[Node]:
-    """Return the ring neighbours, up to `REACH` live participants in each direction.
+    """Return the members next to `me` on the ring, except those that are dead or have left.
 
-    `ring` has the members by their place; `takes_part` decides by their metadata.
+    `ring` is sorted by position. In each direction, the search ends after `REACH` alive members
+    whose metadata satisfies `takes_part`; the members in between are returned too.
     """
     own = bisect_left(ring, me.place, key=lambda node: node.place)
     distances: dict[Node, int] = {}

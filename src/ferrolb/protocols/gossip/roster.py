@@ -150,9 +150,9 @@ class Roster:
     def choose(self, count: int, is_wanted: Callable[[Node], bool]) -> list[Node]:
         """Return up to `count` other members that match a filter, chosen at random.
 
-        More than half of them have answered a probe, if there are as many: thousands of fake
-        members must not keep the others from hearing of one another, or of a denial. Where
-        every member has answered, the choice is memberlist's.
+        If possible, more than half are members that have answered a ping. Otherwise thousands of
+        forged members could keep real ones from hearing of each other, or of a refuted suspicion.
+        If every member has answered, the choice is uniform, as in memberlist.
         """
         me, random = self._context.name, self._context.random
         wanted = [node for node in self._order if node.name != me and is_wanted(node)]
@@ -283,7 +283,8 @@ class Roster:
     def on_suspicion_timeout(self, number: int, *, now: float, due: float) -> None:
         """Declare dead a member that has not refuted the suspicion.
 
-        After a stall of this very program the defence may still wait in a socket: a moment more.
+        If the timer fired late because this process stalled, the refutation may still be unread in
+        a socket. The member then gets one more probe timeout.
         """
         node = self._nodes[self._suspects[number]]
         patience = self._context.settings.probe_timeout_s

@@ -82,10 +82,10 @@ _DURATION_MAX_CHARS: Final = 64
 
 
 def parse_settings(document: Json) -> GossipSettings:
-    """Read MetalLB's tuning file: LAN is where it starts from, and every key must be there.
+    """Parse MetalLB's memberlist tuning file; settings that it cannot hold keep the LAN defaults.
 
-    Keys are case-insensitive, unknown ones ignored, as MetalLB; but a key that is missing,
-    which MetalLB would read as 0 or false, is refused.
+    As in MetalLB, keys are case-insensitive and unknown ones are ignored. A missing key is an
+    error, whereas MetalLB would read it as 0 or false.
 
     Raises:
         SettingsError: a key is missing or its value cannot be used; the text names the key.

@@ -65,7 +65,7 @@ class _Stream:
     parser: StreamParser
     sequence: int = 0
     request: StreamMessage | None = None
-    """The message to send once connected; None for a push/pull of the state at that time."""
+    """The message to send once connected; None: send the member list as it is by then."""
     is_reading: bool = False
     """A long message is being parsed in steps; new bytes and a close are deferred meanwhile."""
     unread: bytes = b""
@@ -127,9 +127,9 @@ class Streams:
     def join(self, peers: Iterable[SocketAddress], *, now: float) -> None:
         """Join peers by exchanging member lists over TCP, `JOIN_CONCURRENCY` at a time.
 
-        Side by side, as a dead peer takes `tcp_timeout_s`, and no speaker announces before it
-        has joined. All of them, as stopping at the first would leave out a part of a cluster
-        torn in three.
+        Joins run concurrently, because a dead peer takes `tcp_timeout_s` to fail, and a speaker
+        announces nothing until it has joined. They go on after the first success, because the peers
+        may be in several partitions that do not know each other.
         """
         for peer in peers:
             is_known = peer in self._joining or peer == self._context.address
@@ -151,7 +151,7 @@ class Streams:
         stream.sequence = ping.sequence
 
     def has_acked(self, sequence: int) -> bool:
-        """Return, once, whether the TCP ping of that number has been answered."""
+        """Return whether the TCP ping with this number was acknowledged; then forget all acks."""
         acked = sequence in self._acked
         self._acked.clear()
         return acked

@@ -28,9 +28,10 @@ class TimerKind(IntEnum):
 
 
 class Timer(NamedTuple):
-    """Identifies a timer by its kind and subject.
+    """Identifies a gossip timer by its kind and subject.
 
-    `subject` is a stream, a sequence number, the number of a member, or 0.
+    `subject` tells timers of one kind apart: it is a TCP stream's ID, a ping's sequence number or a
+    member's number. It is 0 for kinds with only one timer.
     """
 
     kind: TimerKind

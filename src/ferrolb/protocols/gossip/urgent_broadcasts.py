@@ -20,7 +20,10 @@ misses all four, and hears of it by gossip."""
 REPEAT_S: Final = 0.02
 
 LISTENERS_MAX: Final = 256
-"""Members notified directly, chosen at random; in larger clusters the others hear it by gossip."""
+"""The most members that get an urgent message directly.
+
+In a larger cluster they are chosen at random, and the others hear it by gossip.
+"""
 
 
 @dataclass(slots=True)

@@ -162,7 +162,11 @@ class LeaveDone:
 
 @dataclass(frozen=True, slots=True)
 class SuspectsChanged:
-    """The set of members suspected dead has changed; only with `keep_lifelines` or `watch`."""
+    """The event that the set of members suspected to be dead has changed.
+
+    It is emitted only if fast failure detection was enabled, by `Membership.keep_lifelines` or
+    `Membership.watch`.
+    """
 
     names: frozenset[NodeName]
 
@@ -174,7 +178,11 @@ class SuspicionDenied:
 
 @dataclass(frozen=True, slots=True)
 class MemberHeard:
-    """A member has answered `Membership.ping`, or a watched one has while suspected or dead."""
+    """The event that a member has answered a ping sent by `Membership.ping`.
+
+    It is also emitted when a suspected or dead member answers one of the rapid pings that
+    `Membership.watch` enables.
+    """
 
     member: Member
 
@@ -188,7 +196,11 @@ class MemberCrashed:
 
 @dataclass(frozen=True, slots=True)
 class CrashRefuted:
-    """A process that was reported as crashed is running: its FINs are ignored from now on."""
+    """The event that a member's process, reported as crashed, has turned out to be running.
+
+    Something else, such as a proxy, had closed its crash-detection connection. Further FINs on
+    connections to that process no longer count as crashes.
+    """
 
     member: Member
 

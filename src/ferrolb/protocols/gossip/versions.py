@@ -14,7 +14,11 @@ if TYPE_CHECKING:
     from collections.abc import Set
 
 _VSN_BYTES: Final = 6
-"""Three versions of memberlist's protocol, then three of the delegate's: the program's own."""
+"""The length of memberlist's `Vsn` field.
+
+It has the lowest, highest and current version of memberlist's protocol, then the same three for the
+application's protocol (the "delegate").
+"""
 
 
 class Versions(NamedTuple):
@@ -50,9 +54,10 @@ def is_sound(vsn: bytes) -> bool:
 
 
 def are_compatible(everybody: Set[bytes], alive: Set[bytes]) -> bool:
-    """Return whether all live members understand the protocol version that each one speaks.
+    """Return whether all live members understand the protocol version that each member speaks.
 
-    Both are sets of `Vsn`. A member that has none, or only zeros, asks nothing of the others.
+    The arguments are the `Vsn` fields of all members and of the live ones. A live member whose
+    field is missing or all zeros is taken to understand every version.
     """
     asking = [vsn for vsn in alive if len(vsn) == _VSN_BYTES and any(vsn)]
     for versions_of in (protocol_versions, delegate_versions):

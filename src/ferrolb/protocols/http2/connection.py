@@ -118,7 +118,7 @@ class ClientConnection:
         self.is_leaving = False
         """Whether no new stream may be opened, as after a GOAWAY; open ones go on."""
         self.wants_http1 = False
-        """The server asks for HTTP/1.1, or did not understand the very first request."""
+        """Whether the server demanded HTTP/1.1, or sent PROTOCOL_ERROR before any response."""
         self._has_responded = False
         self._streams: dict[int, _Stream] = {}
         self._next_stream = 1

@@ -18,7 +18,7 @@ TABLE_BYTES: Final = 4096
 """The size of the dynamic table, unless the two ends agree on less (RFC 9113, 6.5.2)."""
 
 MAX_LIST_BYTES: Final = 65_536
-"""Limit for the decoded headers of one response: one byte of input may stand for 4 kB."""
+"""The size limit for one response's decoded headers; HPACK can expand one byte to 4 kB."""
 
 NO_TABLE: Final = b"\x20"
 """Sets the size of the dynamic table to 0, at the start of a block (section 6.3)."""

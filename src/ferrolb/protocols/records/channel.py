@@ -31,16 +31,17 @@ if TYPE_CHECKING:
 
 RETRY_S: Final = 0.02
 RETRY_MAX_S: Final = 0.2
-"""Longest pause before an unacknowledged datagram is resent; it doubles from `RETRY_S`.
+"""The longest pause before an unacknowledged datagram is resent; pauses double from `RETRY_S`.
 
-An address's former owner that returns answers for at most that long before it learns of the new
-one.
+This limits how long a node that becomes reachable again keeps answering for an address that another
+node has taken over.
 """
 
 GIVE_UP_S: Final = 60.0
 """Seconds without an acknowledgement after which the messages for a speaker are dropped.
 
-The periodic comparison of checksums brings it what it missed.
+That speaker catches up later, as speakers periodically compare checksums of their ownership
+records.
 """
 
 DATAGRAMS_PER_TICK: Final = 100
@@ -67,7 +68,11 @@ class Channel:
     """
 
     def __init__(self, node: NodeName, *, first_sequence: int) -> None:
-        """`first_sequence` is random, so acknowledgements for an earlier process do not count."""
+        """Create the channel from this node to the other speakers, with no messages queued.
+
+        `first_sequence` starts the numbering of datagrams. Choose it at random, so that a late
+        acknowledgement meant for this node's previous speaker process matches no new datagram.
+        """
         self._node = node
         self._sequence = first_sequence
         self._peers: dict[NodeName, _Peer] = {}  # each is in _due

@@ -45,7 +45,10 @@ class Record:
 
     ip: IPAddress
     term: int
-    """The ownership's version, which each new owner counts up. 0: only from a ServiceL2Status."""
+    """The ownership's version, which each new owner increments.
+
+    It is 0 if the owner is known only from a ServiceL2Status.
+    """
     node: NodeName
     withheld: tuple[IPAddress, ...] = ()
     """The addresses that the node does not announce, because a foreign host has or may have
@@ -85,7 +88,7 @@ class Consent:
 class Withdrawn:
     """Tells an address's owner that the sender also answered ARP or NDP for it, and has stopped.
 
-    It may have misled clients.
+    Clients may have cached the sender's MAC address, so the owner announces the address again.
     """
 
     ip: IPAddress

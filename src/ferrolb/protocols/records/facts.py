@@ -36,7 +36,10 @@ class Port:
 
     @cached_property
     def segments(self) -> frozenset[IPNetwork | str]:
-        """The interface's subnets, or else its name; those that share one are on one segment."""
+        """The interface's subnets or, if it has none, its name.
+
+        Two interfaces count as on the same segment if these sets overlap.
+        """
         return frozenset(own.network for own in self.addresses) or frozenset({self.name})
 
     def address_beside(self, ip: IPAddress) -> IPAddress | None:
@@ -71,7 +74,10 @@ class Facts:
     is_returning: bool = False
     """An interface's link has come back up, and no host has answered through it since."""
     saw_old_speaker: bool = False
-    """A speaker too old for ownership records is a member, or was one within the restart grace."""
+    """Whether a speaker that does not support ownership records is in the gossip.
+
+    It stays true after that speaker has gone, for as long as a speaker may take to restart.
+    """
     mark: bytes = b""
     """The speaker's complete gossip metadata, used to elect the owners of layer-2 addresses.
 

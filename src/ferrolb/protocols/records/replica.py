@@ -1,8 +1,10 @@
 """One speaker's copy of all layer-2 address owners (records) and nodes' interfaces (facts).
 
-The author of a change sends it to every member. Digests mend the rest: a starting speaker asks a
-few members, and later one at random every few seconds. Of two records the higher term wins, and of
-equal terms the lower `rank`, so the order in which they arrive does not matter.
+The author of a change sends it to every speaker. Missed changes are found by comparing checksums
+(digests): with a few speakers at the start, and later with a random one every `DIGEST_S`.
+
+Each new owner of an address increments the record's *term*. Of two records the higher term wins,
+and a tie goes to the lower `rank`, so the order in which they arrive does not matter.
 """
 
 from __future__ import annotations
@@ -38,10 +40,13 @@ if TYPE_CHECKING:
     """Of a record, its address; of facts, their node."""
 
 DIGEST_S: Final = 15.0
-"""Seconds between checksum comparisons with a random speaker, to find missed ownership records."""
+"""Seconds between two checks for missed updates, by comparing checksums with a random speaker."""
 
 FIRST_PEERS: Final = 3
-"""How many speakers a starting one asks for the addresses' owners; one may be about to stop."""
+"""How many speakers a starting speaker asks for the addresses' owners.
+
+Asking only one is not enough, since that one may be shutting down.
+"""
 
 UNUSED_S: Final = 60.0
 """Seconds to keep replicated data about an address or node that this speaker does not know.
@@ -52,13 +57,13 @@ Its view of the Services and nodes may lag behind the author's.
 RELEASED_S: Final = 2.0
 """Seconds for which an address's owner is remembered after its Service is gone.
 
-It is short, so that the next Service with that address is placed anew.
+It is short, so that a later Service with that address gets a newly elected node.
 """
 
 MAX_UNUSED: Final = 65_536
-"""Most unknown addresses and nodes whose replicated data is kept; a few megabytes.
+"""The most entries kept about addresses and nodes that only other speakers know; a few megabytes.
 
-Those in use have no limit but the cluster's size.
+Entries about the Services and nodes that this speaker knows are not limited.
 """
 
 MAX_FACTS_BYTES: Final = 64 * PART_BYTES
@@ -71,7 +76,7 @@ class FactsChanged:
 
     node: NodeName
     is_mark_alone: bool = False
-    """Only the node's election metadata or its list of MAC addresses has changed."""
+    """Whether nothing changed but the speaker's gossip metadata (`mark`) or its MAC addresses."""
 
 
 class _Stored(NamedTuple):
@@ -96,14 +101,14 @@ class Replica:
         chance: Callable[[], float],
         relays_to: Callable[[NodeName], bool] = lambda _: False,
     ) -> None:
-        """Start without knowing any address's owner.
+        """Create an empty copy of the address owners and node data.
 
         Args:
             node: this node.
-            rank: decides between records of one term; the lower value wins.
-            chance: returns a number from 0 to below 1.
-            relays_to: whether to tell a node that it has lost an address to a third one, whose
-                speaker may be gone before it can.
+            rank: breaks the tie between two equally new records of an address; the lower wins.
+            chance: returns a random number from 0 to below 1.
+            relays_to: whether to tell a given node when another has taken its address. The new
+                owner does that too, but may stop before its message arrives.
         """
         self._relays_to = relays_to
         self._node = node
@@ -132,7 +137,7 @@ class Replica:
     ) -> None:
         """Set the speakers to replicate address owners with, and synchronize with new ones.
 
-        `started` are those of them that serve Services.
+        `started` are those of them that have finished starting.
         """
         joined = sorted(set(members).difference(self._members))
         self._members, self._started = members, started
@@ -151,21 +156,24 @@ class Replica:
                 self.channel.send(name, self._stored[self._node].entries, now=now)
 
     def catch_up(self, members: Sequence[NodeName], *, now: float) -> None:
-        """Ask a few of these speakers for the address owners and node data that are missing.
+        """Ask a few of these speakers for the address owners and node data that this one lacks.
 
-        `Complete` ends each one's answer.
+        Each of them ends its reply with a `Complete` message.
         """
         for name in members[:FIRST_PEERS]:
             self._send_digest(name, now=now)
 
     def use(self, key: Key) -> None:
-        """Mark an address's owner or a node's data as in use: keep it, and replicate it."""
+        """Note that an address or node exists in the cluster, so its data must not expire."""
         self._used.add(key)
         self._unused.pop(key, None)
         self._released.discard(key)
 
     def revive(self, ip: IPAddress, *, now: float) -> None:
-        """Keep an address's ownership record; if it was expiring, resend it to the owner."""
+        """Keep an address's ownership record from expiring, because a Service has the address.
+
+        If it was about to expire, send it to the owning node, which may have dropped it already.
+        """
         if ip in self._released and (record := self.records[ip]).node != self._node:
             self.channel.send(record.node, (record,), now=now)
         self.use(ip)
@@ -282,7 +290,10 @@ class Replica:
             del self.records[key]
 
     def _on_record(self, sender: NodeName, record: Record, now: float) -> Iterable[Record]:
-        """Merge a received ownership record, and tell a node that may not know it was replaced."""
+        """Merge a received ownership record; return it if it supersedes the known one.
+
+        If a node may still wrongly believe that it owns the address, send it the winning record.
+        """
         known = self.records.get(record.ip, record)
         if self.merge(record, now=now):
             if known.node not in {sender, record.node} and self._relays_to(known.node):
@@ -299,9 +310,9 @@ class Replica:
         return names[int(self._chance() * len(names))]
 
     def _check_complete(self) -> None:
-        """Mark the initial copy of address owners as done once a started speaker has sent it.
+        """Set `is_complete` once a speaker that has finished starting has sent all address owners.
 
-        Speakers that are still starting may know nothing.
+        A speaker that is still starting may know none. If all are, the first few must all reply.
         """
         trusted = [name for name in self._members if name in self._started]
         answers = [self._asked.get(name, False) for name in trusted or self._members[:FIRST_PEERS]]

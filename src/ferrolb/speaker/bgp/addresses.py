@@ -23,22 +23,26 @@ class NodeAddresses:
         self.of_node: tuple[IPAddress, ...] = ()
 
     def set_links(self, links: Mapping[int, Link]) -> None:
-        """Take the node's current interfaces."""
+        """Store the node's current interfaces."""
         self.links = links
 
     def set_of_node(self, addresses: tuple[IPAddress, ...]) -> None:
-        """Take the addresses in the Node's status."""
+        """Store the addresses that the Node's status lists."""
         self.of_node = addresses
 
     def beside(self, local: IPAddress) -> list[IPAddress]:
-        """Return next hops from the interface that has `local`, the best first; none if gone."""
+        """Return the possible BGP next hops on the interface with the address `local`, best first.
+
+        The list is empty if no interface has that address.
+        """
         link = self._link_with(local)
         return [] if link is None else rank_addresses(local, link.preferred(), of_node=self.of_node)
 
     def identifier(self) -> IPv4Address:
         """Return the router ID for sessions whose interface has no IPv4 address.
 
-        An address that no interface has comes last: nodes behind NAT may share it.
+        It is an IPv4 address from the Node's status, or else a hash of the node's name. Addresses
+        on a local interface are preferred, because nodes behind NAT may share an external one.
         """
         ranked = sorted(self.of_node, key=lambda ip: self._link_with(ip) is None)
         return node_identifier(self._node, ranked)

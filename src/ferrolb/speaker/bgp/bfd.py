@@ -45,7 +45,11 @@ class Bfd:
         has_frr_k8s: Callable[[], bool] = lambda: False,
         now: Callable[[], float] = monotonic,
     ) -> None:
-        """`has_frr_k8s` returns whether the resources of frr-k8s are installed."""
+        """Create the manager of this node's BFD sessions, with no sessions yet.
+
+        `faults_changed` is called when `faults` changes. `has_frr_k8s` returns whether the CRDs of
+        frr-k8s are installed.
+        """
         self.faults: dict[str, str] = {}
         """Why BFD cannot run on this node, or stays down, by name of the BGPPeer."""
         self._now = now
@@ -62,7 +66,11 @@ class Bfd:
         self._has_reported = asyncio.Event()
 
     def watch(self, routers: Iterable[Router], profiles: Iterable[BfdProfile]) -> None:
-        """Keep a BFD session for each router address; of its BGPPeers, the first name decides."""
+        """Keep BFD sessions with exactly those routers whose BGPPeer names one of the `profiles`.
+
+        BGPPeers with the same address and interface share a session, which uses the settings of the
+        one whose name sorts first.
+        """
         by_name = {profile.name: profile for profile in profiles}
         shared: dict[tuple[str, str], BfdPath] = {}
         self._paths, self._sessions = {}, {}
@@ -100,9 +108,10 @@ class Bfd:
                 await asyncio.sleep(RESTART_S)
 
     async def shut_down(self) -> None:
-        """Send AdminDown, so that routers do not count the speaker's end as a failure.
+        """Send AdminDown, so that routers do not count the speaker's shutdown as a failure.
 
-        It waits for the BFD process however late that runs; the caller limits the time.
+        The wait for the BFD child process to send it has no timeout, so the caller must set one.
+        Routers then get `ADMIN_DOWN_S` to confirm it.
         """
         self._sessions, self._paths = {}, {}
         self._order()
@@ -118,7 +127,7 @@ class Bfd:
         return self._status(self._paths[router]) if router in self._paths else None
 
     def has_lost_echo(self, router: Router, *, since: float) -> bool:
-        """Return whether a router has reported since then that its echo packets did not return."""
+        """Return whether a router has reported lost BFD echo packets since the given time."""
         report = self._reports.get(self._paths[router]) if router in self._paths else None
         lost_at = report.peer_lost_echo_at if report else None
         return lost_at is not None and lost_at >= since

@@ -55,7 +55,10 @@ class Bgp:
         wake_all: Callable[[], None],
         reload: Callable[[], None],
     ) -> None:
-        """`wake_all` queues every Service to be decided; `reload` reloads the configuration."""
+        """Create the speaker's BGP backends, route announcer and status reporting.
+
+        `wake_all` queues all Services for reconciling; `reload` reloads the configuration.
+        """
         options = shared.options
         self._shared = shared
         self._links = links
@@ -112,15 +115,18 @@ class Bgp:
         return self._reports.announced()
 
     def routed(self) -> Iterator[ServiceKey]:
-        """Return the Services that routers may send to this node, now or in a moment."""
+        """Return the Services with routes from this node, even if no router has them yet."""
         return self._routes.wanted()
 
     def set_sessions(self, sessions: Sessions) -> None:
-        """Decide routes by these working BGP sessions, which the speakers have gossiped."""
+        """Set each node's working BGP sessions, learned by gossip, for choosing routes."""
         self._routes.set_sessions(sessions)
 
     def reconcile(self, key: ServiceKey, view: View | None) -> None:
-        """Announce or withdraw one Service's BGP routes; do nothing while `view` is None."""
+        """Announce or withdraw one Service's BGP routes.
+
+        Do nothing while `view`, the state of the cluster's pools and nodes, is None.
+        """
         if view is not None:
             self._routes.reconcile(key, view)
 
@@ -130,7 +136,10 @@ class Bgp:
         self._statuses.hasten()
 
     async def run(self) -> None:
-        """Send routes and report them until cancelled; start it once all Services are decided."""
+        """Run the BGP sessions, and write their events and status objects, until cancelled.
+
+        Start it only after every Service has been reconciled once, so that all routes are known.
+        """
         if self._shared.options.bgp_type == FRR:
             get_logger().info("the speaker itself speaks BGP", METALLB_BGP_TYPE=FRR)
             self.bfd.on_frr_removed()  # the previous Pod's containers may still be ending
@@ -173,7 +182,10 @@ class Bgp:
         self._native.set_links(self._links.links)
 
     def _will_return(self) -> bool:
-        """Return whether nothing suggests that the node stops together with its speaker."""
+        """Return whether a stopping speaker is probably just restarting, while its node stays up.
+
+        That is assumed if the Node is Ready, and neither cordoned nor in maintenance.
+        """
         node = self._shared.watches.nodes.get(("", self._shared.node))
         if node is None:
             return False

@@ -36,7 +36,10 @@ class BgpConfiguration:
         put_in_force: Callable[[BgpConfig], None],
         faults: Callable[[], Sequence[str]] = tuple,
     ) -> None:
-        """`faults` returns a line for each setting that frr-k8s has not applied."""
+        """Create the loader, which passes this node's BGP configuration to `put_in_force`.
+
+        `faults` returns a line for each setting that frr-k8s has not applied.
+        """
         self._options = options
         self._watches = watches
         self._put_in_force = put_in_force
@@ -50,8 +53,10 @@ class BgpConfiguration:
         self.node_labels: frozenset[str] = frozenset()
         """The keys of the labels by which the configuration in force selects nodes."""
         self.remark = ""
-        """A line for `ferrolb bgp`: that frr-k8s speaks BGP, or what is not served as
-        configured."""
+        """A note that `ferrolb bgp` prints; empty if there is none.
+
+        It says that frr-k8s holds the sessions, or which settings have no effect.
+        """
 
     def load(self, objects: ConfigurationObjects, pools: PoolConfig) -> tuple[ConfigError, ...]:
         """Load and apply BGPPeers, BGPAdvertisements and related objects; return the errors."""
@@ -112,7 +117,7 @@ class BgpConfiguration:
         return condition
 
     def _secrets(self) -> list[Json] | None:
-        """Return the Secrets with passwords; None where frr-k8s alone may know them."""
+        """Return the Secrets with BGP passwords; None if reading them is left to frr-k8s."""
         options, secrets = self._options, self._watches.secrets
         if not options.reads_passwords or (options.names_secrets and secrets.is_absent):
             return None

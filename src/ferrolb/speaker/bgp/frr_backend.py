@@ -26,7 +26,10 @@ _ABSENT: Final = Obstacle("frr-k8s is not installed, or its resources may not be
 
 
 class FrrBackend:
-    """Announces through frr-k8s. Sessions count as up: it publishes their state minutes late."""
+    """Announces routes by writing an FRRConfiguration for frr-k8s.
+
+    BGP sessions are assumed to be up, because frr-k8s publishes their state minutes late.
+    """
 
     def __init__(
         self,
@@ -36,7 +39,11 @@ class FrrBackend:
         changed: Callable[[], None],
         reload: Callable[[], None],
     ) -> None:
-        """Call `changed` when FRR may announce other routes, `reload` when `faults` may differ."""
+        """Create the backend, and subscribe it to FRRConfigurations and FRRNodeStates.
+
+        It calls `changed` when the routes that FRR announces may have changed, and `reload` when
+        the result of `faults` may have.
+        """
         self._shared = shared
         self._links = links
         self._changed = changed
@@ -108,7 +115,10 @@ class FrrBackend:
         return _ABSENT if self._configurations.is_absent else _UNWRITTEN
 
     def working_sessions(self) -> frozenset[str]:
-        """Return all sessions in the FRRConfiguration, or none while changes are rejected."""
+        """Return the IDs of all BGP sessions in the FRRConfiguration, which are assumed to be up.
+
+        Return none while the API server, frr-k8s or FRR rejects the configuration.
+        """
         if any(self._errors()):
             return frozenset()
         peers = [peer for peer in self._config.peers if peer.endpoint in self._written]
@@ -120,7 +130,7 @@ class FrrBackend:
         )
 
     def faults(self) -> list[str]:
-        """Return a line for each error of frr-k8s, and for omitted fields of BGPPeers."""
+        """Return a line for each frr-k8s error, and each BGPPeer field that cannot be passed on."""
         omitted = list(self._omitted())
         lines = [*(error + _KEPT for error in self._errors()), *omitted[:_MAX_OMISSIONS]]
         if len(omitted) > _MAX_OMISSIONS:

@@ -40,41 +40,46 @@ PATIENCE_S: Final = 3.0
 """The longest time that a write of the FRRConfiguration waits for Services to be decided."""
 
 SPACING_S: Final = 1.0
-"""The least time between two writes of the FRRConfiguration.
+"""The minimum number of seconds between two writes of the FRRConfiguration.
 
-frr-k8s gathers changes for 3 s itself, so more writes would change nothing on the wire; MetalLB's
-speakers wait 3 s before each.
+frr-k8s itself batches changes for 3 s, so more frequent writes would not reach routers sooner. For
+comparison, MetalLB's speakers wait 3 s before each write.
 """
 
 RETRY_S: Final = 60.0
 """Seconds until writing the FRRConfiguration is retried if frr-k8s is not installed."""
 
 PAUSES: Final = Backoff(base_s=SPACING_S, cap_s=30.0)
-"""Backoff after failed FRRConfiguration writes. For each, frr-k8s reads all of them and Nodes."""
+"""The backoff after failed writes of the FRRConfiguration.
+
+Attempts are costly: to validate each one, frr-k8s reads all FRRConfigurations and Nodes.
+"""
 
 RECHECK_S: Final = 600.0
 """Seconds until a variant of the FRRConfiguration that frr-k8s refused is tried again.
 
-Users may have changed their own FRRConfigurations, which are not watched. A source address may be
-omitted needlessly for this long.
+The cause may be a conflict with a user's own FRRConfiguration. Those are not watched, so after the
+user resolves it, a refused field such as a peer's source address stays omitted for up to this long.
 """
 
 MERGE_S: Final = 5.0
-"""Seconds after a change of FRRConfiguration variant until frr-k8s's merge error is trusted.
+"""Seconds for which frr-k8s's merge error is ignored after switching FRRConfiguration variants.
 
-The error names no version of the object, so an earlier one may be about the previous variant.
+frr-k8s reports that error if a node's FRRConfigurations conflict. It does not say which versions it
+has merged, so at first the error may still be about the previous variant.
 """
 
 _KEY: Final = "configuration"
 
 
 class FrrK8s:
-    """Keeps the node's FRRConfiguration equal to what is wanted; an equal one costs no write.
+    """Keeps this node's FRRConfiguration up to date, and writes it only if it differs.
 
-    It uses the first form that frr-k8s accepts.
+    frr-k8s may refuse some optional fields, so variants with and without them (`FrrForm`) are tried
+    in order, and the first one that it accepts is used.
 
-    An object that MetalLB's speaker has left is adopted. It stays when this program ends, and
-    frr-k8s goes on announcing: a restart interrupts nothing.
+    An FRRConfiguration left by MetalLB's speaker is adopted. The object is not deleted when this
+    program ends, so frr-k8s goes on announcing while the speaker restarts.
     """
 
     def __init__(
@@ -87,7 +92,12 @@ class FrrK8s:
         reported: Callable[[], None] = lambda: None,
         observer: QueueObserver | None = None,
     ) -> None:
-        """`decided` is set while no Service is queued; `reported` signals a new write result."""
+        """Create the reconciler of this node's FRRConfiguration; `run` starts it.
+
+        `wanted` returns the desired configuration. The caller keeps `decided` set while no Service
+        waits to be reconciled; writes wait up to `PATIENCE_S` for that. `reported` is called when
+        `refusal` or `form` changes.
+        """
         self._configurations = configurations
         self._writer = writer
         self._wanted = wanted
@@ -136,7 +146,11 @@ class FrrK8s:
         self._driver.hasten()
 
     async def run(self) -> None:
-        """Write the FRRConfiguration until cancelled. It drops unknown routes, so decide first."""
+        """Keep the FRRConfiguration up to date until cancelled.
+
+        Start this only after all Services have been evaluated: a write replaces all routes, so it
+        would withdraw those of the remaining Services.
+        """
         self.touch()
         await self._driver.run()
 
@@ -165,7 +179,10 @@ class FrrK8s:
     async def _put(
         self, node: FrrNode, found: RawObject | None, *, now: float
     ) -> RequeueAfter | None:
-        """Write the first FRRConfiguration variant that frr-k8s accepts, unless it is there."""
+        """Try the variants of the FRRConfiguration in order, until frr-k8s accepts one.
+
+        A variant is not written if the existing object, `found`, already matches it.
+        """
         if now >= self._recheck_at:
             self._refused.clear()
         self._avoid_merge_error(node, now=now)
@@ -201,7 +218,11 @@ class FrrK8s:
         raise refusal
 
     def _avoid_merge_error(self, node: FrrNode, *, now: float) -> None:
-        """Skip FRRConfiguration variants that may cause the merge error, unless none is left."""
+        """Rule out the variants of our FRRConfiguration that may conflict with other ones.
+
+        This applies while frr-k8s reports an error from merging the node's FRRConfigurations. If
+        every remaining variant could cause that error, none is ruled out.
+        """
         if self.form is None or now < self._merged_at or not self.form.may_cause(self._merge_error):
             return
         left = set(node.forms()) - self._refused

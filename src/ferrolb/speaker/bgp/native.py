@@ -30,7 +30,10 @@ DRAIN_S: Final = 0.5
 MetalLB's manifests grant 2 s in all, of which closing the sessions may take 1 s."""
 
 LEAVE_S: Final = 1.65
-"""A stopping speaker no longer waits for BFD after this time; at 1.8 s it is ended by force."""
+"""Seconds into the shutdown after which the speaker stops waiting for its BFD sessions to end.
+
+This is just below the 1.8 s after which the process is ended by force.
+"""
 
 _ADVICE: Final = "free the port, or grant CAP_NET_BIND_SERVICE for one below 1024"
 _LEAVING: Final = "the speaker on this node ends"
@@ -61,17 +64,17 @@ class NativeBgp:
         record: Callable[[str, str, str], None] = lambda *_: None,
         has_frr_k8s: Callable[[], bool] = lambda: False,
     ) -> None:
-        """Start with no session.
+        """Create the native BGP backend, with no peers or sessions yet.
 
         Args:
-            node: name of the own node.
-            listen_port: where routers may connect to this node; 0: nowhere.
+            node: this node's name.
+            listen_port: the TCP port on which routers may connect to this node; 0 for none.
             changed: called when a session goes up or down or is removed, or `bfd.faults` change.
-            decided: as for `Host`.
-            will_return: returns whether the node is expected to keep forwarding after this
-                speaker stops. Only then are routers asked to keep the routes.
-            record: as for `Host`.
-            has_frr_k8s: as for `Bfd`.
+            decided: set while no Service waits to be evaluated, so that all routes are known.
+            will_return: returns whether the node is expected to keep forwarding after this speaker
+                stops. Only then are routers asked to keep the routes.
+            record: logs a session's change; takes the BGPPeer's name, the new state, and the cause.
+            has_frr_k8s: returns whether the resources of frr-k8s are installed.
         """
         self._addresses = NodeAddresses(node)
         self._changed = asyncio.Event()
@@ -125,7 +128,7 @@ class NativeBgp:
                 self._routers[peer].set_route(prefix, route)
 
     def obstacle(self, peer: BgpPeer, route: Route) -> Obstacle | None:
-        """Return why a router does not have a route; None if its session carries it."""
+        """Return why a route cannot be sent to this peer; None if its session can carry it."""
         router, version = self._routers.get(peer.name), route.prefix.version
         if router is not None and version not in router.versions:
             need = (

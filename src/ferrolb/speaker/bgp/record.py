@@ -28,7 +28,10 @@ MAX_LOGGED: Final = 16
 
 FLAPS: Final = 3
 FLAPS_WITHIN_S: Final = 600.0
-"""A BGP session that is lost `FLAPS` times within this time flaps; it covers usual hold times."""
+"""A BGP session counts as flapping if it is lost `FLAPS` times within this many seconds.
+
+That is long enough to catch a session that keeps failing after a usual hold time.
+"""
 
 STEADY_S: Final = 30.0
 """The least time without a lost session after which flapping has ended."""
@@ -41,7 +44,7 @@ _NOT_REACHED: Final = (errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.ENETUNREACH
 
 
 class FailureCause(NamedTuple):
-    """Why there is no session, in words and as the speaker publishes it."""
+    """Why a BGP session is down: a text for people, and fields for diagnostics."""
 
     text: str
     kind: SessionFailure = SessionFailure.OTHER
@@ -81,7 +84,7 @@ class SessionRecord:
         self._logged.clear()
 
     def changed(self, session: Session) -> None:
-        """Take note that the session continues with other next hops."""
+        """Record the established session's new parameters after our next hops have changed."""
         self.session = session
 
     def failed(self, error: str, cause: FailureCause, *, now: float) -> None:
@@ -102,7 +105,11 @@ class SessionRecord:
             self._losses.append((now, self.cause.text if self.cause else ""))
 
     def flapping(self, *, now: float) -> Flapping | None:
-        """Return the series of lost sessions, until none is lost for as long as the series took."""
+        """Return since when and why the session is flapping; None if it is not.
+
+        Flapping ends after a time without a loss that is as long as the last `FLAPS` losses took,
+        and at least `STEADY_S`.
+        """
         if len(self._losses) < FLAPS:
             return None
         (first, _), (last, cause) = self._losses[0], self._losses[-1]
@@ -110,7 +117,7 @@ class SessionRecord:
         return Flapping(first, cause) if is_going_on else None
 
     def is_new(self, cause: str) -> bool:
-        """Return whether to log a cause: once, however often the same is tried again."""
+        """Return whether a failure cause has not been logged yet, and mark it as logged."""
         if cause in self._logged:
             return False
         if len(self._logged) == MAX_LOGGED:
@@ -120,11 +127,9 @@ class SessionRecord:
 
 
 def cause_of(failure: Failure, *, asn: int) -> str:
-    """Say why there is no session.
+    """Return a text that says why a BGP session has ended or could not be established.
 
-    Args:
-        failure: what has happened.
-        asn: the AS number that the router was shown.
+    `asn` is our AS number as sent to the router.
     """
     match failure:
         case ConnectFailed(reason):

@@ -31,7 +31,11 @@ class RouteReports:
         status_changed: Callable[[ServiceKey], None],
         is_resumed: Callable[[ServiceKey], bool],
     ) -> None:
-        """`is_resumed` returns whether the previous run of the speaker reported a Service."""
+        """Create the reporter of this node's BGP routes, with no Service reported yet.
+
+        `is_resumed` returns whether the speaker had reported a Service as announced before its
+        restart. The `nodeAssigned` Event of such a Service is not recorded again.
+        """
         self._note = node_assigned(node)
         self._metrics = metrics
         self._recorder = recorder
@@ -71,9 +75,10 @@ class RouteReports:
             self._resumed.discard(key)
 
     def forget_previous_run(self) -> None:
-        """Send `nodeAssigned` for pending routes even if the speaker's previous run did.
+        """Stop suppressing the `nodeAssigned` Events already recorded before the speaker restarted.
 
-        A Warning may have become the Service's last event since.
+        A Service whose routes are still unsent may have got a Warning by now. Without a new Event
+        when they are sent, that Warning would remain its latest one.
         """
         self._resumed.clear()
 

@@ -39,8 +39,11 @@ CONNECT_TIME_S: Final = 10.0
 
 CONNECT_TIME_MIN_S: Final = 1
 HOLD_TIME_MAX_S: Final = 65535
-"""Values outside these limits are clamped; an API server without CEL lets a
-connect time of 0 pass, and a hold time has two octets (RFC 4271 section 4.2)."""
+"""The limits to which a BGPPeer's connect time and hold time are clamped.
+
+An API server without CEL validation accepts a connect time of 0, and the hold time must fit in two
+octets (RFC 4271 section 4.2).
+"""
 
 RESTART_S: Final = 10.0
 """Delay before a session restarts after an internal error has ended it."""
@@ -73,10 +76,11 @@ class Router:
         routes: Callable[[], Iterable[Route]],
         after: asyncio.Event | None = None,
     ) -> None:
-        """`addresses` are tried in turn; `routes` returns what a new session sends.
+        """Create the BGP session for a BGPPeer, without connecting yet.
 
-        `after` is set when the previous session with this address has ended. Routers refuse a
-        second one; FRR accepts it, and drops it together with the first.
+        The router's `addresses` are tried in turn. `routes` returns the routes to send on a new
+        session. Connecting waits for `after`, which signals the end of the previous session with
+        this router: routers refuse a second session, or, like FRR, drop it together with the first.
         """
         self.peer = peer
         self.address = addresses[0] if addresses else None
@@ -107,7 +111,10 @@ class Router:
 
     @property
     def keeps_routes(self) -> bool:
-        """Whether graceful restart is agreed; without a session, whether it may be under way."""
+        """Whether the router keeps this node's routes during a restart (BGP graceful restart).
+
+        That is what the session negotiated or, without a session, what the BGPPeer configures.
+        """
         session = self.record.session
         return self.peer.is_graceful_restart if session is None else session.is_graceful_restart
 

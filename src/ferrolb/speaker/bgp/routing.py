@@ -54,9 +54,9 @@ class Backend(Protocol):
 
 
 class RouteAnnouncer:
-    """Keeps routes and reports equal to what `announce.decide_routes` returns.
+    """Decides each Service's BGP routes, passes them to the backend, and reports the result.
 
-    A pass does no I/O, and repeating it reports nothing.
+    Reconciling a Service does no I/O, and reports nothing new if its inputs are unchanged.
     """
 
     def __init__(self, shared: Shared, backend: Backend, reports: RouteReports) -> None:
@@ -119,7 +119,10 @@ class RouteAnnouncer:
             self._reports.forget_previous_run()
 
     def reconcile(self, key: ServiceKey, view: View) -> None:
-        """Decide, hand over and report one Service's routes; this is free if BGP is not used."""
+        """Decide one Service's routes, pass them to the backend, and report the result.
+
+        It returns early if BGP is not used and the Service has no routes to withdraw.
+        """
         self._giving_way.discard(key)
         if key in self._without_peer:
             self._without_peer.remove(key)

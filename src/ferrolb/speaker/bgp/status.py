@@ -16,18 +16,19 @@ if TYPE_CHECKING:
     from ferrolb.speaker.bgp.router import Router
 
 _ROUTES_A_LINE: Final = 100
-"""Routes in one line of the status: some 0.5 ms of work, after which frames are answered."""
+"""Routes per JSON line of the status; encoding them delays ARP and NDP replies by some 0.5 ms."""
 
 
 def status_lines(
     node: NodeName, remark: str, routers: Iterable[Router], *, now: float, bfd: Bfd | None = None
 ) -> Iterator[bytes]:
-    """Yield JSON objects, a line each: the node; then each router, and after it its routes.
+    """Yield the BGP status as JSON lines: the node, then each router followed by its routes.
 
     Args:
-        node: name of the own node.
-        remark: which program speaks BGP, or what is not served.
-        routers: those that this speaker talks to.
+        node: this node's name.
+        remark: a note for the user that frr-k8s holds the sessions, or that some of the BGP
+            configuration is not applied.
+        routers: the routers that this speaker talks to.
         now: the event loop's time.
         bfd: the routers' BFD sessions.
     """

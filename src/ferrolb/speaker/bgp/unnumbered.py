@@ -35,9 +35,11 @@ class Discovery:
         changed: Callable[[], None],
         open_socket: Callable[[Link], DiscoverySocket] = DiscoverySocket,
     ) -> None:
-        """`is_connected` returns whether the router on an interface is in use; it is kept then.
+        """Create the router discovery; it searches no interface until `follow` is called.
 
-        `changed` is called when `addresses` or `problem` may return something new.
+        `is_connected` returns whether there is a BGP connection on an interface. While there is, no
+        other router replaces the known one. `changed` is called when `addresses` or `problem` may
+        return something new.
         """
         self._is_connected = is_connected
         self._changed = changed

@@ -57,7 +57,10 @@ RENEW_S: Final = LEASE_S / 5
 """Seconds after which unchanged nftables rules are written again, so that they do not expire."""
 
 LOOK_S: Final = 2.0
-"""Seconds between two counts of conntrack's connections; also the most between nftables updates."""
+"""Seconds between two counts of the open connections in conntrack.
+
+It is also the longest wait for a change before the nftables rules are recomputed anyway.
+"""
 
 CHECK_S: Final = 1.0
 """Seconds between two checks that our nftables rules exist: a firewall's reload may remove them."""
@@ -66,7 +69,10 @@ PROBE_S: Final = 0.5
 """Seconds between two checks, by ICMP and TCP, that a node whose speaker is absent is alive."""
 
 REST_TIMES: Final = 9
-"""Limits CPU time: the pause after an nftables update or conntrack count, as a multiple of it."""
+"""After an nftables update or a conntrack count, pause this many times as long as it took.
+
+That limits the share of CPU time that they use.
+"""
 
 
 MAX_REST_S: Final = 0.5
@@ -86,9 +92,11 @@ class Connections:
         routed: Callable[[], Iterable[ServiceKey]],
         changed: Callable[[], None],
     ) -> None:
-        """`announced` returns this node's layer-2 addresses, and `routed` its Services with BGP.
+        """Create the component that keeps TCP connections; no nftables rules are written yet.
 
-        `changed` is called for a new `condition`.
+        `announced` returns the addresses that this node announces on layer 2, and `routed` the
+        Services that it announces by BGP. `changed` is called when the `drained` status condition
+        in `condition` changes.
         """
         self._shared = shared
         self._interfaces = interfaces
@@ -113,7 +121,11 @@ class Connections:
         follow_carried(shared.registry, lambda: self._carried.connections)
 
     def facts(self) -> ConnectionFacts:
-        """Return how many connections this node still serves, and where they are not kept."""
+        """Return this node's report on `--keep-connections`.
+
+        It counts the open connections to addresses that have moved away, and names the nodes with
+        which the feature does not work.
+        """
         return self._facts
 
     def touch(self) -> None:
@@ -235,9 +247,10 @@ class Connections:
             self._changed()
 
     def _filtered(self, ports: tuple[Port, ...]) -> frozenset[NodeName]:
-        """Return the nodes whose passed packets a strict `rp_filter` would drop here.
+        """Return the nodes whose forwarded client packets a strict `rp_filter` would drop here.
 
-        Clients are in the subnets of the Services' addresses, or behind the default gateway.
+        That depends on which interfaces lead to the clients. They are assumed to be in the subnets
+        of the Services' addresses, or else behind the default gateway.
         """
         links, several = self._interfaces.links, ports if len(ports) > 1 else ()
         strict = [port.index for port in several if read_rp_filter(links[port.index].name) == 1]
@@ -315,7 +328,10 @@ class Connections:
 
 
 def _port(link: Link) -> Port:
-    """Describe a link by its oldest address of each family with a subnet, else the link-local."""
+    """Return an interface as a `Port`, with one IP address of each family.
+
+    That is the oldest address that has a subnet. IPv6 falls back to the link-local address.
+    """
     ips: dict[int, IPAddress] = {} if link.link_local is None else {6: link.link_local}
     ips |= {
         address.version: address.ip

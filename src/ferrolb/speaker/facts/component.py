@@ -58,17 +58,21 @@ UNREACHED_S: Final = 3.0
 UNREACHED_PER_MEMBER_S: Final = 0.25
 """Extra seconds, per gossip member, that a speaker must be missing before it is reported.
 
-Every other speaker then writes, so in a large cluster the time must exceed that of a restart.
+Every other speaker reports it by writing its own ConfigurationState. In a large cluster, a mere
+restart must not cause that many writes.
 """
 
 OTHER_KEY_S: Final = 1.25 * REJOIN_S
-"""How long undecryptable gossip stays reported: beyond the sender's next attempt to join."""
+"""How long the speaker keeps reporting that it received gossip which it could not decrypt.
+
+It exceeds the interval between the sender's attempts to join, so that the report does not flap.
+"""
 
 _OTHER_KEY: Final = (DropReason.UNDECRYPTABLE, DropReason.PLAINTEXT)
 
 
 class Facts:
-    """Samples the other components, to publish the node's facts in its ConfigurationState."""
+    """Samples the node's interfaces, BGP sessions and gossip for its ConfigurationState."""
 
     def __init__(
         self,

@@ -34,9 +34,10 @@ class LinkFacts:
 
 
 def observe_links(interfaces: Interfaces, named: Collection[str]) -> LinkFacts:
-    """Read the settings of cards, and of interfaces that have a subnet or are `named` for layer 2.
+    """Read the kernel's settings of the interfaces that matter for announcing addresses.
 
-    Pods come and go without effect.
+    Those are network cards, interfaces with a subnet, and those `named` in L2Advertisements. Others
+    are ignored, so that the result does not change whenever a Pod starts or stops.
     """
     links = [link for link in interfaces.links.values() if link.subnets and not link.is_loopback]
     links.sort(key=lambda link: link.index not in interfaces.usable)

@@ -1,4 +1,7 @@
-"""Rate-limits writes of node observations to the ConfigurationState. Pure; `now` is monotonic."""
+"""Limits how often a speaker writes the report about its node to its ConfigurationState.
+
+This module does no I/O; `now` is monotonic time.
+"""
 
 from __future__ import annotations
 
@@ -11,11 +14,11 @@ if TYPE_CHECKING:
 
 BURST: Final = 10
 INTERVAL_S: Final = 15.0
-"""Seconds between two writes of node observations to the ConfigurationState, after `BURST`."""
+"""The minimum seconds between writes of the speaker's node report, after `BURST` quick ones."""
 
 
 class Publication:
-    """Holds the node observations for the ConfigurationState, and limits how often they change."""
+    """Holds the report that the speaker publishes about its node, and rate-limits its updates."""
 
     def __init__(self) -> None:
         self.facts: NodeFacts | None = None
@@ -33,6 +36,6 @@ class Publication:
 
 
 def _essence(facts: NodeFacts) -> object:
-    """Return the facts without time and counters, to compare them for real changes."""
+    """Return a node report without its write time and counters, to detect relevant changes."""
     questions = [(question.address, bool(question.answered)) for question in facts.questions]
     return replace(facts, written=facts.started, questions=()), questions

@@ -17,8 +17,10 @@ if TYPE_CHECKING:
 
 SCAN_DOWN_S: Final = 10.0
 SCAN_UP_S: Final = 300.0
-"""Seconds between searches for other BGP programs: while a session is down, and while all are
-up."""
+"""Seconds between searches for other BGP programs on the node while all sessions are up.
+
+While any session is down, `SCAN_DOWN_S` applies instead.
+"""
 
 SCAN_REST: Final = 200
 """The pause after a search for other BGP programs, as a multiple of the time that it took."""

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AnnouncerHandle:
-    """Changes the ARP and NDP responder's addresses, and has its sockets announce them at once."""
+    """Sets the addresses that this node answers ARP and NDP for, and announces new ones at once."""
 
     announcer: Announcer
     now: Callable[[], float]

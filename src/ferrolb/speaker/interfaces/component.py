@@ -39,7 +39,11 @@ class Interfaces:
         links_changed: Callable[[], None],
         claimed: Callable[[Claimed], bool],
     ) -> None:
-        """Open nothing yet. `claimed` returns whether we yield an address that a host claims."""
+        """Create the link monitor and the ARP and NDP responder, without opening sockets yet.
+
+        `claimed` is called when another host's ARP or NDP frame says that it has an address that is
+        announced here. It returns whether this node gives the address up.
+        """
         options = shared.options
         self._links_changed = links_changed
         self._excluded = read_excluded(options.exclude_file)

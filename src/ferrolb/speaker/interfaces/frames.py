@@ -26,7 +26,10 @@ claims thousands does not fill the log."""
 
 
 class FrameObserver:
-    """Counts received and sent ARP and NDP frames in metrics; quickly, as replies wait for it."""
+    """Counts received and sent ARP and NDP frames in metrics.
+
+    Its methods must be fast: they run while frames are handled, and so delay the replies.
+    """
 
     def __init__(
         self,
@@ -47,10 +50,16 @@ class FrameObserver:
         self._metrics.frame_dropped(reason.value)
 
     def found(self, found: Found) -> None:
-        """Ignore a reply to an ARP or NDP probe: failover gets it from the announcer."""
+        """Do nothing when a host answers an ARP or NDP probe.
+
+        The failover logic needs these answers, but gets them directly from the `Announcer`.
+        """
 
     def stalled(self) -> None:
-        """Ignore a pause of this process: other speakers tell which addresses have moved."""
+        """Do nothing when this process was frozen so long that its addresses may have moved.
+
+        If other nodes have taken them over, their speakers tell this one.
+        """
 
     def send_failed(self, ip: IPAddress) -> None:
         """Count and log an ARP or NDP frame that could not be sent."""
@@ -58,7 +67,10 @@ class FrameObserver:
         get_logger().debug("frame not sent", ip=str(ip))
 
     def yields(self, claim: Claimed) -> bool:
-        """Another host claims an address announced here; return whether it is that host's now."""
+        """Count another host's ARP or NDP announcement of an address that this node announces.
+
+        Return whether this node should give the address up to that host.
+        """
         self._metrics.claimed(claim.ip)
         return self._claimed(claim)
 

@@ -15,15 +15,15 @@ if TYPE_CHECKING:
 HANDOVER_S: Final = 1.0
 """The longest time that a stopping speaker answers ARP and NDP while other nodes take over.
 
-MetalLB's manifests grant 2 s in all (C-12).
+It must fit in the termination grace period of 2 s that MetalLB's manifests set (C-12).
 """
 
 
 class Handover:
     """At shutdown, stops answering for each address as soon as its next owner announces it.
 
-    That frame is the one proof that the next owner answers; events and ServiceL2Status come by the
-    API server, which may be away.
+    Only the next owner's ARP or NDP announcement is taken as proof. Events and ServiceL2Status
+    would depend on the API server, which may be unreachable.
     """
 
     def __init__(self, announcer: Announcer) -> None:

@@ -38,7 +38,11 @@ class Cards:
         users: Callable[[Collection[IPAddress]], Iterable[_User]],
         twins_changed: Callable[[], None],
     ) -> None:
-        """`users` returns the Services for which these addresses are announced here."""
+        """Create the detector of this node's interfaces that share a segment.
+
+        `users` returns the Services for which the given addresses are announced here.
+        `twins_changed` is called when the groups of such interfaces, or their ranking, change.
+        """
         self._shared = shared
         self._interfaces = interfaces
         self._users = users
@@ -75,7 +79,11 @@ class Cards:
                     await self._wakes.wait()
 
     def _wake(self) -> None:
-        """Wake `run`, and also the event loop, which sleeps while frames are read."""
+        """Wake `run`, in a way that also interrupts the event loop's wait for I/O.
+
+        ARP and NDP frames are handled inside that wait, where merely setting an event goes
+        unnoticed.
+        """
         asyncio.get_running_loop().call_soon_threadsafe(self._wakes.set)
 
     def _report(self) -> None:

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 class Layer2:
-    """Has the interfaces answer for the addresses that failover gives this node, and reports."""
+    """Announces this node's addresses by ARP and NDP, and reports them in events and statuses."""
 
     def __init__(
         self,
@@ -41,7 +41,10 @@ class Layer2:
         *,
         changed: Callable[[], None],
     ) -> None:
-        """`changed` is called when this node begins or stops announcing a Service."""
+        """Create the speaker's layer-2 announcer, and its reporters of events and statuses.
+
+        `changed` is called when this node begins or stops announcing a Service.
+        """
         self._shared = shared
         self._interfaces = interfaces
         self._speakers = speakers
@@ -110,15 +113,20 @@ class Layer2:
     def _status_of(self, key: ServiceKey) -> InterfaceRule | None:
         """Return the interfaces for this node's ServiceL2Status; None if it should have none.
 
-        A node that only answers until the elected one does never replaces that one's object. The
-        other's frames may not arrive here, and the two would replace each other's by turns.
+        A node that has lost the election, and answers only until the winner does, never replaces
+        the winner's ServiceL2Status. It may never see the winner's ARP or NDP frames, and the two
+        nodes would then keep replacing each other's object.
         """
         if self.services.has_successor(key) and not self._statuses.is_reported_alone(key):
             return None
         return self.services.interfaces_of(key)
 
     def _shares_of(self, key: ServiceKey) -> dict[NodeName, Share]:
-        """For a Service spread over nodes, return the addresses answered here, by owning node."""
+        """Return the Service's addresses that this node answers for, by the node that owns them.
+
+        The owner is another node if this one answers on behalf of its absent speaker. The result is
+        empty unless the Service's addresses are placed on nodes separately.
+        """
         keys, shares = self.services.part_keys(key), dict[NodeName, Share]()
         if len(keys) == 1:
             return shares
@@ -187,7 +195,7 @@ class Layer2:
         self._leftovers.set_view(view, own=frozenset(() if node is None else node.addresses))
 
     def set_foreign(self, speakers: frozenset[NodeName]) -> None:
-        """These speakers are MetalLB's, which do not report unannounced Services."""
+        """Record which nodes run MetalLB's speaker, which never warns of unannounced Services."""
         self._unannounced.set_others(speakers)
 
     def on_stand_in(self, key: ServiceKey) -> None:
@@ -208,7 +216,10 @@ class Layer2:
         return self.services.set_interfaces(interfaces.interface_names(), usable=usable)
 
     def on_claim(self, claim: Claimed) -> bool:
-        """Another host claims an address announced here; return whether it was given up."""
+        """Handle an ARP or NDP frame in which another host says that it has one of our addresses.
+
+        Return whether this node has already stopped announcing that address.
+        """
         holders = self._interfaces.announcer.holders(claim.ip)
         if holders:
             self._conflicts.on_claim(claim.ip, claim.mac, now=self._shared.now())

@@ -20,12 +20,18 @@ if TYPE_CHECKING:
     _User = tuple[IPAddress, ServiceKey, EventSubject]
 
 PACE_S: Final = 0.1
-"""The least time between two rounds of conflict probes. With 64 probes a round, 5,000 new
-addresses are checked in 8 s, with a tenth of the frames that announce them."""
+"""The minimum number of seconds between two rounds of probes for address conflicts.
+
+With 64 probes a round, 5,000 new addresses are checked in 8 s. Probing them takes a tenth as many
+frames as announcing them.
+"""
 
 EXCUSED_S: Final = 10.0
-"""How long a MAC address is remembered as another speaker's. In a partition, that speaker claims
-hundreds of addresses, and each lookup takes the kernel a millisecond."""
+"""Seconds for which it is cached that a MAC address belongs to another speaker's node.
+
+During a gossip partition, that speaker may announce hundreds of this node's addresses. Without the
+cache, each would cost a lookup in the kernel, which takes a millisecond.
+"""
 
 
 class Conflicts:
@@ -41,16 +47,18 @@ class Conflicts:
         users: Callable[[Collection[IPAddress]], Iterable[_User]],
         is_speaker: Callable[[MacAddress], bool],
     ) -> None:
-        """Store the collaborators.
+        """Create the detector of address conflicts; `run` starts it.
 
         Args:
-            node: name of the own node.
-            announcer: says which addresses are held, and where they were claimed.
-            recorder: takes the events.
-            ask: probes for other owners of an address.
-            users: returns each Service that one of these addresses is announced for, with it.
-            is_speaker: returns whether a MAC address is that of another speaker's node, which
-                may announce the same for a while, where the two do not hear of each other.
+            node: the name of this node.
+            announcer: knows the addresses that this node announces, and where other hosts have
+                answered for them.
+            recorder: records the Events.
+            ask: sends an ARP or NDP probe for an address, to find other hosts that have it.
+            users: given addresses, returns (address, Service key, Event subject) for each Service
+                that is announced with one of them.
+            is_speaker: returns whether a MAC address belongs to another speaker's node. Such a node
+                may announce the same address while the gossip is partitioned.
         """
         self._node = node
         self._announcer = announcer

@@ -41,8 +41,10 @@ WAITING_S: Final = 0.25
 """Seconds between two checks of Node and service proxy while the speaker waits for them."""
 
 TOGETHER_S: Final = 1.0
-"""How long speakers that start together wait for each other. Otherwise each could be the first that
-has started, for all it knows, and claim every address."""
+"""The longest time that speakers which start together wait for each other to become ready.
+
+Without the wait, each could take itself for the only ready speaker, and announce every address.
+"""
 
 RESTING_S: Final = 5.0
 """Seconds between two checks once the node is ready; each is one connection to the health port."""
@@ -102,7 +104,7 @@ class FitnessReporter:
             get_logger().warning("an interface that served addresses has failed", interface=name)
 
     async def start(self) -> None:
-        """Make the first check of the node's readiness; return when it counts in the election."""
+        """Check this node's readiness for the first time; wait until elections use the result."""
         if (members := self._speakers.members) is not None:
             is_first = members.fitness.starting == members.names
             await self._look()
@@ -172,9 +174,10 @@ class FitnessReporter:
         )
 
     async def _find_kubelet(self) -> bool:
-        """Return whether the kubelet's port is open at the address that other speakers check.
+        """Return whether this node's kubelet accepts connections at the node's gossip address.
 
-        The kubelet logs each connection.
+        Other speakers connect there to see whether the node lives while its speaker is absent. Call
+        this sparingly, because the kubelet logs each connection.
         """
         members = self._speakers.members
         own = members.address_of(self._shared.node) if members and members.grace_s else None

@@ -55,7 +55,10 @@ class Leftovers:
         recorder: Recorder,
         arp_ignore: Callable[[str], int] = read_arp_ignore,
     ) -> None:
-        """Report no leftover address until the node's links and the pools have been set."""
+        """Create the check for Service addresses that are configured on this node's interfaces.
+
+        It reports nothing until `set_links` and `set_view` have been called.
+        """
         self._arp_ignore = arp_ignore
         self._node = node
         self._services = services
@@ -76,9 +79,10 @@ class Leftovers:
         self._changed.set()
 
     def set_view(self, view: View, *, own: frozenset[str]) -> None:
-        """Search for addresses of this view's pools, except the Node's `own` addresses.
+        """Set the pools whose addresses to look for on this node's interfaces.
 
-        A Service that has one of them was given it on request, and the controller has said so.
+        The Node's `own` addresses are ignored. A Service gets one of those only by requesting it,
+        and the controller reports that already.
         """
         self._view, self._own = view, own
         self._changed.set()
@@ -133,7 +137,10 @@ class Leftovers:
         }
 
     def _is_announced(self, key: ServiceKey, service: Service, view: View) -> bool:
-        """Return whether some node answers for the Service; routers do not ask by ARP."""
+        """Return whether some node is elected to announce the Service on layer 2.
+
+        With BGP alone, nobody asks for its address by ARP, so the kernel's answers do no harm.
+        """
         now = clock.now()
         decision = decide(service, self._endpoints.endpoints(key), view, node=self._node, now=now)
         return decision.verdict.leader is not None

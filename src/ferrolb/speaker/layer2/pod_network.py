@@ -19,8 +19,11 @@ if TYPE_CHECKING:
 
 MAX_SERVICES: Final = 256
 MAX_SAMPLES: Final = 16
-"""The most Services searched, and endpoints sampled, in one check: about a millisecond. A sample
-is enough, because a network plugin makes its routes together."""
+"""The most endpoints that one check of the Pod network samples, from up to `MAX_SERVICES` Services.
+
+That takes about a millisecond. A sample is enough, because a network plugin installs its routes to
+all nodes at about the same time.
+"""
 
 ECHO_WAITS_S: Final = (0.005, 0.05, 0.25)
 """How long to wait for replies after each round of ICMP echoes to Pods on other nodes."""
@@ -45,7 +48,11 @@ def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> list[IPAddr
 
 
 async def way_to(endpoints: Collection[IPAddress], *, sends_echoes: bool) -> Pods:
-    """Return whether the endpoints have routes, else answer echoes, or are unreachable."""
+    """Return whether this node can reach these Pod addresses, and how that is known.
+
+    The result is `ROUTED` if each has a route that differs from the default route, `ANSWERING` if
+    those without one answer ICMP echo requests, and otherwise `UNREACHED`.
+    """
     if not endpoints or not (silent := without_own_route(endpoints)):
         return Pods.ROUTED
     with closing(Echoes()) as echoes:

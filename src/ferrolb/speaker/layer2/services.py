@@ -46,12 +46,13 @@ _NO_INTERFACE: Final = "noInterface"
 
 
 class ServiceAnnouncer:
-    """Keeps the answered addresses, the metrics and the events equal to what `decide` returns.
+    """Applies the layer 2 decision for each Service to the ARP/NDP responder, metrics and events.
 
-    A pass does no I/O and never waits, so no Service delays another. Repeating it sends and reports
-    nothing. Until the view is known, nothing is announced or withdrawn.
+    Reconciling a Service does no I/O and never waits, so no Service delays another. If nothing has
+    changed, it sends and reports nothing. Before `set_view`, nothing is announced or withdrawn.
 
-    Each part of a Service is decided and announced by itself; what is reported is their sum.
+    A Service's addresses may form several groups ("parts"), each of which elects its own node.
+    Reports cover all parts of a Service together.
     """
 
     def __init__(
@@ -91,7 +92,7 @@ class ServiceAnnouncer:
         self.view = view
 
     def set_interfaces(self, names: Collection[str], *, usable: frozenset[str]) -> bool:
-        """Take the node's interfaces and those that can send now; return whether `names` is new."""
+        """Record the node's interfaces, and which can send now; return whether `names` changed."""
         before, self._interface_names = self._interface_names, names
         self._usable_interfaces = usable
         return names != before
@@ -102,7 +103,7 @@ class ServiceAnnouncer:
         return self._announced
 
     def unannounced_reasons(self) -> list[UnannouncedReason]:
-        """Return a reason for each Service that only this node knows to be unannounced."""
+        """Return `ADDRESS_CLAIMED` for each Service unannounced because another host has its IP."""
         return [UnannouncedReason.ADDRESS_CLAIMED] * len({*map(service_key, self._occupied)})
 
     def lost_interfaces(self) -> frozenset[str]:
@@ -111,7 +112,7 @@ class ServiceAnnouncer:
         return named - self._usable_interfaces
 
     def kept(self) -> Iterator[ServiceKey]:
-        """Return the Services with an address that is announced here and has no other owner."""
+        """Return the Services with an address that is announced here and is not about to move."""
         return (service_key(key) for key in self._parts if key not in self._passing)
 
     def part_keys(self, key: ServiceKey) -> Sequence[ServiceKey]:
@@ -145,10 +146,10 @@ class ServiceAnnouncer:
                     yield ip, key, subject_of(obj)
 
     async def name_successors(self) -> None:
-        """After a partition, send `nodeAssigned` for the nodes that now have this one's Services.
+        """After a network partition, send `nodeAssigned` events for Services that this node lost.
 
-        They may have announced them all along, and so send no new event. The last event would then
-        name this node.
+        Each names the node that has the Service now. That node may have announced it all along, and
+        so sends no event itself; the Service's latest event would then wrongly name this node.
         """
         given, self._given = self._given, {}
         async for key in in_pieces(given):
@@ -157,7 +158,10 @@ class ServiceAnnouncer:
                 self._reports.assigned(subject_of(obj), leader)
 
     async def reclaim(self) -> None:
-        """Send `nodeAssigned` again for all Services announced here, since events named others."""
+        """Send the `nodeAssigned` event again for every Service that this node announces.
+
+        Other nodes may have announced them meanwhile, and the latest event should name this one.
+        """
         async for key in in_pieces(self._announced):
             obj = self._services.get((key.namespace, key.name))
             if obj is not None and key in self._announced:
@@ -187,7 +191,10 @@ class ServiceAnnouncer:
     def _follow_parts(
         self, key: ServiceKey, service: Service | None, view: View
     ) -> Iterable[tuple[ServiceKey, Service | None]]:
-        """Split a Service into address groups that each elect a node; add emptied former ones."""
+        """Split a Service into the address groups that each elect a node, and return them by key.
+
+        Groups that no longer exist come last, without addresses, so that they are withdrawn.
+        """
         parts = {key: service} if service is None else keyed_parts(service, view)
         before = self._part_keys.pop(key, ())
         if len(parts) > 1:

@@ -42,8 +42,8 @@ if TYPE_CHECKING:
 ASKING: Final = Backoff(base_s=5.0, cap_s=300.0)
 """Backoff for listing speakers' Pods, to confirm that a node absent from the gossip has none.
 
-A Pod shows a second or two later that its speaker has ended. Where no speaker hears another, every
-speaker lists them, and that may last.
+The list is repeated because a Pod's status shows a speaker's exit only after a second or two. The
+delay grows because, while the gossip is blocked, every speaker keeps listing the Pods.
 """
 
 
@@ -60,7 +60,11 @@ class UnannouncedReporter:
         turn: asyncio.Event,
         list_speakers: Callable[[], Awaitable[Collection[PodObject]]] | None,
     ) -> None:
-        """`list_speakers` may raise `ApiError`; it is None without gossip."""
+        """Create the reporter of unannounced Services; it is silent until this speaker is chosen.
+
+        `list_speakers` returns the speakers' Pods, and may raise `ApiError`. It is None if the
+        gossip is disabled.
+        """
         self._node = node
         self._services = services
         self._endpoints = endpoints
@@ -129,7 +133,7 @@ class UnannouncedReporter:
             self._warner.tell()
 
     async def _ask(self) -> None:
-        """Find out which speakers may announce though the gossip does not know them."""
+        """List the speakers' Pods, to find speakers that run but are missing from the gossip."""
         self._asked += 1
         self._ask_at = clock.now() + ASKING.delay_s(self._asked, half_to_full)
         try:

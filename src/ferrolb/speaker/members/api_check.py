@@ -15,7 +15,10 @@ ANSWER_S: Final = 3.0
 """Time for the API to answer. Watches need half a minute to notice a silent server."""
 
 PAUSE_S: Final = 6.0
-"""Seconds between two tries to reach the API; more than the 5 s in which watches resume."""
+"""Seconds between two tries to reach the API server, and from a success until it is reported.
+
+Watches reconnect within 5 s, so they have resumed by the time of the report.
+"""
 
 
 class _Result(Protocol):

@@ -29,10 +29,17 @@ if TYPE_CHECKING:
     from ferrolb.speaker.shared import Shared
 
 NODE_KNOWN_S: Final = 0.1
-"""How long the node at a MAC address is remembered. Short: a wrong "none" withholds an address."""
+"""Seconds for which the lookup of a node by its MAC address is cached.
+
+The time is short because a stale "no such node" makes a node look like a host outside the cluster,
+and an address for which such a host answers is not announced.
+"""
 
 SILENT_S: Final = 10.0
-"""How long a silent node counts as failed in the log. By then the gossip has its own verdict."""
+"""Seconds for which a node that stopped answering ICMP echoes is logged as failed.
+
+By then the gossip's slower failure detection has decided whether its speaker is alive.
+"""
 
 
 class OtherSpeakers:
@@ -51,7 +58,11 @@ class OtherSpeakers:
         stood_in: Callable[[ServiceKey], None],
         withheld: Callable[[], None],
     ) -> None:
-        """`changed` takes the new live speakers; other callbacks are as in `FailoverCallbacks`."""
+        """Create the gossip membership, failover, partition recovery and their metrics.
+
+        `changed` is called with the membership when the live speakers change. The other callbacks
+        are described in `FailoverCallbacks`.
+        """
         self._shared = shared
         self._changed = changed
         self._interfaces = interfaces
@@ -80,7 +91,10 @@ class OtherSpeakers:
         follow_stand_ins(shared.registry, self.stood_in_for)
 
     def stood_in_for(self) -> list[NodeName]:
-        """Return the absent speakers' nodes that this one answers ARP for, once per Service."""
+        """Return the nodes whose speaker is absent and for which this one answers ARP and NDP.
+
+        A node is listed once for each such Service.
+        """
         pairs = {(service_key(key), stand_in.owner) for key, stand_in in self.stand_ins.items()}
         return [owner for _, owner in pairs]
 
@@ -186,7 +200,8 @@ class OtherSpeakers:
     def foreign_hosts(self, *, is_replaceable: bool = False) -> dict[IPAddress, MacAddress]:
         """Return the addresses not announced because a foreign host has them, with its MAC.
 
-        With `is_replaceable`, only those that may be replaced.
+        With `is_replaceable`, return only those whose Service may get another address instead: the
+        host has answered twice, and no client knows the Service by this address yet.
         """
         pairs = (pair for hosts in self._machine.foreign_hosts.values() for pair in hosts.items())
         return {ip: host.mac for ip, host in pairs if host.is_replaceable or not is_replaceable}
@@ -208,7 +223,7 @@ class OtherSpeakers:
         return decision
 
     def follow_members(self) -> None:
-        """Let the election use what the gossip knows now."""
+        """Pass the gossip's current list of live speakers to failover and the layer-2 election."""
         if self.members is None or self._shared.life.is_leaving:
             return
         self._log_members()
@@ -226,7 +241,7 @@ class OtherSpeakers:
             )
 
     def _unanswered_since(self, name: NodeName) -> float | None:
-        """Return since when nobody has answered for a node's addresses; None if somebody does."""
+        """Return since when a failed node's addresses have had no ARP or NDP answers, or None."""
         members = self.members
         if name in self._silent or members is None:
             return self._silent.get(name)
@@ -245,7 +260,11 @@ class OtherSpeakers:
             self._log_members()
 
     def _reassert(self) -> None:
-        """Repeat all gratuitous frames if speakers elect as MetalLB does; else failover does it."""
+        """Repeat gratuitous ARP and NDP for all announced addresses, after a network partition.
+
+        This is only done if MetalLB's election alone decides the owners. Otherwise the failover
+        state machine repeats the announcements itself.
+        """
         if self._machine.is_plain:
             self._handle.reassert()
 
@@ -283,9 +302,10 @@ class OtherSpeakers:
         self.failover.act()
 
     def _on_suspected(self) -> None:
-        """Recover as from a partition if others suspected this node and elect as MetalLB does.
+        """Handle the news that other speakers suspected this one of being dead.
 
-        Speakers up to 0.5 take over the addresses of a suspect.
+        If MetalLB's election alone decides the owners, recover as after a network partition:
+        speakers of FerroLB up to 0.5 take over a suspected node's addresses.
         """
         if self._machine.is_plain:
             self.recovery.on_merged()

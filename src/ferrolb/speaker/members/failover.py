@@ -46,7 +46,7 @@ class FailoverCallbacks:
     wake: Callable[[Collection[ServiceKey] | None], None]
     """Queues these Services to be decided before the others; None queues all."""
     node_at: Callable[[MacAddress], NodeName | None]
-    """Return the node that the kernel knows at a MAC address."""
+    """Returns the node that has a MAC address, by the kernel's neighbour table; None if unknown."""
     stood_in: Callable[[ServiceKey], None]
     """Called when this node's answering for a Service in an absent speaker's name changes."""
     withheld: Callable[[], None]
@@ -63,7 +63,11 @@ class Failover:
     def __init__(
         self, shared: Shared, interfaces: Interfaces, members: Members | None, on: FailoverCallbacks
     ) -> None:
-        """Without gossip, `members` is None, and the election alone decides, as in MetalLB."""
+        """Create the address-ownership state machine, and subscribe to ARP and NDP frames.
+
+        `members` is None if the gossip is disabled. The election alone then decides which node has
+        an address, as in MetalLB.
+        """
         self._interfaces = interfaces
         self._members = members
         self._on = on
@@ -152,7 +156,11 @@ class Failover:
             self.act_soon()
 
     def act_soon(self) -> None:
-        """Schedule pending failover actions, and wake the loop: it sleeps while frames are read."""
+        """Schedule a call of `act` in the event loop's next iteration, unless one is pending.
+
+        This also wakes the loop, because ARP and NDP frames are handled inside its selector, while
+        the loop itself is still waiting for I/O.
+        """
         if not self._is_scheduled:
             self._is_scheduled = True
             asyncio.get_running_loop().call_soon_threadsafe(self._act_as_scheduled)

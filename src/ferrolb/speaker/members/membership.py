@@ -86,15 +86,19 @@ JOIN_PATIENCE_S: Final = 2.0
 up answers in milliseconds; a peer that starts at the same moment joins us within this time."""
 
 PEERS_RETRY: Final = Backoff(base_s=0.2, cap_s=15.0)
-"""Waits of a starting speaker that cannot list the Pods. It announces nothing until it knows what
-other nodes may, or another speaker has found it: two that do not know each other would both answer
-for one address."""
+"""The backoff of a starting speaker between failed attempts to list the speakers' Pods.
+
+It announces nothing until the list succeeds or another speaker contacts it: two speakers that do
+not know of each other would both answer for the same address.
+"""
 
 REST_TIMES: Final = 9
-"""Handling a change of members is followed by a pause this many times as long. It goes through
-all members, and a sender may claim thousands: doing so for each datagram would leave no time
-to answer probes, and the others would consider this speaker dead. With hundreds of members
-the pause is milliseconds."""
+"""The pause after handling a membership change, as a multiple of the time that the handling took.
+
+The handling visits all members, and a hostile sender can invent thousands. Doing it for each
+datagram would leave no time to answer pings, and the others would declare this speaker dead. With
+hundreds of members, the pause is milliseconds.
+"""
 
 PEERS_REFRESH_S: Final = 300.0
 """How often the speakers' Pods are listed."""
@@ -140,9 +144,15 @@ class MemberCallbacks:
     received: Callable[[bytes], None]
     """Another speaker has sent these bytes with `send`."""
     described: Callable[[bytes], None]
-    """Takes this speaker's new mark (its metadata), which may be too long for the gossip."""
+    """Called with this speaker's full gossip metadata whenever that is updated.
+
+    The gossip itself truncates long metadata, so the full text must be sent separately.
+    """
     whole_mark: Callable[[NodeName], bytes]
-    """Returns a member's untruncated gossip metadata, sent with ownership records, or nothing."""
+    """Returns a member's full gossip metadata; empty if that has not been received.
+
+    The gossip truncates long metadata, so speakers send the full text in their failover messages.
+    """
     suspected: Callable[[], None]
     """Called when this node has refuted the gossip's suspicion that it is dead."""
 
@@ -153,7 +163,11 @@ class Members:
     def __init__(
         self, client: ApiClient, options: SpeakerOptions, gossip: GossipOptions, on: MemberCallbacks
     ) -> None:
-        """Send nothing before `run`; raise `StartupError` if secret or tuning are unusable."""
+        """Create this speaker's gossip member; it sends nothing until `run`.
+
+        Raises:
+            StartupError: the gossip's secret key or its tuning file cannot be used.
+        """
         self._client = client
         self._options = options
         self._gossip = gossip
@@ -216,7 +230,7 @@ class Members:
 
     @property
     def older(self) -> frozenset[NodeName]:
-        """The members that may be MetalLB 0.16.1 or older, and elect without preferences."""
+        """Members that may be MetalLB 0.16.1 or older, which ignores `preferredNodeSelectors`."""
         return frozenset() if self._gossip.peers_prefer else self.unmarked
 
     @property
@@ -246,9 +260,10 @@ class Members:
 
     @property
     def fitness(self) -> Fitness:
-        """The nodes' gossiped readiness and subnets, as far as all members elect by them.
+        """The nodes' gossiped readiness, failed interfaces and subnets, as input to the election.
 
-        It has the last known subnets of absent speakers too: failover elects with and without them.
+        `fitness_of` leaves out what would make older speakers elect differently. The last known
+        subnets of nodes whose speaker is absent are added, since failover also ranks those nodes.
         """
         fitness = fitness_of(self._marks())
         known = self._subnets | {
@@ -262,7 +277,11 @@ class Members:
         return replace(fitness, subnets=self._subnets)
 
     def publish_report(self, report: Report) -> None:
-        """Gossip this node's readiness and failed interfaces; at once if addresses may move."""
+        """Gossip this node's health report.
+
+        It is sent at once if readiness or failed interfaces have changed, since that can move
+        addresses between nodes.
+        """
         before, self.report = self.report, report
         moves = (before.is_starting, before.failed) != (report.is_starting, report.failed)
         self._describe(is_urgent=moves)
@@ -291,7 +310,11 @@ class Members:
         return {name: mark for name, mark in self._marks().items() if name not in out}
 
     def publish_offer(self, word: str, *, is_urgent: bool) -> None:
-        """Gossip for which addresses this node serves connections."""
+        """Gossip for which addresses this node may have open connections (`--keep-connections`).
+
+        `word` is the encoded `Offer`, which tells other nodes to forward those connections' packets
+        here.
+        """
         if word != self._offer:
             self._offer = word
             self._describe(is_urgent=is_urgent)
@@ -308,7 +331,10 @@ class Members:
         self._warn_of_lost_words()
 
     def _reads_whole_marks(self) -> bool:
-        """Return whether all members read untruncated metadata; all must elect by the same data."""
+        """Return whether all members can read the separately sent copies of truncated metadata.
+
+        Otherwise no member may use those full copies, since all must elect from the same data.
+        """
         return all(protocol_of(member.meta) for member in self._membership.members)
 
     def _marks(self) -> dict[NodeName, bytes]:
@@ -325,7 +351,10 @@ class Members:
             self._log.warning(_LOST_WORDS, left_out=len(lost))
 
     def on_whole_marks(self) -> None:
-        """Report a change of members if any has truncated metadata: a full copy has changed."""
+        """Handle a change in the separately sent full copy of a member's gossip metadata.
+
+        The copies matter only if some member's metadata is truncated; then `changed` is scheduled.
+        """
         if any(is_shortened(member.meta) for member in self._membership.members):
             self._notify_soon()
 
@@ -355,7 +384,7 @@ class Members:
 
     @property
     def missing(self) -> frozenset[NodeName]:
-        """Nodes that are no members, although they had a speaker's Pod or died as members."""
+        """Nodes that are not in the gossip, but have a listed speaker Pod or were declared dead."""
         return self.dead.union(self._nodes.values()) - self.names
 
     @property
@@ -399,7 +428,10 @@ class Members:
             self._driver.wake()
 
     def speaker_at(self, ips: Collection[IPAddress]) -> NodeName | None:
-        """Return whose speaker has one of these addresses, be it a member, dead, or only a Pod."""
+        """Return the node whose speaker has one of these IP addresses; None if there is none.
+
+        Live and dead gossip members are searched first, then the listed speaker Pods.
+        """
         for member in (*self._membership.members, *self._dead.values()):
             if member.address.ip in ips:
                 return member.name
@@ -464,7 +496,7 @@ class Members:
         self._is_renumbered.set()
 
     async def follow_address(self, is_local: Callable[[IPAddress], bool]) -> None:
-        """Move the gossip whenever this node has exchanged its address, until cancelled."""
+        """Rebind the gossip to this node's new IP address after each change, until cancelled."""
         while await self._is_renumbered.wait():
             self._is_renumbered.clear()
             former = self._membership.address.ip
@@ -532,10 +564,11 @@ class Members:
         return True
 
     def _advertise_address(self, pods: Sequence[PodObject]) -> None:
-        """Choose the address to advertise, where the speaker listens on every interface.
+        """Choose the gossip address to advertise when the speaker listens on all interfaces.
 
-        memberlist takes a private address of the interface with the default route. The own
-        Pod's is the address that the others ask for.
+        The IP of this speaker's Pod is preferred, because the other speakers contact that one.
+        HashiCorp's memberlist would instead take a private address of the default route's
+        interface.
         """
         own = [pod for pod in pods if pod.metadata.name == self._options.pod_name]
         ip = next(
@@ -631,7 +664,11 @@ def _peers(pods: Iterable[PodObject], port: int) -> Iterator[SocketAddress]:
 
 
 def _is_fast(gossip: GossipOptions, settings: GossipSettings) -> bool:
-    """Return whether to use fast failover: if asked for, or by default with untuned memberlist."""
+    """Return whether to use fast failover, according to `--failover-profile`.
+
+    Without that flag, it is used unless the memberlist settings were customized. It is always off
+    if `UDPBufferSize` is below the default.
+    """
     profile = gossip.failover_profile
     if profile is None:
         profile = DEFAULT_FAILOVER_PROFILE if settings == LAN else FailoverProfile.METALLB

@@ -34,7 +34,10 @@ class NodeChecks:
     def __init__(
         self, shared: Shared, members: Members, machine: Ownership, *, act: Callable[[], None]
     ) -> None:
-        """`act` is called when a check's result gives the failover machine something to do."""
+        """Create the node checks, which report their results to the failover state `machine`.
+
+        `act` is called when a result leaves `machine` with actions to carry out.
+        """
         self._nodes = shared.watches.nodes
         self._members = members
         self._machine = machine

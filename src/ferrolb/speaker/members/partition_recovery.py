@@ -17,10 +17,10 @@ if TYPE_CHECKING:
     from ferrolb.speaker.life import Life
 
 SETTLED_S: Final = 2.0
-"""Seconds after the last healed partition until events name each Service's node again.
+"""Seconds after a partition has healed until the `nodeAssigned` events are sent again.
 
-By then a node that has lost an address has withdrawn it, and the times of events, which have whole
-seconds, show which of two is newer.
+By then a node that has lost an address has withdrawn it. The new events also sort after the old
+ones, although their timestamps have only whole seconds.
 """
 
 
@@ -34,12 +34,13 @@ class PartitionRecovery:
         decided: asyncio.Event,
         reassert: Callable[[], None],
     ) -> None:
-        """Store the collaborators.
+        """Create the handler for healed gossip partitions; `run` does its work.
 
         Args:
-            life: is notified of each recovery, and that users have been informed.
-            decided: set while no pass waits: what is others' now has been withdrawn.
-            reassert: announces on the wire once more what is announced here.
+            life: the speaker's lifecycle state, which is told when a recovery begins and ends.
+            decided: set while no Service awaits reconciling, which means that addresses lost to
+                other nodes have been withdrawn.
+            reassert: repeats the gratuitous ARP and NDP frames for the addresses announced here.
         """
         self._life = life
         self._decided = decided
@@ -47,12 +48,12 @@ class PartitionRecovery:
         self._has_met = asyncio.Event()
 
     def on_merged(self) -> None:
-        """A member that was considered dead is back."""
+        """Start a recovery, because a speaker that this one considered dead is back."""
         self._life.on(Input.HALVES_MERGED)
         self._has_met.set()
 
     def on_revived(self) -> None:
-        """The others had considered this node dead."""
+        """Start a recovery, because the other speakers had wrongly declared this one dead."""
         self._life.on(Input.DECLARED_DEAD)
         self._has_met.set()
 
@@ -62,11 +63,11 @@ class PartitionRecovery:
         name_successors: Callable[[], Awaitable[None]],
         reclaim: Callable[[], Awaitable[None]],
     ) -> None:
-        """Repeat frames and events after each partition that ends, until cancelled.
+        """Repeat gratuitous frames and events after each healed partition, until cancelled.
 
         Args:
-            name_successors: names in events those that this node has given way to.
-            reclaim: names this node in events once more for what is announced here.
+            name_successors: sends `nodeAssigned` events for the Services lost to other nodes.
+            reclaim: sends `nodeAssigned` events again for the Services announced here.
         """
         while True:
             await self._has_met.wait()

@@ -25,9 +25,10 @@ class Renumbering:
     def on_node(
         self, name: NodeName, used: IPAddress, *, old: Iterable[str], new: Iterable[str]
     ) -> None:
-        """Take a change of a Node's addresses; its speaker gossips, or did, at `used`.
+        """Record a change of a Node's addresses; `used` is its speaker's last gossip address.
 
-        An address that the Node has never listed was chosen by a user, so it has no successor.
+        The Node is tracked once it loses `used`. If it never listed `used`, a user has chosen that
+        address, and no replacement is offered.
         """
         before, after = _parsed(old), _parsed(new)
         if name in self._addresses or (used in before and used not in after):

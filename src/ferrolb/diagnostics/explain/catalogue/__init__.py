@@ -46,9 +46,9 @@ REPORTED: Final = {
     for entry in vars(table).values()
     if isinstance(entry, Entry) and entry.severity is Severity.ERROR
 }
-"""By reason for refusing an address, a kind of finding that quotes the Service's condition.
+"""Maps reasons for refusing an address to findings that quote the Service's status condition.
 
-It is for users who may not read enough to recompute the controller's decision.
+They are used when RBAC does not let the user read enough to recompute the controller's decision.
 """
 
 DECIDED: Final = {
@@ -57,6 +57,6 @@ DECIDED: Final = {
     for entry in vars(table).values()
     if isinstance(entry, Entry) and entry.text == "{why}"
 }
-"""By reason for refusing an address, the kind of finding that quotes the allocator's words."""
+"""Maps reasons for refusing an address to findings whose text is the allocator's explanation."""
 
 __all__ = ["CATALOGUE", "DECIDED", "REPORTED", "Entry", "Finding", "Kind", "Path"]

@@ -26,7 +26,7 @@ class Kind(StrEnum):
     SERVICE = "service"
     POOL = "pool"
     LAYER2 = "layer2"
-    """The L2Advertisements: the finding matters only for addresses on layer 2."""
+    """Stands for L2Advertisements: such a finding affects only Services announced on layer 2."""
     PEER = "peer"
     NODE = "node"
     CONTROLLER = "controller"
@@ -47,9 +47,10 @@ class ByHand:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """A step of a finding's remedy that prints the shell commands in its field `fix`.
+    """A step of a remedy that prints the shell commands given as the finding's value `fix`.
 
-    With a `cost` they are commented out. If the detector has none, `otherwise` takes their place.
+    `cost` describes a drawback of running them; if it is set, they are printed commented out. If
+    `fix` is empty, the step `otherwise` is printed instead.
     """
 
     cost: str = ""
@@ -57,7 +58,10 @@ class Run:
 
 
 Step: TypeAlias = str | ByHand | Run
-"""A step of a remedy. A string is advice, in which `{or}` is "or " unless it is the first step."""
+"""A step of a finding's remedy: a text of advice, an object to edit, or commands to run.
+
+In a text, the placeholder `{or}` becomes "or " after an earlier step, and is empty otherwise.
+"""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -80,9 +84,15 @@ class Entry:
     """The description of the code in docs/codes.md, where `remedy` is printed too."""
     remedy: str = field(kw_only=True, default="")
     impairs: bool = field(kw_only=True, default=False)
-    """Whether this finding of a cluster check is a warning for each Service that it affects."""
+    """Whether this cluster-wide finding can harm the traffic of the Services that it concerns.
+
+    Their diagnoses then show it as a warning instead of a remark.
+    """
     is_uncertain: bool = field(kw_only=True, default=False)
-    """Whether the finding may be no fault: `status` and `preflight` call it unknown, and pass."""
+    """Whether the finding may be a false alarm.
+
+    `ferrolb status` and `ferrolb preflight` then show it as unknown, and do not fail for it.
+    """
     is_suspect: bool = field(kw_only=True, default=False)
     """Whether the finding is a remark that becomes the likely cause if a `--connect` test fails."""
     wants_logs: bool = field(kw_only=True, default=False)
@@ -161,7 +171,8 @@ class Finding:
     def lies_on(self, path: Path) -> bool:
         """Return whether the finding affects a Service that depends on the objects in `path`.
 
-        The path needs a concerned object of each kind; any will do if the finding names none.
+        For each kind of object that the finding concerns, `path` must contain one that the finding
+        names. If it names none of that kind, any object of the kind matches.
         """
         return all(
             path.get(kind) and any(name in path[kind] for name in self.names(kind) or path[kind])

@@ -58,7 +58,11 @@ def as_causes(findings: Iterable[Finding]) -> tuple[Cause, ...]:
 
 
 def unread(snapshot: Snapshot) -> str:
-    """Return why Nodes, Pods, pools or ConfigurationStates could not be read, if needed, or ""."""
+    """Return why a kind that is essential to the cluster checks could not be read; else "".
+
+    Nodes and Pods always are. So are pools if MetalLB or FerroLB is installed, and
+    ConfigurationStates if FerroLB is.
+    """
     kinds = ["Node", "Pod"]
     if snapshot.installation.is_found:
         kinds += (
@@ -68,7 +72,7 @@ def unread(snapshot: Snapshot) -> str:
 
 
 def unknown(decisions: Decisions) -> tuple[str, ...]:
-    """Return phrases for what could not be checked, because it is unreadable or unpublished."""
+    """Return phrases for what could not be checked: unreadable objects, and missing node data."""
     snapshot, installation = decisions.snapshot, decisions.snapshot.installation
     lines = sorted(set(snapshot.unread.values()))
     about = "interfaces, gossip and BGP sessions"

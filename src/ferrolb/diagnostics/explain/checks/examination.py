@@ -23,8 +23,11 @@ if TYPE_CHECKING:
 
 PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK)
 STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP)
-"""The checks of `status`. It adds the Services' problems, `POOL_USAGE`, `SPREAD`, and the findings
-of `NETWORK` that impair Services."""
+"""The cluster checks of `ferrolb status`.
+
+The command also reports the Services' problems, `POOL_USAGE`, `SPREAD`, and those findings of
+`NETWORK` that impair Services.
+"""
 
 _EVERY: Final = (
     *PREFLIGHT,

@@ -62,7 +62,8 @@ def _controller(decisions: Decisions) -> Iterator[Finding | None]:
 def _speakers(decisions: Decisions) -> list[Finding]:
     """Return findings for speakers that do not run, or report a problem.
 
-    A node without a speaker may be intended, as long as there is any speaker or no need.
+    A node without a speaker's Pod may be intended. It is reported only if no node has a speaker,
+    and announcing is not left to another program.
     """
     if decisions.only_assigns:
         return []
@@ -103,7 +104,8 @@ def _gossip(decisions: Decisions) -> Iterator[Finding]:
 def _announced_twice(decisions: Decisions) -> Iterator[Finding]:
     """Yield findings for addresses that several nodes keep announcing at the same time.
 
-    Two speakers must report an address, because the facts of a dead one stay for a while.
+    At least two speakers must report the conflict: a single report may be a stale one that a dead
+    speaker left in its ConfigurationState.
     """
     reporters: dict[str, list[NodeName]] = defaultdict(list)
     for node, facts in sorted(decisions.facts.items()):

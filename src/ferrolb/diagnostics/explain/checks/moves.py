@@ -17,11 +17,12 @@ _HOUR_S: Final = 3600.0
 
 
 def recent_moves(decisions: Decisions) -> list[ServiceKey]:
-    """Return the Services that a second node has announced in the last hour.
+    """Return the Services whose events show a change of announcing node in the last hour.
 
-    A move is missed once the former node's event has expired. With BGP, several nodes announce at
-    once, so those pools are left out, like Services with a node for each address.
-    Saved files have no time: all their events count.
+    A move is missed once the former node's event has expired. Services that several nodes announce
+    at once are left out: those on BGP, and those with a node for each address.
+
+    If the cluster is read from saved files, events of any age count.
     """
     snapshot, moved = decisions.snapshot, []
     for key, events in snapshot.events.items():

@@ -111,7 +111,9 @@ class _Node:
     def _filtered(self, *, is_certain: bool) -> dict[str, set[str]]:
         """Return the IPv4 pools served by each interface that has `rp_filter` but no address.
 
-        It `is_certain` that requests arrive there if the advertisement admits no other interface.
+        With `is_certain`, return the pools whose L2Advertisement names only such interfaces, so
+        that requests must arrive there. Without it, return those whose requests may also arrive
+        elsewhere.
         """
         filtering = self._facts.filtering_interfaces
         found: dict[str, set[str]] = {}

@@ -71,7 +71,10 @@ def _by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddress, _Held]]
 
 
 def _moves(addresses: Collection[_Held]) -> set[tuple[NodeName, NodeName]]:
-    """Return the (old node, new node) address moves that are possible, but no speaker will make."""
+    """Return the (old node, new node) pairs between which an address could be moved.
+
+    Only addresses that the speakers never rebalance by themselves are considered.
+    """
     siblings = Counter((placing.eldest, node) for node, placing in addresses)
     return {
         (old, new)

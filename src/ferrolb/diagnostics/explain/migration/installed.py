@@ -79,7 +79,10 @@ class Workload:
 
     @property
     def gossips_during_rollout(self) -> bool:
-        """Whether old and new speakers run side by side, and gossip with a key from a file."""
+        """Whether a rollout runs old and new speakers together, with the gossip key from a file.
+
+        MetalLB 0.13 then uses another key than FerroLB, so the two cannot gossip with each other.
+        """
         has_key_file = bool(self.variables.get("METALLB_ML_SECRET_KEY_PATH"))
         return has_key_file and not self.is_replaced_at_once
 

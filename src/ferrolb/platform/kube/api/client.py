@@ -1,8 +1,8 @@
-"""Requests to the API: bytes out and in, errors by status, nothing decoded.
+"""The Kubernetes API client: it returns response bodies as bytes, and raises errors by status.
 
-In the programs, retrying is the queue's and the reflector's business; only they know whether the
-request is still wanted. The commands set `ClientSettings.busy_retries`. There is no client-side
-rate limit: the API server's own fairness decides.
+Controller and speaker leave retries to their work queues and watch loops, which know whether a
+request is still wanted. CLI commands set `ClientSettings.busy_retries` instead. There is no
+client-side rate limit: that is left to the server's API Priority and Fairness.
 """
 
 from __future__ import annotations
@@ -94,7 +94,10 @@ class ClientSettings:
     """The time-outs, idle-connection limits and retries of a Kubernetes API client."""
 
     request_timeout_s: float = 10.0
-    """Time limit for a whole request; a killed program's last write may land so much later."""
+    """Time limit for a whole request.
+
+    A write that was sent just before its program was killed may take effect this much later.
+    """
     list_timeout_s: float = 60.0
     """Time limit for one page of a list; a page of large objects takes a busy server seconds."""
     max_idle_connections: int = 64
@@ -161,7 +164,7 @@ class WatchOptions:
 class ApiClient:
     """A connection pool to one API server. Use `async with`, or end it with `aclose`.
 
-    `rights`, if given, records what the roles refuse, and what they grant again.
+    `rights`, if given, is told which requests RBAC refuses, and when they succeed again.
     """
 
     def __init__(
@@ -262,7 +265,7 @@ class ApiClient:
         """Read one object.
 
         Raises:
-            ApiError: as for every method here, a child of it by status.
+            ApiError: the request failed. As in all methods, the HTTP status selects the subclass.
         """
         return await self._patiently(lambda: self._send(self._http.build_request("GET", path)))
 

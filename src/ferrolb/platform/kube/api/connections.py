@@ -43,8 +43,8 @@ def new_lane(
 ) -> httpx2.AsyncBaseTransport:
     """Return a transport with one connection, closed after `idle_s` without a request.
 
-    HTTP/2 is offered to the server if the caller passes `on_http2`, which is notified of what
-    happens.
+    If `on_http2` is given, HTTP/2 is offered to the server, and that callback gets the HTTP
+    library's trace events, such as the end of the TLS handshake.
     """
     tls = access.current_tls()
     proxy = None
@@ -67,11 +67,11 @@ def new_lane(
 
 
 async def connect_http2(access: Access, *, longest_s: float) -> AsyncNetworkStream | None:
-    """Offer HTTP/2 to the server; return the connection if it chooses that, else None.
+    """Offer HTTP/2 to the server; return the TLS connection if it accepts, else None.
 
-    The library makes the connection as for any request, also by proxies. It is stopped right after
-    the TLS handshake, before it would speak HTTP/2 itself: it has no pings, and one answer that is
-    silent for too long ends all others.
+    The HTTP library connects, through a proxy if need be, and is interrupted right after the TLS
+    handshake. Its own HTTP/2 is avoided: it sends no PING frames, and a timeout of one response
+    aborts all others on the connection.
     """
     if not access.server.startswith("https:"):
         return None

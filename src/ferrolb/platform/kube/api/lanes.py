@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 class Lanes(httpx2.AsyncBaseTransport):
     """A pool of HTTP/1.1 connections (lanes): each request takes an idle one, or a new one.
 
-    A lane belongs to the `identity` of its time: a server knows a client by the certificate
-    that it showed when it connected, so a lane from before a renewal is closed once it is free.
-    A lane that has been idle for `idle_s` is closed too: the library does that at the next
-    request only.
+    `identity` returns an object that changes when the client certificate is renewed. Lanes opened
+    before that are closed once they are free, because the server still knows them by the old
+    certificate. A lane that has been idle for `idle_s` is closed too; the HTTP library would only
+    do so at the next request.
     """
 
     def __init__(

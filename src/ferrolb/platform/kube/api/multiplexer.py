@@ -27,9 +27,10 @@ closes new connections, and so may the next one behind a balancer."""
 
 
 class Multiplexer(httpx2.AsyncBaseTransport):
-    """Sends requests over shared HTTP/2 connections, or over `lanes` to servers without HTTP/2.
+    """Sends requests over shared HTTP/2 connections, or else by the HTTP/1.1 transport `lanes`.
 
-    As with lanes, a connection belongs to the `identity` of its time.
+    `identity` returns the current TLS credentials. When they change, existing connections finish
+    their requests and take no new ones.
     """
 
     def __init__(

@@ -18,13 +18,16 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.errors import ApiError
 
 MAX_MISSING: Final = 256
-"""The most missing rights that are remembered: several times those that all programs have."""
+"""The most missing RBAC rights that are remembered; several times what FerroLB needs in all."""
 
 _IS_FORBIDDEN: Final = " is forbidden: User "
 _CANNOT: Final = " cannot "
 """Two phrases that are in every refusal by RBAC, and in none by admission control."""
 _CANNOT_IMPERSONATE: Final = " cannot impersonate "
-"""The phrase in a refusal of a kubeconfig's impersonation (`as`), which is no right of ours."""
+"""The phrase in a 403 that refuses a kubeconfig's impersonation (`as`).
+
+Such a refusal does not mean that FerroLB's own roles lack a right.
+"""
 
 
 def refused_right(method: str, url: str, error: ApiError) -> Right | None:
@@ -47,8 +50,8 @@ def _right(method: str, url: str) -> Right | None:
 class Rights:
     """The RBAC rights that one program currently lacks.
 
-    A right is left out if the program has another way without it; the code that takes that way
-    logs it.
+    A right is left out if the program has a fallback that works without it. The code of that
+    fallback logs the missing right instead.
     """
 
     def __init__(self, program: Program) -> None:

@@ -132,7 +132,10 @@ class SharedConnection:
             self._end()
 
     def _end(self) -> None:
-        """Cancel the reading task once it has begun; otherwise nothing would close the socket."""
+        """Close the connection by cancelling its reading task in the event loop's next turn.
+
+        The task closes the socket as it ends, which it would not do if cancelled before it started.
+        """
         asyncio.get_running_loop().call_soon(self._running.cancel)
 
     async def _run(self) -> None:

@@ -1,7 +1,7 @@
 """Decodes FRRNodeState, in which frr-k8s reports whether it applied a node's configuration.
 
-The object holds FRR's whole running configuration, often some MB. Only the routes in it are kept,
-and only while frr-k8s reports an error: otherwise all routes are in it.
+The object holds FRR's whole running configuration, often some MB. Only its prefixes are kept, and
+only while frr-k8s reports an error. Without an error, FRR has all requested prefixes.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class FrrNodeStateObject(msgspec.Struct, frozen=True, gc=False):
     """The prefixes in FRR's running configuration; kept only while frr-k8s reports an error."""
 
     def has(self, prefix: IPNetwork) -> bool:
-        """Return whether FRR announces a prefix that is in the FRRConfiguration."""
+        """Return whether FRR has loaded a prefix that we requested; assumed if it has no error."""
         return not (self.conversion_error or self.reload_error) or str(prefix) in self.running
 
 

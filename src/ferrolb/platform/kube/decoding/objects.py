@@ -29,7 +29,10 @@ LIKE_OUR_ANNOTATIONS: Final = re.compile(r"meta?l+[-_.]?l?b|ferrolb", re.IGNOREC
 """Matches the names of our annotations, also with the usual misspellings of the prefix."""
 
 FENCE: Final = "ferrolb.io/fence"
-"""The annotation by which a new leader bumps a Service's version, so older writes conflict."""
+"""The annotation that a newly elected controller writes to change a Service's resourceVersion.
+
+Delayed writes of the previous leader then fail with a conflict.
+"""
 
 _MAX_UNKNOWN: Final = 5
 """The most misspelled annotation names kept per object; more do not fit into one warning."""
@@ -129,7 +132,10 @@ class LoadBalancerStatus(msgspec.Struct, frozen=True, gc=False):
 
 
 class ServiceCondition(msgspec.Struct, frozen=True, gc=False):
-    """One entry of `status.conditions`, with all fields: a write has to send back the others."""
+    """One entry of `status.conditions`.
+
+    All fields are kept, because a status write must send other programs' conditions back unchanged.
+    """
 
     type: str = ""
     status: str = ""
@@ -224,7 +230,7 @@ _content_decoder = msgspec.json.Decoder(dict[str, Any])
 
 
 def unknown_annotations(data: bytes | msgspec.Raw, known: tuple[str, ...] = ()) -> tuple[str, ...]:
-    """Return the first names of an object's annotations that look like ours and are not known."""
+    """Return up to `_MAX_UNKNOWN` annotation names that resemble ours but are not in `known`."""
     names = _annotations_decoder.decode(data).metadata.annotations or ()
     unknown = sorted(
         name for name in names if name not in known and LIKE_OUR_ANNOTATIONS.search(name)

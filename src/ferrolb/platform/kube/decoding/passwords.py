@@ -16,8 +16,9 @@ if TYPE_CHECKING:
 PASSWORD_CANDIDATES: Final = f"type!=helm.sh/release.v1,metadata.name!={LEASE_NAME}"
 """The field selector for the Secrets that may hold BGP passwords.
 
-Secrets of a wrong type are listed so that the error can say so, except Helm's, which are large, and
-the one that controllers renew in place of a Lease.
+It does not require the type for passwords, so that a BGPPeer's error can say "wrong type" instead
+of "not found". It excludes only Helm's release Secrets, which are large, and the controllers'
+leader-election Secret, which changes constantly.
 """
 
 

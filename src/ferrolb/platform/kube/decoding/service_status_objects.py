@@ -50,9 +50,15 @@ class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
     service: str
     namespace: str
     addresses: str = ""
-    """The node's share of a Service's addresses, with commas, if they are placed separately."""
+    """The comma-separated addresses that the node announces for the Service.
+
+    It is set only if the Service's addresses may be on different nodes.
+    """
     is_contested: bool = False
-    """Whether another node's status object for the Service returns while this node announces."""
+    """Whether another node seems to announce the Service too.
+
+    A speaker sets this when it has deleted another node's status object, and that was re-created.
+    """
 
     @property
     def key(self) -> ServiceKey:

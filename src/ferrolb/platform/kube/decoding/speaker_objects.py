@@ -301,7 +301,7 @@ class PodObject(msgspec.Struct, frozen=True, gc=False):
 
     @property
     def is_at_work(self) -> bool:
-        """Whether the Pod is running, ready or not, on a node that has not gone silent."""
+        """Whether the Pod is running, ready or not, on a node whose kubelet is still reporting."""
         if self.status is None or self.status.phase != "Running":
             return False
         containers = self.status.containerStatuses
@@ -439,7 +439,7 @@ def decode_announced_service(data: bytes | msgspec.Raw) -> AnnouncedServiceObjec
 def announced_service_from(obj: AnnouncedServiceObject) -> Service:
     """Convert a speaker's reduced API Service to a `model.Service`.
 
-    What allocation alone depends on stands at its default there.
+    Fields that only address allocation needs, such as the ports, keep their defaults.
     """
     meta = obj.metadata
     return Service(

@@ -46,7 +46,7 @@ class TlsSource(Protocol):
     """A source of renewed client certificates."""
 
     def context(self) -> ssl.SSLContext | None:
-        """Return the context for a new connection: another one after a renewal."""
+        """Return the TLS context for a new connection, with the latest client certificate."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -92,10 +92,10 @@ class TokenFileAuth(httpx2.Auth):
 
 
 class PluginAuth(httpx2.Auth):
-    """Authenticates with a plugin's credentials, renewed when they expire or are refused.
+    """Authenticates with a kubeconfig credential plugin, rerun when its result expires or fails.
 
-    However many requests need it, the plugin runs once. If `is_attended`, a person may be logging
-    in, and that time does not count towards the requests' time limits.
+    Concurrent requests share one run of the plugin. With `is_attended`, the plugin may wait for a
+    person to log in, so the requests' timeouts are paused while it runs.
     """
 
     def __init__(
@@ -115,7 +115,7 @@ class PluginAuth(httpx2.Auth):
         self._running: asyncio.Task[Credentials] | None = None
 
     def context(self) -> ssl.SSLContext | None:
-        """Return the TLS context for a new connection; another one after a new certificate."""
+        """Return the TLS context for new connections, with the latest client certificate."""
         return self._context
 
     async def aclose(self) -> None:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class ObjectKey(NamedTuple):
-    """Namespace (empty for cluster-scoped objects) and name; equal to any such pair."""
+    """An object's namespace (empty if cluster-scoped) and name; compares equal to a plain tuple."""
 
     namespace: str
     name: str
@@ -91,7 +91,7 @@ class Cache(Generic[T]):
         # objects whose version may belong to a history that the server has lost
         self._outdated: set[ObjectKey] = set()
         self.synced = asyncio.Event()
-        """Set once the cache holds a complete list; cleared by `Follower.list_again`."""
+        """Set once the cache holds a complete list; cleared while a caller forces a new list."""
         self.is_checked = True
         """False from a lost connection until the next complete list: the server may have been
         restored from a backup, and hold something else."""
@@ -173,15 +173,16 @@ class Cache(Generic[T]):
             handler()
 
     def forget_versions(self) -> None:
-        """Let whatever the server says next replace what is known now, whichever version it has."""
+        """Let the next list or watch event replace each cached object, even by an older version."""
         self._outdated.update(self._objects)
         self._seen = 0
 
     def start_list(self, resource_version: str) -> None:
         """Prepare for a new list; if its resourceVersion went back, let it overrule the cache.
 
-        A version before what was seen already means that the server went back in time, by a
-        restored backup or a restart of a server in memory. Then the list is right and we are not.
+        A lower version than was seen before means that the API server was restored from a backup,
+        or kept its data only in memory and was restarted. The cached objects are then outdated
+        despite their higher versions.
         """
         version = version_of(resource_version)
         if 0 < version < self._seen:
@@ -204,10 +205,10 @@ class Cache(Generic[T]):
         return True
 
     def put_unreadable(self, key: ObjectKey, reason: str) -> bool:
-        """Note that the server has an object that cannot be decoded; return whether it was news.
+        """Record that an object cannot be decoded; return False if this error was already known.
 
-        What was read of it before stays. Without it, its address would be assigned to another
-        Service.
+        Its last decodable version stays in the cache. Otherwise a Service would seem deleted, and
+        its address would be assigned to another one.
         """
         if self._unreadable.get(key) == reason:
             return False

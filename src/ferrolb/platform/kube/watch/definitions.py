@@ -33,20 +33,29 @@ class Keep(Enum):
 
     NOTHING = auto()
     RESTORED = auto()
-    """Objects deleted with their CRD return to the cache about a second later. Layer 2 bridges
-    that time by itself."""
+    """Deleted objects leave the cache, but return about a second later if their CRD was deleted.
+
+    This is enough for layer 2, whose announcements outlast such a short gap.
+    """
     WITHOUT_GAP = auto()
-    """Objects deleted with their CRD never leave the cache, so every deletion takes effect late.
-    This is for BGP, which would withdraw at once."""
+    """Deleted objects stay in the cache until it is clear that their CRD was not deleted too.
+
+    Ordinary deletions therefore take effect late. BGP needs this, because even a short gap in its
+    configuration would withdraw routes.
+    """
 
 
 class Policy(NamedTuple):
-    """How a program treats a missing CRD: whether it waits, and whether it keeps the objects."""
+    """Whether a program needs a CRD, and whether it keeps using objects deleted along with it."""
 
     need: Need
     keep: Keep
     partner: Cache[RawObject] | None = None
-    """Another kind's cache; while that has objects, this optional CRD is needed for readiness."""
+    """The cache of a kind that is useless without this one, as BGPPeers without BGPAdvertisements.
+
+    While that cache has objects, this CRD is required for readiness even if it is otherwise
+    optional.
+    """
 
 
 class Definition:
@@ -109,7 +118,11 @@ class Definition:
         self._apply()
 
     def on_deleted(self, key: ObjectKey, resource_version: str) -> None:
-        """Remove a deleted object from the cache, unless it is kept in case its CRD went too."""
+        """Handle an object's deletion, normally by removing it from the cache.
+
+        Depending on the `Keep` policy, it stays while the cause may be the deletion of its whole
+        CRD.
+        """
         self._retention.on_deleted(key, self._cache.get(key), now=clock.now())
         if self._keep is Keep.NOTHING or key not in self._retention.retained:
             self._cache.remove(key, resource_version)
@@ -140,7 +153,10 @@ class Definition:
         self._apply()
 
     def _apply(self) -> None:
-        """Put retained deleted objects into the cache, drop expired ones, report CRD problems."""
+        """Update which deleted objects stay in the cache, and report any problem with the CRD.
+
+        An object stays while it may have been deleted only because its CRD was.
+        """
         self._retention.on_deadline(now=clock.now())
         retained = {} if self._keep is Keep.NOTHING else self._retention.retained
         before, self._kept = self._kept, set(retained)

@@ -58,7 +58,10 @@ class EndpointIndex:
         *,
         is_followed: Callable[[ServiceKey], bool] = lambda _: True,
     ) -> None:
-        """Call `changed` for each Service that `is_followed`, when its endpoints change."""
+        """Create an empty index of EndpointSlices.
+
+        `changed` is called when a Service's endpoints change, if `is_followed` is true for it.
+        """
         self._changed = changed
         self._is_followed = is_followed
         self._slices: ServiceIndex[EndpointSliceObject] = ServiceIndex(lambda obj: obj.key)
@@ -68,7 +71,7 @@ class EndpointIndex:
         return endpoints_from(self._slices.get(key))
 
     def samples(self, key: ServiceKey) -> Iterator[tuple[str, str]]:
-        """Yield node and address of a few usable endpoints of a Service, as they are written."""
+        """Yield the node name and the unparsed IP of a few usable endpoints of a Service."""
         for found in self._slices.get(key):
             yield from zip(found.nodes, found.samples.split(" "), strict=False)
 

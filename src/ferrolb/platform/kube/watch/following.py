@@ -36,10 +36,11 @@ class Follower:
         checks_first: Sequence[Cache[Any]] = (),
         check_spread_s: Callable[[], float] = lambda: 0.0,
     ) -> None:
-        """`on_return` is called, once for each resource, when the API is back after an outage.
+        """Create a follower that runs its list-and-watch tasks in `group`.
 
-        After a lost connection the caches in `checks_first` are listed at once, and the others
-        within the time that `check_spread_s` returns: see `ReflectorOptions`.
+        `on_return` is called, once for each resource, when the API is back after an outage. After a
+        lost connection the caches in `checks_first` are relisted at once, and the others within the
+        seconds that `check_spread_s` returns: see `ReflectorOptions`.
         """
         self._checks_first = checks_first
         self._check_spread_s = check_spread_s
@@ -98,7 +99,7 @@ class FailureCounter:
         self._metrics = metrics
 
     def worked(self) -> None:
-        """Ignore a finished run of the queue's handler: reconcilers count those themselves."""
+        """Do nothing when the queue's handler has finished: reconcilers count their own runs."""
 
     def failed(self, error: BaseException) -> None:
         """Count a failure of the queue's handler in the metrics, unless it is a 409 Conflict."""

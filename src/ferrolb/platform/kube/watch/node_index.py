@@ -25,7 +25,10 @@ class NodeIndex:
         with_readiness: bool,
         on_change: Callable[[], None] = lambda: None,
     ) -> None:
-        """Follow the cache from now on. Unless `with_readiness`, every Node counts as ready."""
+        """Create an index that subscribes to the cache of Nodes.
+
+        Without `with_readiness`, every Node counts as ready.
+        """
         self._cache = cache
         self._on_change = on_change
         self._with_readiness = with_readiness

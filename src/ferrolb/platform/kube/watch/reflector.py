@@ -1,10 +1,11 @@
-"""Keep a cache equal to what the API holds of one resource: list, watch, resume, start over.
+"""Keeps a cache in sync with one API resource by listing and watching it.
 
-What to ask next is decided by `reconcile.ReflectorState`; this module makes the requests, decodes
-object by object, and feeds the cache.
+`ReflectorState` decides which request comes next; this module makes the requests, decodes object by
+object, and feeds the cache.
 
-Lists name no resourceVersion, so they are consistent, except for those after a watch that cannot be
-had. They come in pages: not every server that we support can stream a list.
+Lists normally name no resourceVersion, so they are consistent reads, and come in pages, since not
+every supported server can stream a list. The exception is the list after repeated failures of the
+watch: it is not paged, and may name the last known version.
 """
 
 from __future__ import annotations
@@ -74,9 +75,11 @@ class ReflectorOptions:
     so the cache also holds objects that do not match."""
     label_selector: str = ""
     optional: bool = False
-    """Whether 404 and 403 count as an empty list, which is retried slowly (C-17). If only the
-    watch is forbidden, the resource is polled as slowly. Asking first whether it exists would
-    cost a request, and the response might be outdated at once."""
+    """Whether a 404 or 403 counts as an empty list, and is retried at long intervals (C-17).
+
+    If RBAC forbids only the watch, the resource is listed at the same intervals. API discovery is
+    not consulted first: that would cost a request, and its answer might be outdated at once.
+    """
     page_size: int = 500
     """Objects in one page of a list: a few MB for the largest kinds."""
     silence_s: float = 150.0
@@ -85,16 +88,19 @@ class ReflectorOptions:
     hangs. A resource that has not changed since the server's start has no bookmarks, and may
     be silent for longer."""
     watch_s: int = 1200
-    """The longest time a watch may last; spread down to half of it, so that the watches of many
-    programs do not end at the same time. client-go asks for half as long."""
+    """The longest timeout of a watch, in seconds; twice that of client-go.
+
+    Each watch gets a random timeout between half of this and all of it, so that the watches of many
+    programs do not end at the same time.
+    """
     timing: ReflectorTiming = field(default_factory=ReflectorTiming)
     definition: Definition | None = None
     """The tracker of the resource's CRD, if any: it handles deleted objects and a 404."""
     checks_first: bool = False
-    """Whether to list again at once after a lost connection, since `Cache.is_checked` is awaited.
+    """Whether to list again at once after a lost connection, instead of resuming the watch first.
 
-    Otherwise the watch is resumed first, which costs the server little and is right unless it was
-    restored.
+    Set it if the program waits for that list, by `Cache.is_checked`. Resuming costs the API server
+    less, but leaves the cache wrong until the next list if the server was restored from a backup.
     """
     check_spread_s: Callable[[], float] = lambda: 0.0
     """Returns the time over which a cluster's programs spread their lists after a lost
@@ -196,8 +202,11 @@ class Reflector(Generic[T]):
             checks_first=self._options.checks_first,
         )
         self._reconnections: int | None = None
-        """The client's count of reconnections when the last watch was accepted; None if that
-        watch lasted its full time."""
+        """The API client's count of reconnections when the last watch was accepted.
+
+        A different count at the next watch reveals that the connection was lost in between. None
+        before the first watch, and after one that ran until its timeout.
+        """
         self._log: Logger = get_logger(resource=resource.plural)
         self._following = Following.WATCHING
         self._obstacle = ""
@@ -419,9 +428,9 @@ class Reflector(Generic[T]):
             self._enter(Following.FAILING)
 
     def _on_cut(self, error: UnreachableError) -> None:
-        """Note that a watch was lost which had worked: balancers cut silent connections.
+        """Handle the loss of a working watch's connection, without reporting an API outage.
 
-        If it is an outage, the next request will show it.
+        Load balancers routinely cut idle connections. In a real outage, the next request fails too.
         """
         if isinstance(error, SilentError):
             self._state.on_silence(now=clock.now())

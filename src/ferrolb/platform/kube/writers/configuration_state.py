@@ -73,7 +73,10 @@ class StateIdentity:
     def for_speaker(
         cls, namespace: str, *, node: str, owner_name: str = "", owner_uid: str = ""
     ) -> StateIdentity:
-        """Return the identity of a speaker's state; without the node label if it is too long."""
+        """Return the name, labels and owner of a speaker's ConfigurationState.
+
+        The label that names the node is omitted if the name is too long for a label value.
+        """
         labels = {_COMPONENT_LABEL: "speaker"}
         if len(node) <= MAX_LABEL_VALUE:
             labels[_NODE_LABEL] = node
@@ -177,7 +180,10 @@ class ConfigurationState:
             self._log.warning("no ConfigurationState can be written", error=str(error))
 
     async def _find_or_create(self) -> JsonObject | None:
-        """Return the object, None where it has been deleted too often to be made again now."""
+        """Return the ConfigurationState, creating it if it is missing.
+
+        Return None while creation is paused because another client keeps deleting the object.
+        """
         collection = CONFIGURATION_STATES.path(self._identity.namespace)
         try:
             return await self._adopt(await self._get())

@@ -1,10 +1,11 @@
-"""The spec of one node's FRRConfiguration, field by field as MetalLB's.
+"""Builds the spec of one node's FRRConfiguration, with the same fields as MetalLB writes.
 
-Pure. What the API server would fill in is written out, so that the object reads back as it was
-written. https://github.com/metallb/frr-k8s, API frrk8s.metallb.io/v1beta1.
+It does no I/O. Defaults that the API server would fill in are written out, so that the object reads
+back unchanged. https://github.com/metallb/frr-k8s, API frrk8s.metallb.io/v1beta1.
 
-frr-k8s merges all FRRConfigurations of a node. It refuses them if two disagree about a router, and
-an absent field is not the same as its default. So what users write beside ours decides its form.
+frr-k8s merges all FRRConfigurations of a node, and refuses them if two disagree about a router,
+even if one only omits a default that the other spells out. So the spec comes in several variants,
+to find one that merges with the users' own FRRConfigurations.
 """
 
 from __future__ import annotations

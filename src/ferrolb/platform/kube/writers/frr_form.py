@@ -95,8 +95,8 @@ def forms(
 ) -> list[FrrForm]:
     """Return the distinct variants of a node's FRRConfiguration, the most complete first.
 
-    Each is tried once those before it have been refused: users may have made their objects fit
-    those of MetalLB, or those of an earlier release.
+    The next variant is tried when frr-k8s cannot merge one with the users' FRRConfigurations. Those
+    may have been written to match what MetalLB or an earlier FerroLB release generates.
     """
     with_source = [peer for peer in peers if peer.source_address is not None]
     usable = [peer for peer in with_source if addresses is None or peer.source_address in addresses]

@@ -87,10 +87,11 @@ def decode_address_writer(service: bytes | msgspec.Raw) -> str:
 
 
 def writer_of(entries: list[ManagedFields] | tuple[()], field: WrittenField) -> str:
-    """Return which client wrote the field last, as `find_writer` does.
+    """Return the field manager that last wrote a Service's field; "" if unknown.
 
-    A program that has emptied the addresses may own no field of them afterwards. Then it is taken
-    to be the other program that writes the status at all.
+    Other managers take precedence over `OWN_MANAGER`. A client that removed all addresses from the
+    status may own no field that shows it. So if nobody owns the addresses, the last other client to
+    write any part of the status is returned.
     """
     others = [entry for entry in entries if entry.manager != OWN_MANAGER]
     owners = [entry for entry in others if entry.owns(field.value)]

@@ -40,7 +40,7 @@ class OwnPod:
         self._pod: PodObject | None = None
 
     async def owner(self) -> PodOwner | None:
-        """Return the Pod as an owner of objects, None where there is no such Pod.
+        """Return this program's Pod for use in `ownerReferences`; None if there is no such Pod.
 
         Raises:
             ApiError: the API failed; ask again.
@@ -49,9 +49,9 @@ class OwnPod:
         return None if pod is None else PodOwner(pod.metadata.name, pod.metadata.uid)
 
     async def was_unready_for(self, seconds: float, *, wall: datetime) -> bool:
-        """Return whether the Pod has not been ready for so long; False where nothing is known.
+        """Return whether this program's Pod has been unready for `seconds`; False if unknown.
 
-        To be asked before this program can be ready.
+        Call it at start-up, before a readiness probe can succeed and make the Pod ready again.
         """
         try:
             pod = await self._read()
@@ -92,10 +92,10 @@ class OwnState:
 
         Args:
             client: writes the object.
-            identity: which object it is; the owner is filled in.
-            pod: the own one.
-            manager: field manager of the conditions.
-            rights: those that the program lacks are reported beside whatever else is.
+            identity: names the ConfigurationState; its owner is taken from `pod`.
+            pod: the Pod in which this program runs.
+            manager: the field manager of the conditions.
+            rights: the RBAC rights that the program lacks, which are added to every report.
         """
         self._client = client
         self._identity = identity

@@ -68,17 +68,22 @@ class RecorderSettings:
     component: str
     """`source.component`: what kubectl shows as From."""
     instance: str = ""
-    """`reportingInstance`. Not `source.host`, which kubectl would print after the component."""
+    """The Events' `reportingInstance`.
+
+    `source.host` is not used for this, because kubectl would add it to the From column.
+    """
     senders: int = 4
     """Concurrent event writes: reporting on thousands of Services must not take minutes, nor
     crowd out more important writes."""
     retry_delays_s: tuple[float, ...] = (0.5, 1.0, 2.0, 4.0, 8.0, 15.0, 30.0, 30.0, 30.0)
     """Waits between tries of one event: an API server that restarts is back in two minutes."""
     patience_s: float = 1.0
-    """How long an event gives way to more urgent work. Each sender then sends one all the same, so
-    that what users read is late in a burst, and never missing."""
+    """The longest time that writing an Event is delayed while the program has more urgent work.
+
+    After that it is written anyway, so a busy program's Events are late but not missing.
+    """
     flush_s: float = 1.0
-    """How long `run` goes on once it is cancelled; a program has 1.8 s to end."""
+    """Seconds for writing the queued Events at shutdown, which may take only 1.8 s in all."""
     limits: EventLimits = field(default_factory=EventLimits)
 
 
@@ -90,8 +95,10 @@ class _UnconfirmedWrite:
     own: int
     """The part of the event's count that this program has contributed."""
     created_at: str = ""
-    """The `firstTimestamp` if the write was a creation; it tells our event from another
-    client's."""
+    """The `firstTimestamp` that was sent, if the write was to create the Event.
+
+    It shows whether an existing Event of that name came from this write or from another client.
+    """
 
 
 def _utc_now() -> datetime:
@@ -99,12 +106,11 @@ def _utc_now() -> datetime:
 
 
 class EventRecorder(Recorder):
-    """Writes the events of one source, while a task is in `run`.
+    """Writes one program's Kubernetes Events in the background, while `run` is running.
 
-    While `turn` is given and not set, more urgent work is waiting, and events give way to it.
-
-    Methods neither wait nor raise because of the API. What is dropped is counted in the metrics,
-    and logged once a cause.
+    The program clears the optional flag `turn` while it has more urgent work, which delays the
+    writes. Recording never waits for the API server or raises its errors. Dropped Events are
+    counted in the metrics, and logged once per cause.
     """
 
     def __init__(
@@ -142,9 +148,10 @@ class EventRecorder(Recorder):
 
     @override
     def hold(self, key: Hashable, subject: EventSubject, note: EventNote) -> None:
-        """Repeat an event before it expires, until `release(key)`; `record` it first (C-10).
+        """Keep an Event from expiring by rewriting it periodically, until `release(key)` (C-10).
 
-        Holding the same note again changes nothing; another note takes its place.
+        Call `record` for it first. A further call with the same key replaces the Event if it
+        differs.
         """
         if not self._machine.hold(key, subject, note, now=self._clock()):
             self._drop(DropCause.OVERFLOW)
@@ -156,7 +163,10 @@ class EventRecorder(Recorder):
         self._machine.release(key)
 
     def hasten(self) -> None:
-        """After an API outage, retry at once, and resend the lost events that are still true."""
+        """Retry waiting writes at once, because the API server is reachable again.
+
+        Events that were dropped meanwhile are queued again if `hold` still keeps them alive.
+        """
         self._is_back.set()
         self._is_back = asyncio.Event()
         lasting = self._machine.lasting() if self._lost else set()
@@ -206,7 +216,7 @@ class EventRecorder(Recorder):
                 await self._has_work.wait()
 
     async def _give_way(self) -> None:
-        """Wait until more urgent work is done, for at most `patience_s`."""
+        """Delay an Event's write while the program has more urgent work, up to `patience_s`."""
         if self._turn is not None and not self._turn.is_set():
             with suppress(TimeoutError):
                 async with asyncio.timeout(self._settings.patience_s):
@@ -239,7 +249,11 @@ class EventRecorder(Recorder):
             self._machine.on_written(write.key, earlier=earlier)
 
     async def _deliver(self, write: EventWrite) -> int:
-        """Write the event, with retries; return the count it had from before this program."""
+        """Create or patch the Event, with retries.
+
+        If an earlier process turns out to have created the same Event, return the `count` that it
+        left there; otherwise 0.
+        """
         delays_s = self._settings.retry_delays_s
         for delay_s in delays_s:
             try:
@@ -269,10 +283,11 @@ class EventRecorder(Recorder):
         return 0
 
     async def _count_on(self, write: EventWrite) -> int:
-        """Add our count to an event that exists already, and return the count from before.
+        """Add our occurrences to the `count` of an Event that turned out to exist already.
 
-        It is an earlier program's, or the result of a write of ours whose response was lost. We may
-        not read events, so the count comes from the response to a patch.
+        Return the part of the count that earlier processes wrote; our own writes whose responses
+        were lost are not counted twice. RBAC does not let us read Events, so the stored count is
+        taken from the response to a patch.
         """
         found = await self._patch(write, _last_said(write))
         count = found.get("count")
@@ -291,7 +306,10 @@ class EventRecorder(Recorder):
 
     @contextmanager
     def _attempting(self, key: EventKey, attempt: _UnconfirmedWrite) -> Iterator[None]:
-        """Wrap an Event write; if it gets no response, remember the count it may have stored."""
+        """Wrap an Event's write, and remember `attempt` if no response arrives.
+
+        The write may have succeeded, and a retry must not add to the Event's `count` a second time.
+        """
         try:
             yield
         except (UnreachableError, asyncio.CancelledError):

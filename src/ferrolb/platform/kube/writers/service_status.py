@@ -40,9 +40,9 @@ _PREFIXES: Final = {SERVICE_L2_STATUSES: "l2-", SERVICE_BGP_STATUSES: "bgp-"}
 class ServiceStatusWriter:
     """Creates, patches and deletes a namespace's ServiceL2Status or ServiceBGPStatus objects.
 
-    An object that is gone is an expected outcome, None; every other failure of the API is raised
-    as `ApiError`. There is no other way than these writes: the roles that know the resource at all
-    grant each of them.
+    An object that is gone is an expected outcome, and raises nothing; every other failure of the
+    API is raised as `ApiError`. A forbidden write has no fallback, because every supported RBAC
+    role that covers the resource grants all these verbs.
     """
 
     def __init__(

@@ -1,8 +1,8 @@
-"""Status writes: one merge patch of our own fields, or, where roles lack `patch`, GET and PUT.
+"""Writes the status of Services and pools by merge patch, or by GET and PUT if RBAC forbids that.
 
-MetalLB's roles grant only `update` on the status of Services and pools. A patch that is refused
-for want of rights makes the writer read the whole object and replace its status instead, for that
-resource and for good (C-1, C-21); the whole, so that nothing unknown to us is lost.
+MetalLB's roles grant only `update` on these statuses. After one forbidden patch, the writer always
+uses GET and PUT for that resource (rules C-1 and C-21 in docs/conformance.md). It reads the whole
+object, so that the PUT preserves fields that FerroLB does not know.
 """
 
 from __future__ import annotations
@@ -240,10 +240,10 @@ class StatusWriter:
 def service_patch(
     obj: ServiceObject, addresses: Sequence[IPAddress], pool: PoolName | None
 ) -> JsonObject:
-    """Return the merge patch that makes the Service hold `addresses` from `pool` (C-27).
+    """Return the merge patch that makes the Service hold `addresses` from `pool`.
 
-    An entry that stands for one of the addresses already is sent back as it came, with `ipMode`
-    and `ports`; every other entry goes.
+    Existing entries of `status.loadBalancer.ingress` for these addresses keep their `ipMode` and
+    `ports`; all other entries are removed. See rule C-27 in docs/conformance.md.
     """
     metadata: JsonObject = {"resourceVersion": obj.metadata.resourceVersion}
     if allocated_from(obj) != pool:
@@ -290,9 +290,9 @@ def _version(content: JsonObject) -> Json:
 
 
 def _merged(content: JsonObject, change: JsonObject) -> JsonObject:
-    """Do what the API server does with a JSON merge patch (RFC 7386).
+    """Return `content` with the JSON merge patch `change` applied (RFC 7386).
 
-    `apimachinery` has this for the development server, at the price of loading all of it.
+    The development server's `apimachinery` package can do this too, but is costly to import.
     """
     result = dict(content)
     for name, value in change.items():

@@ -43,7 +43,10 @@ class Daemon:
         self._read_delay_s = 0.0
 
     def run(self) -> None:
-        """Work until the speaker has died or hangs; routers then detect a failure."""
+        """Run the BFD sessions until the speaker process exits or hangs.
+
+        The routers then get no more BFD packets, and consider this node failed.
+        """
         read_until = -inf
         while read_until < self._end_at:
             deadline = self._next_deadline()
@@ -77,7 +80,10 @@ class Daemon:
         self._has_news = True
 
     def _apply(self, now: float) -> None:
-        """Start, update and end sessions as ordered; a replacement waits for the old one's end."""
+        """Start, update and shut down BFD sessions to match those that the speaker asked for.
+
+        A new session with the same peer starts only once the old one has finished shutting down.
+        """
         for key, driver in list(self._drivers.items()):
             profile = self._wanted.get(driver.path)
             if profile is None or profile.name != driver.profile.name:

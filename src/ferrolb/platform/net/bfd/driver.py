@@ -45,11 +45,14 @@ if TYPE_CHECKING:
     from ferrolb.platform.net.bfd.sockets import Route
 
 REOPEN_S: Final = 1.5
-"""A session that is not up checks so often whether its route has changed or its port is free."""
+"""Seconds between the tries of a BFD session that is down to look up its route and open sockets."""
 
 _JITTER: Final = partial(random.uniform, 0.85, 0.9)
-"""RFC 5880 section 6.8.7 allows 0.75 to 0.9 with any multiplier. The lower part of that range is
-left for sending together with another session."""
+"""Returns the random factor by which a BFD transmit interval is shortened.
+
+RFC 5880 section 6.8.7 allows 0.75 to 0.9 with any detect multiplier. Using only the top of that
+range lets a packet be sent early, together with those of other sessions.
+"""
 
 
 class Driver:
@@ -58,7 +61,10 @@ class Driver:
     def __init__(
         self, path: BfdPath, profile: BfdProfile, *, receiver: Receiver, changed: Callable[[], None]
     ) -> None:
-        """`changed` is called when the state changes, and when the session is finished."""
+        """Create a BFD session on `path`, without opening its sockets yet.
+
+        `changed` is called when the session's state changes, and when its shutdown is complete.
+        """
         self.path = path
         self.profile = profile
         self.deadline = inf
@@ -71,9 +77,15 @@ class Driver:
         self._sockets = ExitStack()
         self._route: Route | None = None
         self._is_multihop = path.is_multihop
-        """Whether the session is multihop: by its route, or because an iBGP router uses that."""
+        """Whether the session uses multihop BFD.
+
+        It does if the route is multihop, or if an adjacent iBGP router sends multihop packets.
+        """
         self._multihop_listener: ExitStack | None = None
-        """Open while a single-hop session may follow its router to multihop, or has done so."""
+        """Listens on the multihop BFD port, in case an adjacent iBGP router sends there.
+
+        It is closed once the session is up as single-hop.
+        """
         self._sender: socket.socket | None = None
         self._echo_sender: socket.socket | None = None
         self._reopen_at = -inf
@@ -87,7 +99,10 @@ class Driver:
 
     @property
     def read_delay_s(self) -> float:
-        """How long the peer's control packets may stay unread: one interval, once it is up."""
+        """How long reading the peer's BFD control packets may be put off.
+
+        This is one receive interval while the session is up, and otherwise 0.
+        """
         interval_us = self._session.settings.required_min_rx_us
         return interval_us / 1e6 if self._state is State.UP else 0.0
 
@@ -114,7 +129,10 @@ class Driver:
         self._schedule()
 
     def shut_down(self, *, now: float) -> None:
-        """Send the first AdminDown now: the speaker may exit once that state is reported."""
+        """Begin to shut the BFD session down, and send the first AdminDown packet at once.
+
+        Waiting for the transmit timer could be too late, because the speaker may exit before it.
+        """
         self._session.shut_down(now=now)
         self.on_deadline(read_until=now, now=now)
 
@@ -125,7 +143,10 @@ class Driver:
         self._route = self._sender = self._echo_sender = None
 
     def on_deadline(self, *, read_until: float, now: float) -> None:
-        """Check for a BFD timeout as of `read_until`, and send the packets due or nearly due."""
+        """Check for a BFD timeout, and send the packets that are due or nearly due.
+
+        The timeout is judged at `read_until`, the time up to which received packets were read.
+        """
         session, route = self._session, self._route
         session.on_deadline(now=read_until)
         for packet in session.packets_to_send(now=now, early=True):
@@ -220,7 +241,7 @@ class Driver:
             self._session.echo.on_returned()
 
     def _reflect(self, reflector: socket.socket, data: bytes, ttl: int, _at: float) -> None:
-        """Return an echo packet that is addressed to this node, as FRR's are with IPv6."""
+        """Send a BFD echo packet back to the router; FRR addresses its IPv6 echoes to this node."""
         if ttl == TTL:
             self._send(reflector, data, ECHO_PORT)
 

@@ -1,4 +1,7 @@
-"""What the speaker and its BFD process exchange. Each message is complete, so any may be lost."""
+"""The messages between the speaker and its BFD child process.
+
+Each carries the full state, not a change, so the next message makes up for a lost one.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,10 @@ class BfdPath(msgspec.Struct, frozen=True, kw_only=True):
     is_multihop: bool = False
     """Whether multihop is forced. If not, it is used only if the route has a gateway."""
     is_internal: bool = False
-    """The router is an iBGP peer. It may use multihop on a shared link, as BIRD does by default."""
+    """Whether the router is an iBGP peer.
+
+    If so, multihop BFD is accepted even from a directly connected router; BIRD defaults to it.
+    """
 
 
 class Order(msgspec.Struct, frozen=True, kw_only=True):

@@ -37,10 +37,14 @@ class Ports:
         self.history: PortHistory[Port] = PortHistory()
 
     def open(self, route: Route, number: int) -> socket.socket:
-        """Bind a port. While a daemon is away, bind none: it needs all of BFD's ports to start.
+        """Return a socket that listens on a BFD UDP port, unless another BFD daemon needs the port.
+
+        If another program recently held a BFD port that is now free, it may be a daemon such as
+        FRR's that is restarting. No port is bound then, because it needs all of BFD's ports to
+        start.
 
         Raises:
-            OSError: EADDRINUSE if another program has the port, or may return for it.
+            OSError: EADDRINUSE if another program has the port, or the port is left free for one.
         """
         port, now = Port(route.local, route.device_index, number), time.monotonic()
         reserved = self.history.reserved(now=now)

@@ -26,7 +26,10 @@ They show that the speaker works, and the replies refresh the counters.
 """
 
 HUNG_S: Final = 30.0
-"""A speaker that is silent for so long loses its sessions; its liveness probe allows as much."""
+"""Seconds without a message from the speaker, after which the BFD process ends all sessions.
+
+The speaker's liveness probe tolerates a hang of the same length.
+"""
 
 
 class BfdProcess:
@@ -43,7 +46,11 @@ class BfdProcess:
         self._send()
 
     def on_frr_removed(self) -> None:
-        """Take the ports that MetalLB's FRR frees now without waiting for its return."""
+        """Tell the BFD process that MetalLB's FRR has been removed from this node.
+
+        It then binds the BFD ports as soon as FRR closes them, instead of leaving them free for a
+        restart of FRR.
+        """
         self._order = msgspec.structs.replace(self._order, frr_removed_at=time.monotonic())
         self._send()
 
@@ -75,7 +82,10 @@ class BfdProcess:
                 await child.wait()
 
     async def _read(self, channel: socket.socket) -> bool:
-        """Pass on the BFD process's session states until none is left; False if it ends first."""
+        """Pass the BFD process's session reports to the `on_reports` callback.
+
+        Return True once no session is running or wanted, or False if the process exits before that.
+        """
         with suppress(ConnectionError):
             while data := await asyncio.get_running_loop().sock_recv(channel, MAX_MESSAGE_BYTES):
                 reports = msgspec.json.decode(data, type=list[BfdReport])

@@ -48,7 +48,11 @@ class Receiver:
     def watch(
         self, sock: socket.socket, read: Callable[[], None], *, is_urgent: bool = False
     ) -> None:
-        """Call `read` for each packet, until the socket is closed. An urgent one ends a delay."""
+        """Register a socket, so that the callback `read` runs for each packet until it is closed.
+
+        With `is_urgent`, its packets are handled at once, even during the `delay_s` of
+        `Receiver.read`.
+        """
         self._readers[sock.fileno()] = read
         self._poll.register(sock, select.EPOLLIN)
         if is_urgent:
@@ -77,9 +81,10 @@ class Receiver:
                 udp.close()
 
     def read(self, *, wait_s: float, delay_s: float = 0.0) -> None:
-        """Wait for a packet, then read all that are queued.
+        """Wait up to `wait_s` for a packet, then read the queued packets of all sockets.
 
-        During the first `delay_s` of the wait, only an urgent packet ends it.
+        For the first `delay_s`, only a socket that was registered with `is_urgent` ends the wait;
+        packets on the others accumulate.
         """
         self._max_age_s = delay_s
         if delay_s and wait_s:

@@ -16,9 +16,10 @@ if TYPE_CHECKING:
 def status_of(
     session: Session, packets: Mapping[str, int], *, is_multihop: bool, error: str
 ) -> BfdStatus:
-    """Describe a session's state, timers and counters.
+    """Describe a BFD session's state, timers and counters.
 
-    `packets` has fields of `BfdCounters`; `error` is the last one of the sockets.
+    `packets` has the packet counts by field name of `BfdCounters`. `error` is the last socket
+    error, or empty.
     """
     return BfdStatus(
         state=_name(session.state),

@@ -237,7 +237,10 @@ def print_answer(asking: Asking, answer: Answer) -> None:
 
 
 def _for_same_cluster(asking: Asking, lines: tuple[str, ...]) -> tuple[str, ...]:
-    """Add the options that chose the cluster, so that a pasted command changes no other."""
+    """Add the user's `--kubeconfig`, `--context` and similar options to suggested commands.
+
+    Without them, a pasted command could change a different cluster than the diagnosed one.
+    """
     cluster = {"kubeconfig": asking.kubeconfig, "context": asking.context}
     own = cluster | {"from": asking.saved, "lb-namespace": asking.lb_namespace}
     result = []

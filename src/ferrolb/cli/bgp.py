@@ -88,7 +88,7 @@ def _print_peers(peers: Sequence[dict[str, Any]]) -> None:
 
 
 def _print_bfd(sessions: Mapping[str, dict[str, Any]]) -> None:
-    """Print a line for each BFD session, then the remarks."""
+    """Print a table of the BFD sessions, then the speaker's remark on each session that has one."""
     if not sessions:
         return
     rows = [("PEER", "BFD", "REMOTE", "TX", "RX", "ECHO", "DIAGNOSTIC", "REMOTE DIAGNOSTIC")]

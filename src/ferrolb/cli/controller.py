@@ -1,4 +1,4 @@
-"""`ferrolb controller`: MetalLB's flags and environment, and ours."""
+"""The `ferrolb controller` command; it also accepts MetalLB's flags and environment variables."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ferrolb.model import JsonObject
 
 OUTPUT: Final = click.Choice(["text", "json", "yaml"])
-"""Values of `-o`."""
+"""The output formats that the option `-o` accepts."""
 
 
 def print_object(value: JsonObject, output: str) -> None:

@@ -1,4 +1,7 @@
-"""`ferrolb vip`: an address for the API servers, and its three small commands."""
+"""`ferrolb vip`, which keeps a virtual IP for the Kubernetes API servers.
+
+Its subcommands are `key`, `manifest` and `status`.
+"""
 
 from __future__ import annotations
 

@@ -61,7 +61,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ApiClient, Change, NamespaceObject, RawObject, ServiceObject
 
 COMPONENT: Final = "metallb-controller"
-"""Source of the events, as users see it in `kubectl describe` (REQ-7)."""
+"""The source component of the controller's events, as `kubectl describe` shows it (REQ-7)."""
 
 _POOLS_KEY: Final = "configuration"
 """The only key of the pool queue: pools, communities and namespaces are loaded together."""
@@ -189,7 +189,10 @@ class Assigner:
             self._wake(keys)
 
     def stand_by(self, group: asyncio.TaskGroup) -> None:
-        """Track the Services' addresses and each pool's last valid form, ready to become leader."""
+        """Start the tasks that keep a standby controller ready to become leader.
+
+        They track the Services' addresses and the last valid version of each pool.
+        """
         self._subscribe_to_configuration()
         self._rules.stand_by()
         self._pools.load()
@@ -243,7 +246,11 @@ class Assigner:
         return self._term
 
     def _start_reports(self, group: asyncio.TaskGroup) -> None:
-        """Start the tasks that warn of unannounced Services, bad configuration or other classes."""
+        """Start the tasks that report problems in Kubernetes events.
+
+        They look for unannounced Services, bad configuration, and Services whose
+        `loadBalancerClass` is not this controller's.
+        """
         group.create_task(self._coverage.run(), name="coverage")
         group.create_task(self._reviewer.run(), name="configuration review")
         classes = report_other_classes(
@@ -255,7 +262,7 @@ class Assigner:
         group.create_task(classes, name="other classes")
 
     def hasten(self) -> None:
-        """Retry all failed work now, because the API is back after an outage."""
+        """Retry failed reconciliations and event writes now, as the API server is back."""
         for driver in self._drivers:
             driver.hasten()
         self._recorder.hasten()
@@ -348,7 +355,7 @@ class Assigner:
             self.reload()
 
     def reload(self) -> None:
-        """Read the configuration again; a leader also reports its state again."""
+        """Queue a reload of the pools; a leader then also reports the result of loading again."""
         self._pool_queue.add(_POOLS_KEY)
 
     def _wake(self, keys: Iterable[ServiceKey | tuple[str, str]]) -> None:

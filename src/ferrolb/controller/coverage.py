@@ -48,11 +48,14 @@ if TYPE_CHECKING:
     from ferrolb.platform.telemetry import UnannouncedGauge
 
 MAX_SUSPECTS: Final = 3
-"""At most so many ineffective advertisements are named in one event."""
+"""The most ineffective advertisements that an Event about an unannounced Service names."""
 
 LOOK_S: Final = 2.0
-"""Seconds between two checks whether any speaker runs, one short request each; as often as a
-leader renews its Lease. A larger value only delays the warning."""
+"""Seconds between two checks whether any speaker Pod runs.
+
+Each check is one short API request, made as often as the leading controller renews its Lease. A
+larger value only delays the warning that no node announces a Service.
+"""
 
 
 class CoverageReporter:
@@ -135,9 +138,10 @@ class CoverageReporter:
                 self._warner.tell()
 
     async def _wait(self) -> bool:
-        """Wait until there may be Services to check; return whether warnings may be sent now.
+        """Wait until Services may need a check for being unannounced; return whether to warn now.
 
-        They are held back while the first speaker seems to run again after all were gone.
+        If all speaker Pods were gone and one seems to run again, warnings are held back until the
+        next list of the Pods confirms or refutes that.
         """
         if self._speakers is None:
             await self._warner.wait()

@@ -44,7 +44,10 @@ def left_webhook_remarks(
 
 
 def _called(configuration: Json, namespace: str) -> Iterator[str]:
-    """Yield the names of the Services in `namespace` that mandatory webhooks call."""
+    """Yield the names of the Services in `namespace` that this configuration's webhooks call.
+
+    Webhooks with `failurePolicy: Ignore` are skipped.
+    """
     for webhook in array_at(configuration, "webhooks"):
         service = object_at(webhook, "clientConfig").get("service")
         if not isinstance(service, dict) or service.get("namespace") != namespace:

@@ -65,7 +65,7 @@ class MemberlistSecret:
         return True
 
     async def insist(self, health: Health) -> None:
-        """Retry creating the Secret until it exists; the health probes report it meanwhile."""
+        """Retry creating the gossip key's Secret until it exists; fail `/readyz` meanwhile."""
         health.failing(_STEP, "the roles do not allow to look for it, or to create it")
         is_there = False
         while not is_there:
@@ -84,9 +84,9 @@ class MemberlistSecret:
 async def ensure_memberlist_secret(
     client: ApiClient, *, namespace: str, name: str, deployment: str
 ) -> None:
-    """Create the secret `name` with a fresh key, unless it is there already.
+    """Create the Secret `name` with a new gossip key, unless it exists.
 
-    It is owned by the Deployment, so that it goes with it; by nothing if `deployment` is empty.
+    Its owner is the Deployment `deployment`, if one is named, so that both are deleted together.
 
     Raises:
         StartupError: the Deployment that is to own it does not exist.

@@ -25,7 +25,10 @@ class ControllerOptions:
     metrics_host: str = "127.0.0.1"
     """The address for metrics. Loopback by default, because they use plain HTTP (C-26)."""
     metrics_tls: MetricsTls | None = None
-    """HTTPS, for clients that the cluster's roles authorize; None: plain HTTP, for all."""
+    """TLS settings for serving metrics by HTTPS, only to clients that RBAC authorizes.
+
+    If None, metrics are served to everyone by plain HTTP.
+    """
     health_probe_port: int = 17472
     """The port of `/healthz` and `/readyz`; 0 is off."""
     health_probe_host: str = ""
@@ -33,13 +36,16 @@ class ControllerOptions:
     lb_class: str = ""
     """The loadBalancerClasses to serve, as in `--lb-class`; empty: only Services without one."""
     ignores_exclude_label: bool = False
-    """Speakers announce also from nodes labelled exclude-from-external-load-balancers."""
+    """Whether speakers announce even from nodes labelled exclude-from-external-load-balancers."""
     ml_secret_name: str = ""
     """Memberlist secret to create; empty: none."""
     deployment: str = ""
     """The Deployment that owns the memberlist secret."""
     pod_name: str = ""
-    """Own Pod; it owns the ConfigurationState. Empty, or a Pod that is not there: no owner."""
+    """The name of the controller's Pod, which becomes the owner of its ConfigurationState.
+
+    If the name is empty or the Pod does not exist, that object gets no owner reference.
+    """
     leader_elect: bool = True
     """Whether to elect a leader. False assumes that no other controller runs."""
     lease_duration_s: int = 15

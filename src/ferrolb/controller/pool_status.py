@@ -45,7 +45,10 @@ class PoolStatusReconciler:
         self._overwrites: Overwrites[str] = Overwrites()
 
     async def reconcile(self, name: str) -> RequeueAfter | None:
-        """Update the address counts in a pool's status; return a delay if it is too soon."""
+        """Update the counts of assigned and available addresses in a pool's status.
+
+        If the previous write is too recent, write nothing, and return when to try again.
+        """
         obj = self._pools.get((self._namespace, name))
         if obj is None:
             self._written.pop(name, None)

@@ -62,7 +62,10 @@ class ConfigurationReviewer:
         return self._remarks
 
     async def run(self) -> None:
-        """Recheck the configuration on changes until cancelled; pools and nodes must be listed."""
+        """Recheck the configuration after each change, until cancelled.
+
+        Call it only after the caches of pools and Nodes have been filled.
+        """
         watches = self._watches
         watches.nodes.subscribe(self._on_node)
         watches.nodes.subscribe(self._on_annotated)

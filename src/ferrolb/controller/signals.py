@@ -20,4 +20,7 @@ class Signals:
     pools_touched: Callable[[Iterable[PoolName]], None]
     """Queues these pools for a status update, since their address counts may have changed."""
     overruled: Callable[[], None] = lambda: None
-    """Called when a controller outside the election has overwritten our assignments."""
+    """Called when another controller has overwritten the addresses that we gave a Service.
+
+    That controller takes no part in our leader election.
+    """

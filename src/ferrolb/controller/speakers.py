@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ApiClient
 
 SELECTORS: Final = ("component=speaker", "app.kubernetes.io/component=speaker")
-"""What the speakers' Pods are labelled with by MetalLB's manifests and ours, and by its chart."""
+"""The label selectors for speaker Pods: in MetalLB's manifests and ours, and in its Helm chart."""
 
 PAGE_SIZE: Final = 10
 """Pods in one page of the list. One working Pod is enough, and usually the first works."""
@@ -34,11 +34,11 @@ class Speakers:
         # None before the first Pod: speakers may run in another way, and then nothing is known
         self._was_at_work: bool | None = None
         self.are_gone = False
-        """There were speakers, and none works now."""
+        """Whether the cluster had speaker Pods, and none of them is running now."""
 
     @property
     def may_be_back(self) -> bool:
-        """Whether a speaker runs again after all were gone; the next check confirms it."""
+        """Whether a speaker Pod was just seen running again, while `are_gone` is still true."""
         return self.are_gone and self._was_at_work is True
 
     async def look(self) -> bool:
@@ -69,7 +69,7 @@ class Speakers:
         self._was_at_work = bool(is_at_work)
 
     async def _is_one_at_work(self) -> bool | None:
-        """Return whether any speaker's Pod is working; None if there is no such Pod."""
+        """Return whether any speaker Pod runs on a live node; None if there is no speaker Pod."""
         found: bool | None = None
         for selector in SELECTORS:
             pods = each_pod(

@@ -50,8 +50,10 @@ ASKING_S: Final = 2.0
 """Time limit for finding out which program overwrote a Service's status; our write waits."""
 
 MAX_SAID: Final = 8
-"""How many sent events are remembered for a Service, so that they are not repeated. A write
-comes with two or three."""
+"""How many recorded Events are remembered for a Service whose status another program overwrites.
+
+They are not recorded again when the status is rewritten. One status write causes two or three.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,7 +65,7 @@ class _Quarrel:
     name: str
     """The field manager of the program that overwrites the status; empty while unknown."""
     said: tuple[EventNote, ...] = ()
-    """The events sent with the last writes, which the next write does not repeat."""
+    """The Events recorded with recent writes of the Service's status; a rewrite omits them."""
 
 
 class StatusConflicts:
@@ -94,7 +96,10 @@ class StatusConflicts:
         return replace(outcome, events=news)
 
     async def is_overruled(self, obj: ServiceObject, outcome: Outcome) -> bool:
-        """Return whether another controller has seen our last write, and replaced it."""
+        """Return whether another controller overwrote the addresses that we gave the Service.
+
+        Only the field managers of FerroLB's and MetalLB's controllers count.
+        """
         is_undone = self._overwrites.is_undone(outcome.key, _need(obj, outcome), now=_now())
         return is_undone and await self._ask(obj, WrittenField.ADDRESSES) in CONTROLLER_MANAGERS
 

@@ -1,4 +1,4 @@
-"""What the controller watches: one cache and one reflector a resource."""
+"""The controller's watches of the Kubernetes API: one cache and one reflector per resource."""
 
 from __future__ import annotations
 
@@ -53,10 +53,10 @@ if TYPE_CHECKING:
 class Watches(ConfigurationCaches):
     """The controller's caches of API objects.
 
-    Custom resources are those of the own namespace, except in `elsewhere`.
-
-    Advertisements, BGPPeers and BFDProfiles only supply events, so nothing waits for them. If the
-    advertisements may not be read, no Service is reported as unannounced.
+    Custom resources come from the controller's namespace, except in `elsewhere`. Advertisements,
+    BGPPeers and BFDProfiles are read only to report problems in Kubernetes events, so start-up does
+    not wait for them. If RBAC forbids reading advertisements, no Service is reported as
+    unannounced.
     """
 
     namespace: str
@@ -151,7 +151,7 @@ class Watches(ConfigurationCaches):
         ]
 
     def for_assignment(self) -> tuple[Cache[Any], ...]:
-        """Return the caches that decide whether a Service may hold an address."""
+        """Return the caches that address assignment needs: Services, namespaces and pools."""
         return (self.services, self.namespaces, self.pools, self.legacy_pools)
 
     def for_coverage(self) -> tuple[Cache[NodeObject] | Cache[RawObject], ...]:

@@ -73,7 +73,7 @@ class BgpPeer:
     """The peer applies to nodes that match any of these; to all nodes if there are none."""
     password: str = field(default="", repr=False)
     password_secret: str = ""
-    """Secret that has the password, in the own namespace."""
+    """The name of the Secret with the BGP password, in the namespace where FerroLB runs."""
     password_secret_namespace: str = ""
     """The namespace written in `passwordSecret`; it is not used for the lookup."""
     bfd_profile: str = ""
@@ -142,7 +142,7 @@ class BgpAdvertisement:
     med: int | None = None
     """MULTI_EXIT_DISC; None: it is not sent."""
     prepend: int = 0
-    """How often the own AS number is repeated towards another AS."""
+    """How many extra copies of our AS number are prepended to the AS_PATH for eBGP peers."""
 
     def selects(self, labels: Mapping[str, str]) -> bool:
         """Return whether it applies to a Service with these labels."""
@@ -174,7 +174,7 @@ class Route:
     med: int | None = None
     """MULTI_EXIT_DISC; None: it is not sent."""
     prepend: int = 0
-    """How often the own AS number is repeated towards another AS."""
+    """How many extra copies of our AS number are prepended to the AS_PATH for eBGP peers."""
 
 
 def selects_node(selectors: tuple[LabelSelector, ...], labels: Mapping[str, str]) -> bool:

@@ -54,7 +54,10 @@ class Fitness:
     without_placement: frozenset[NodeName] = frozenset()
     """Nodes whose older speakers ignore placement annotations, and elect one node per Service."""
     subnets: Mapping[NodeName, frozenset[str]] = field(default_factory=lambda: MappingProxyType({}))
-    """Checksums of each node's subnets; empty unless all speakers support placement annotations."""
+    """Checksums of each node's subnets, used to place an address on a node in its subnet.
+
+    Empty unless all speakers support the L2Advertisement annotations that control placement.
+    """
 
     @staticmethod
     def of(

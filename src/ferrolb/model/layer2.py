@@ -19,7 +19,7 @@ EXCLUDE_LABEL: Final = "node.kubernetes.io/exclude-from-external-load-balancers"
 labels)."""
 
 MAINTENANCE_ANNOTATION: Final = "ferrolb.io/maintenance"
-"""A node on which this is true gives its addresses to other nodes, as far as there are any."""
+"""The Node annotation that, if true, moves the node's addresses to other nodes where possible."""
 
 MacAddress = NewType("MacAddress", bytes)
 """Six bytes, in the order of the wire."""
@@ -45,7 +45,7 @@ class InterfaceRule:
     names: frozenset[str] | None = None
     """The allowed interfaces; None allows all."""
     preferred: frozenset[str] = frozenset()
-    """If all interfaces are allowed, those that some advertisement names explicitly."""
+    """The interfaces that L2Advertisements name, when another one allows all interfaces."""
 
     def admits(self, name: str) -> bool:
         """Return whether the interface of that name may be used."""
@@ -87,7 +87,10 @@ class Endpoints:
 
     has_usable: bool = False
     nodes: frozenset[NodeName] = frozenset()
-    """The nodes with a usable endpoint. One without a node counts only for `has_usable`."""
+    """The nodes with a ready or serving endpoint.
+
+    An endpoint without a `nodeName` is missing here, but still makes `has_usable` true.
+    """
     terminating: frozenset[NodeName] = frozenset()
     """The nodes whose usable endpoints are all terminating."""
     unready: frozenset[NodeName] = frozenset()
@@ -104,7 +107,7 @@ class L2Advertisement:
     """One L2Advertisement, resolved against the nodes that exist."""
 
     name: str
-    """`metadata.name`; of several that were merged, the first by name."""
+    """The object's `metadata.name`; for several L2Advertisements merged into one, the lowest."""
     nodes: frozenset[NodeName]
     """The nodes that the advertisement selects; if empty, none may announce."""
     interfaces: frozenset[str] = frozenset()
@@ -114,13 +117,16 @@ class L2Advertisement:
     preferred: Mapping[NodeName, int] = field(default_factory=lambda: MappingProxyType({}))
     """Each selected node's total weight from `preferredNodeSelectors`; 0 is left out."""
     failback_s: float = 0.0
-    """How long an address stays with an eligible node after a better one has appeared."""
+    """Seconds for which a node keeps an address after a higher-ranked node becomes available."""
     is_spread: bool = False
-    """An address that needs a node goes to the one with the fewest addresses."""
+    """Whether an address that needs an announcer goes to the node with the fewest addresses."""
     evens_out: bool = False
-    """Whether addresses also leave working nodes until all nodes have equally many.
+    """Whether addresses are moved between healthy nodes until all announce equally many.
 
     It applies only with `is_spread`, and the addresses move after `failback_s`.
     """
     is_in_subnet: bool = False
-    """Of `nodes`, only those count that are attached to the address's subnet, if any is."""
+    """Whether only nodes with an interface in an address's subnet may announce it.
+
+    The restriction does not apply if none of `nodes` has such an interface.
+    """

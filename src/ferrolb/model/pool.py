@@ -87,7 +87,10 @@ class Withheld:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PoolSet:
-    """The pools in force, and the pools and addresses that could not be used (C-17)."""
+    """The address pools in effect, plus the invalid pools and the unassignable addresses.
+
+    See rule C-17 in docs/conformance.md.
+    """
 
     pools: Mapping[PoolName, Pool] = field(default_factory=lambda: MappingProxyType({}))
     """The pools in force by name, sorted."""
@@ -100,7 +103,10 @@ class PoolSet:
 
     @property
     def is_frozen(self) -> bool:
-        """True while an address that no pool holds must be kept rather than cleared (C-17)."""
+        """Whether Services keep addresses that are in no pool, since pools are invalid or missing.
+
+        Missing means that the IPAddressPool CRD was deleted. See rule C-17 in docs/conformance.md.
+        """
         return bool(self.invalid) or self.is_incomplete
 
     def exists(self, name: PoolName) -> bool:

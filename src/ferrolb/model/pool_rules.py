@@ -57,7 +57,10 @@ class PoolRules:
 
     @property
     def unreadable_bans(self) -> frozenset[PoolRule]:
-        """Malformed restricting annotations; the pool assigns nothing, lest it violate them."""
+        """The malformed annotations that were meant to restrict address assignment.
+
+        While there are any, the pool assigns nothing new, since that might violate them.
+        """
         return self.unreadable & _BANS
 
     @property
@@ -91,7 +94,7 @@ class PoolRules:
         return self.classes is None or (load_balancer_class or "") in self.classes
 
     def announces(self, load_balancer_class: str | None, ip: IPAddress) -> bool:
-        """Return whether an address of the pool may be announced for a class that is not ours.
+        """Return whether `ip` may be announced for a Service of another loadBalancerClass.
 
         The caller checks that no other Service has the address.
         """

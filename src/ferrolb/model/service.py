@@ -34,8 +34,11 @@ ADDRESS_ASSIGNED: Final = "ferrolb.io/addressAssigned"
 """The type of the condition that says whether a Service has its address."""
 
 MAX_ADDRESS_COUNT: Final = 16
-"""Addresses of one family for one Service. Each costs an election on every speaker and rules in
-every service proxy; 16 IPv6 records still fit into a DNS answer of 512 bytes."""
+"""The most addresses of one IP family that a Service may have.
+
+For each, every speaker elects a node and every service proxy writes rules. Also, 16 IPv6 records
+still fit into a DNS answer of 512 bytes.
+"""
 
 
 class Annotation(StrEnum):
@@ -79,7 +82,7 @@ class Port:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Ingress:
-    """One entry of `status.loadBalancer.ingress`; `ip` is None where only a hostname stands."""
+    """One entry of `status.loadBalancer.ingress`; `ip` is None if it has only a hostname."""
 
     ip: RequestedAddress | None = None
     hostname: str = ""
@@ -87,12 +90,16 @@ class Ingress:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Service:
-    """One Service, parsed once at the border; text that is no address is kept as `BadAddress`."""
+    """A Kubernetes Service with parsed fields; an invalid IP address is kept as `BadAddress`."""
 
     key: ServiceKey
     uid: str = ""
     created: datetime | None = None
-    """The creation time. If two Services show one address at start, the older keeps it (C-19)."""
+    """The Service's `creationTimestamp`.
+
+    If a starting controller finds two Services with an address that they may not share, the older
+    keeps it (C-19 in docs/conformance.md).
+    """
     resource_version: str = ""
     is_load_balancer: bool = True
     load_balancer_class: str | None = None

@@ -35,7 +35,7 @@ class Reason(StrEnum):
     NOT_ENOUGH_CLUSTER_IPS = "notEnoughClusterIPs"
     FROZEN = "frozen"
     KEPT_FOR_NOW = "keptForNow"
-    """The address is no longer legal, but is kept briefly in case the cause is temporary."""
+    """The Service's address is no longer allowed, but kept briefly in case that is temporary."""
     WAITING_FOR_ADOPTION = "waitingForAdoption"
     NO_SUITABLE_POOL = "noSuitablePool"
     MORE_PREFERRED = "morePreferred"

@@ -1,8 +1,8 @@
-"""The speaker program: watches, announces, reports.
+"""The speaker: the program on each node that announces Service addresses by ARP, NDP or BGP.
 
-`program` builds and connects its components: `interfaces`, `members`, `layer2` and `bgp`. Each is
-the class in the `component.py` of its folder. `decision` shows which node announces. The rules and
-protocols themselves are in the pure packages `announce`, `arp_ndp`, `gossip` and `bgp`.
+The module `program` builds and connects the components `interfaces`, `members`, `layer2` and `bgp`.
+Each is the class in the `component.py` of its folder. The rules and protocols, which do no I/O, are
+in `ferrolb.decisions` and `ferrolb.protocols`.
 """
 
 from __future__ import annotations

@@ -44,7 +44,10 @@ NODES: Final = "nodes"
 """The queue key for a change of Nodes, for which nothing else has to be read again."""
 
 FACTS: Final = "facts"
-"""The queue key for writing new node observations to the ConfigurationState, without a reload."""
+"""The queue key for updating the ConfigurationState without reloading the configuration.
+
+It is queued when the speaker's report on its interfaces, BGP sessions or gossip changes.
+"""
 
 GUESTS: Final = "guests"
 """The queue key for choosing again which Services of other classes (guests) are announced."""
@@ -59,7 +62,7 @@ ignore it.
 _ALL_FIT: Final = Fitness()
 
 _NAMES_SHOWN: Final = 10
-"""Speakers named in one line of the log."""
+"""The most speaker names listed in a log message about speakers of MetalLB or older releases."""
 
 
 class ConfigurationReconciler:
@@ -183,7 +186,10 @@ class ConfigurationReconciler:
         return False
 
     def may_change_guests(self, change: Change[AnnouncedServiceObject]) -> bool:
-        """Return whether a change may alter which Services of other classes are announced."""
+        """Return whether a change of a Service may alter which guest Services are announced.
+
+        A guest has another loadBalancerClass, but its address is announced by these speakers.
+        """
         if self._view is None or not has_guest_pools(self._view):
             return False
         versions = [announced_service_from(obj) for obj in (change.old, change.new) if obj]

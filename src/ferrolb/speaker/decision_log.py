@@ -78,7 +78,7 @@ class DecisionLogger:
         self._witness = _NO_NODE
 
     def start(self) -> None:
-        """Record that the speaker has begun to decide Services."""
+        """Log that the speaker has started, and now decides which Services to announce."""
         self._log.add("speaker", self._node, state="started")
 
     def stop(self) -> None:
@@ -176,8 +176,8 @@ class DecisionLogger:
     ) -> tuple[NodeName | tuple[IPAddress, ...] | None, str]:
         """Return a layer-2 decision's outcome for the log, and the reason if no node announces.
 
-        The outcome is the addresses announced here, another node's name, `_NO_NODE`, or None while
-        the segment is probed.
+        The outcome is the addresses announced here, another node's name, or `_NO_NODE`. It is None
+        if this node is elected but does not announce yet, or if the elected node has failed.
         """
         if isinstance(decision, Announce):
             names = decision.interfaces.names

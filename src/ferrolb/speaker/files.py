@@ -30,7 +30,7 @@ _SECRET_FILE: Final = "secretkey"  # noqa: S105 - the name of a file, not what i
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExcludedNames:
-    """The interfaces that nothing is announced through."""
+    """The name patterns of the interfaces that are excluded from layer 2 announcements."""
 
     parts: tuple[Part, ...]
     problems: tuple[str, ...] = ()
@@ -122,7 +122,7 @@ def read_secret(folder: Path) -> bytes:
 
 
 def read_tuning(path: Path) -> JsonObject | None:
-    """Return memberlist's tuning as written, None where there is none.
+    """Return the JSON object in the gossip's settings file; None if the file does not exist.
 
     Raises:
         StartupError: the file is unreadable, or holds no JSON object.

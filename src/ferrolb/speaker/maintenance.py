@@ -58,7 +58,7 @@ class MaintenanceReporter:
         self._is_in_force = False
 
     def set_view(self, view: View) -> None:
-        """Report maintenance by this snapshot of configuration, nodes and speakers."""
+        """Read from `view` whether this node is in maintenance, and schedule a new report."""
         node = view.nodes.get(self._node)
         self._is_in_force = node is not None and node.is_in_maintenance
         self.touch()

@@ -70,7 +70,10 @@ class GossipOptions:
     failover_profile: FailoverProfile | None = None
     """How fast to fail over. None: `metallb` if memberlist's timing is configured, else `fast`."""
     restart_grace_s: float = DEFAULT_RESTART_GRACE_S
-    """How long addresses stay with a working node whose speaker is absent; 0: they move."""
+    """How long a live node keeps its addresses while its speaker is not running.
+
+    With 0, they move to other nodes at once.
+    """
     failover_time_s: float = DEFAULT_FAILOVER_TIME_S
     """How long a node may be silent before its addresses move."""
     tuning_file: Path = TUNING_FILE
@@ -87,7 +90,10 @@ class SpeakerOptions:
     """Where the custom resources and the speakers' Pods are."""
     node_name: NodeName
     pod_name: str = ""
-    """Own Pod: owner of what this speaker writes. Empty, or a Pod that is not there: no owner."""
+    """The name of this speaker's Pod, for the ownerReferences of the objects that it creates.
+
+    If it is empty or no such Pod exists, those objects get no owner.
+    """
     port: int = 9120
     """The port for metrics; 0 is off."""
     metrics_host: str = "127.0.0.1"
@@ -111,13 +117,17 @@ class SpeakerOptions:
     bgp_type: str = ""
     """`METALLB_BGP_TYPE`: whether frr-k8s speaks BGP; in any other mode this speaker does."""
     bgp_listen_port: int = 0
-    """Where routers may connect to this speaker; 0: nowhere, it dials."""
+    """The TCP port for BGP connections from routers; with 0, the speaker only connects to them."""
     frr_namespace: str = ""
     """Where the FRRConfiguration is written; empty: the own namespace."""
     passes_secrets: bool = False
     """Whether frr-k8s gets Secret names instead of BGP passwords, even in another namespace."""
     keeps_connections: bool = False
-    """Pass packets of unknown TCP connections to the nodes that may have them."""
+    """Whether to keep TCP connections open when their address moves between nodes.
+
+    A node then forwards packets of connections that it does not know to the nodes that may know
+    them.
+    """
     keep_connections_s: float = DEFAULT_KEEP_CONNECTIONS_S
     """How long this node still serves the connections of an address that has left it."""
     gossip: GossipOptions | None = None

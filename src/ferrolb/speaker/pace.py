@@ -6,9 +6,9 @@ import math
 
 
 class Pace:
-    """A rate limiter that grants turns in order: `burst` at once, then `rate` a second.
+    """A first-come, first-served rate limiter: `burst` operations at once, then `rate` a second.
 
-    Turns that have to be waited for come due in groups of `together`.
+    Operations that have to wait are released in batches of `together`.
     """
 
     def __init__(self, *, rate: float, burst: int, together: int = 1) -> None:

@@ -15,11 +15,12 @@ _Key: TypeAlias = tuple[str, str]
 
 
 class Passes(QueueDriver[_Key]):
-    """The queue of Services to decide, in which those with an ARP or NDP event come first.
+    """The queue of Services whose announcement must be decided; ARP or NDP events take priority.
 
     A change of the live speakers or the configuration queues every Service, which takes seconds if
     there are thousands. Another node's gratuitous ARP or an unanswered probe must be handled
-    sooner: until then two nodes or none answer for the address, and the observation goes stale.
+    sooner: until then two nodes or none answer for the address, and either event counts as evidence
+    only briefly.
     """
 
     def __init__(

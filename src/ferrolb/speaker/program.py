@@ -72,7 +72,7 @@ if TYPE_CHECKING:
     from ferrolb.speaker.options import SpeakerOptions
 
 _MEMBERS: Final = "members"
-"""Step of the start: finding the other speakers, and telling them about this node."""
+"""The readiness step in which a starting speaker finds the others and tells them about its node."""
 
 _SESSIONS: Final = "BGP sessions"
 """The readiness step in which a starting speaker waits for its BGP sessions.
@@ -81,10 +81,10 @@ It keeps a rolling update from stopping the next speaker before this one adverti
 """
 
 _HASHES_AT_ONCE: Final = 3000
-"""The most election hashes to compute without yielding to the event loop: about 4 ms of work.
+"""The most hashes to compute without yielding to the event loop: about 4 ms of work.
 
-Reconciling a Service takes one hash per speaker. So from about 200 speakers on, this reduces the
-number of Services that are reconciled concurrently.
+Electing the node that announces a Service takes one hash per speaker. So from about 200 speakers
+on, this limit reduces the number of Services that are reconciled concurrently.
 """
 
 
@@ -186,7 +186,11 @@ class _Speaker:
         self._config_queue = QueueDriver("configuration", self._configure, observer=shared.failures)
 
     async def run(self) -> None:
-        """Run until cancelled. Interfaces and gossip end last: they hand the addresses over."""
+        """Run the speaker until cancelled.
+
+        The ARP and NDP responders and the gossip stop last, because they are needed to hand this
+        node's addresses over to other nodes.
+        """
         async with asyncio.TaskGroup() as group:
             interfaces = group.create_task(self._interfaces.run(), name="interfaces")
             speakers = group.create_task(self._speakers.run(), name="speakers")
@@ -205,7 +209,7 @@ class _Speaker:
                 speakers.cancel()
 
     async def _work(self) -> None:
-        """Run everything that needs the API."""
+        """Read the cluster from the API server, then announce its Services until cancelled."""
         shared = self._shared
         async with asyncio.TaskGroup() as group:
             group.create_task(self._layer2.cards.run(), name="cards")

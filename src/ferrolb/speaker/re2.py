@@ -35,8 +35,8 @@ def parse(expression: str) -> Part:
     """Parse an RE2 expression into a tree that `Search` can match.
 
     Raises:
-        ExpressionError: it is none.
-        UnsupportedError: it has a part that is not understood here.
+        ExpressionError: the expression is not valid RE2.
+        UnsupportedError: it uses RE2 syntax that this parser lacks.
     """
     return _Parser(expression).parse()
 
@@ -223,7 +223,7 @@ class _Parser:
         return [Character(test) if test else self._literal(self._escaped_character())]
 
     def _escaped_class(self) -> Test | None:
-        r"""Take `\d` and its like, or `\pL` and its like."""
+        r"""Parse a Perl class such as `\d`, or a Unicode class such as `\pL`; None if neither."""
         if (found := self._match(_PROPERTY)) is not None:
             is_negated = (found[1] == "P") != bool(found[2])
             return _unless(is_negated, self._folded(_property(found[3] or found[4] or "")))

@@ -23,7 +23,7 @@ class Announced:
     """What this node announces for one Service."""
 
     addresses: tuple[IPAddress, ...]
-    """The Service's addresses that are announced: those for which an interface exists."""
+    """The Service's addresses, except those that this node has no interface to announce on."""
     interfaces: InterfaceRule
     uid: str = ""
     """The Service's uid, which tells it from an earlier one with the same name."""
@@ -32,7 +32,7 @@ class Announced:
 def log_announced(
     key: ServiceKey, ips: Collection[IPAddress], pool: PoolName | None, *, protocol: str
 ) -> None:
-    """Say that a Service is announced from here."""
+    """Log that this node announces a Service."""
     get_logger().info(
         "service has IP, announcing",
         _event="serviceAnnounced",
@@ -46,7 +46,7 @@ def log_announced(
 def log_withdrawn(
     key: ServiceKey, ips: Collection[IPAddress], reason: str, *, protocol: str
 ) -> None:
-    """Say that a Service is announced from here no longer, and why."""
+    """Log that this node no longer announces a Service, and why."""
     get_logger().info(
         "withdrawing service announcement",
         _event="serviceWithdrawn",
@@ -129,9 +129,9 @@ class Reports:
         self.status_changed(key)
 
     def failed(self, key: ServiceKey, subject: EventSubject, events: list[EventNote]) -> None:
-        """Keep these Warnings on a Service that this node should announce but cannot."""
+        """Send Warning events on why this node cannot announce a Service, until `not_failed`."""
         self._recorder.keep((key, self.protocol), subject, events)
 
     def not_failed(self, key: ServiceKey) -> None:
-        """End the Warnings that the Service could not be announced."""
+        """Stop repeating the Warning events that say that this node cannot announce the Service."""
         self._recorder.end((key, self.protocol))

@@ -35,8 +35,8 @@ After that, the double announcement is no longer reported.
 CHECK_S: Final = 20.0
 """Seconds between two checks that another node announcing our address is alive.
 
-A check deletes its ServiceL2Status, which must come back. A dead node is reported for about so
-long.
+A check deletes that node's ServiceL2Status, which a live speaker recreates. So the double
+announcement is still reported for about this long after the other node has died.
 """
 
 CHECKS_APART_S: Final = 0.3
@@ -53,7 +53,10 @@ It is twice the longest time that a speaker waits before it writes a deleted sta
 """
 
 Overlaps: TypeAlias = dict[str, frozenset[str]]
-"""By other node, the addresses of a Service that it announces too; an empty set means all."""
+"""Maps each other node that also announces a Service to the addresses in its ServiceL2Status.
+
+An empty set stands for all of the Service's addresses.
+"""
 
 
 @dataclass(slots=True, kw_only=True)
@@ -131,11 +134,19 @@ class Rivals:
         self._contests.pop(key, None)
 
     def is_contested(self, key: ServiceKey) -> bool:
-        """Return whether to mark our ServiceL2Status contested: another node recreated its own."""
+        """Return whether another node recreated its deleted ServiceL2Status for this Service.
+
+        That node may announce the address too, so this node marks its own ServiceL2Status as
+        contested.
+        """
         return any(other.has_returned for other in self._others(key).values())
 
     def spared(self, key: ServiceKey, *, now: float) -> set[str]:
-        """Return the uids of ServiceL2Status objects not to delete: their nodes announce too."""
+        """Return the uids of other nodes' ServiceL2Status objects that must not be deleted now.
+
+        Those nodes are known to announce the Service too. Their objects are deleted only
+        periodically, to check that a live speaker recreates them.
+        """
         others = self._others(key).values()
         return {other.uid for other in others if other.is_rival and now < other.check_at}
 
@@ -161,7 +172,11 @@ class Rivals:
         return {node: other.addresses for node, other in others if other.is_reported(now)}
 
     def next_deadline(self, key: ServiceKey, *, now: float) -> float:
-        """Return when another node announcing a Service is next reported, checked or forgotten."""
+        """Return when the next timer expires for other nodes that also announce this Service.
+
+        The timers say when to report the double announcement, when to check that the other node is
+        alive, and when to forget that node. Without a timer, the result is infinite.
+        """
         times = (at for other in self._others(key).values() for at in other.deadlines())
         return min((at for at in times if at > now), default=inf)
 

@@ -1,9 +1,9 @@
 """Keeps one ServiceL2Status for each Service that this node announces.
 
-The node in a status cannot be changed, so a move takes a delete, a create and a status write
-(C-36). The old owner deletes its object at once. The new owner waits `PATIENCE_S` for that, and
-then deletes it itself. So the object is not deleted twice, and a Service has two only while two
-speakers keep announcing it; see `rivals`.
+The node in a status cannot be changed, so moving a Service takes a delete, a create and a status
+write (C-36 in docs/conformance.md). The old node deletes its object at once. The new node deletes
+that object only if it still exists after `PATIENCE_S`. So the object is not deleted twice, and a
+Service has two only while two speakers keep announcing it.
 """
 
 from __future__ import annotations
@@ -67,8 +67,11 @@ BURST: Final = 50
 """Status writes allowed without delay, so that an ordinary change of a few Services never waits."""
 
 TOGETHER: Final = 8
-"""Writes that are sent at once after a burst. They share wake-ups and system calls, and cost less
-than half the CPU time of single ones. More would delay an ARP answer by over 5 ms."""
+"""How many writes of status objects are sent as one batch while the rate limit applies.
+
+A batch shares wake-ups and system calls, and costs less than half the CPU time of single writes. A
+larger one would delay an ARP answer by over 5 ms.
+"""
 
 PATIENCE_S: Final = 1.0
 """How long a Service's new node waits before it deletes the old node's ServiceL2Status.
@@ -85,8 +88,10 @@ the writes. The Service is then reconciled again after `RETRY_S`.
 """
 
 RETRY_S: Final = 60.0
-"""Seconds until status objects are written again that could not be created, or did not last.
-By then their CRD may exist, or whatever undoes our writes may be gone."""
+"""Seconds until the next attempt after a Service's status objects could not be corrected.
+
+That happens if their CRD is missing, or if another API client keeps changing or deleting them.
+"""
 
 
 class ServiceStatusReconciler:

@@ -134,10 +134,10 @@ def _content(
 
 
 def service_of(obj: ServiceStatusObject, *, node: NodeName) -> ServiceKey | None:
-    """Return the Service that an object belongs to; None if there is none.
+    """Return the Service that a status object's labels name.
 
-    Labels decide. An object that lacks one is left alone, unless its status says that `node`
-    wrote it: then `node` repairs or deletes it, since no other node would.
+    If a label is missing, return None, unless the object's `status` names `node`. Then return the
+    Service in that `status`, so that `node` repairs or deletes the object; no other node would.
     """
     if obj.labels is not None:
         return obj.labels.key

@@ -77,7 +77,7 @@ class Shared:
         )
 
     async def status_owner(self) -> PodOwner | None:
-        """Return the own Pod as the owner of status objects, if it can be read."""
+        """Return this speaker's Pod, for status objects' ownerReferences; None if unreadable."""
         try:
             return await self.pod.owner()
         except ApiError as error:

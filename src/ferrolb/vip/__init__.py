@@ -1,7 +1,8 @@
-"""`ferrolb vip`: keeps one address for the API servers on a control-plane node that is healthy.
+"""`ferrolb vip`: keeps the API servers' virtual IP on a healthy control-plane node.
 
-It has no Kubernetes client. `holder` decides, with the speaker's failover machine; `program`
-connects it to the gossip, the kernel, the `readiness` of the local API server and the `routers`.
+It has no Kubernetes client. The module `holder` decides which node has the address, using the
+speaker's failover state machine. `program` connects that to the gossip, the kernel, the local API
+server's health check (`readiness`) and the BGP sessions (`routers`).
 """
 
 from __future__ import annotations

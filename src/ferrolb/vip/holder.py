@@ -1,13 +1,17 @@
-"""Decides whether this node has the address. Pure: the program and the simulation both run it.
+"""Decides whether this node has the API server's virtual IP. It does no I/O.
 
-`Ownership` sees a Service that never fails back, and nodes that are in maintenance unless their API
-server is ready. So the address leaves a server only for a better one. The kernel keeps the address
-without this program, which makes three differences from a speaker:
+It reuses the speakers' failover state machine, `Ownership`. The virtual IP is modelled as a Service
+whose address never moves back to a recovered node, and a node whose API server is not ready as
+being in maintenance. So the address leaves a node only for a healthier one.
 
-- The owner removes the address as soon as it has a successor, so before it consents.
-- An absent owner keeps the address until its lifetime is over, whatever is known of its server.
-  That is the machine's rule for a speaker without the API.
-- Nobody stands in: the machine hears no client's request.
+The kernel answers for the address even while this program is not running. That makes three
+differences from a speaker:
+
+- The owning node removes the address as soon as it has a successor, before it agrees to the
+  handover.
+- A node whose program is absent keeps the address until its lifetime in the kernel expires, even if
+  its API server is not ready. `Ownership` behaves so when told that the API is unreachable.
+- No node answers ARP or NDP on behalf of another: clients' requests are not passed to `Ownership`.
 """
 
 from __future__ import annotations
@@ -51,18 +55,24 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress, NodeName
 
 STEADY_S: Final = 1.0
-"""How long a check's new result must last. It is longer than the pause between two checks, so the
-address stays when etcd fails for all servers at once."""
+"""Seconds for which an API server's changed readiness must last before it counts.
+
+This exceeds the interval between two readiness checks. So if etcd fails for all API servers at
+once, every node notices in time, and the virtual IP does not move.
+"""
 
 EXPIRY_S: Final = 2.0
-"""The kernel removes an address up to this long after the end of its lifetime."""
+"""The most seconds that the kernel takes to remove an IP address whose lifetime has expired."""
 
 HANDOVER_S: Final = 1.0
-"""An owner that may have consented, or has stood still for the lifetime, waits this long for a
-newer record before it adds the address again."""
+"""Seconds that a node waits to learn of a new owner before it adds the virtual IP again.
+
+This applies if it may have agreed to a handover, or was frozen for longer than the address's
+lifetime.
+"""
 
 REFRESH_S: Final = 60.0
-"""Between two announcements at rest, for a router that has missed the first ones."""
+"""Seconds between periodic gratuitous ARP or NDP frames, in case a router missed earlier ones."""
 
 _KEY: Final = ServiceKey(Namespace("default"), "kubernetes")
 _POOL: Final = PoolName("vip")
@@ -74,7 +84,10 @@ class Server(StrEnum):
 
     READY = "ready"
     CHANGING = "changing"
-    """Good enough to keep the address, but not to take it from another node."""
+    """The API server's readiness is unknown or has just changed.
+
+    Its node may keep the virtual IP, but not take it from another node.
+    """
     UNREADY = "unready"
 
 
@@ -94,19 +107,26 @@ class Holder:
         node_at: Callable[[MacAddress], NodeName | None],
         now: float,
     ) -> None:
-        """The kernel has the `inherited` addresses already. `is_routed` selects BGP."""
+        """Create the state machine that decides whether `node` has the API server's virtual IPs.
+
+        `inherited` are those of `addresses` that are already on the node's interface. With
+        `is_routed`, the addresses are announced by BGP instead of ARP and NDP.
+        """
         self.node: Final = node
         self._addresses = addresses
         self._is_routed = is_routed
         self._lifetime_s, self._acted_at = lifetime_s, now
         self.held = inherited
-        """The addresses that the kernel should have. Leave it alone until `has_started`."""
+        """The virtual IPs that the interface should have; apply them only once `has_started`."""
         self.has_started = False
         self.occupied: tuple[Occupied, ...] = ()
         self.members: Mapping[NodeName, Speaker] = {}
         budget = ArpBudget()
         self.announcer: Final = Announcer(refresh_s=REFRESH_S, budget=budget)
-        """Sends gratuitous ARP and NDP, and answers the probes that precede a peer's takeover."""
+        """The ARP and NDP announcer for the virtual IPs.
+
+        It sends gratuitous frames, and answers the probes that other nodes send before a takeover.
+        """
         self.machine: Final = Ownership(
             node,
             failover_s=failover_s,
@@ -134,26 +154,26 @@ class Holder:
         return next((state for state in Server if state.encode() in words), Server.CHANGING)
 
     def holds(self, node: NodeName) -> bool:
-        """Return whether a node has last said that it has the address."""
+        """Return whether a node has the virtual IP, according to its latest message."""
         return _HOLDS in self._words(node)
 
     @property
     def owner(self) -> NodeName | None:
-        """The node that the peers have agreed on for the address; None with BGP."""
+        """The node that owns the virtual IP; None if none is known yet, or BGP is used."""
         record = self.machine.records.get(self._addresses[0])
         return None if record is None else record.node
 
     def is_present(self, node: NodeName) -> bool:
-        """Return whether a node's program is a member, and not suspected."""
+        """Return whether a node's `ferrolb vip` is in the gossip, and not suspected to be dead."""
         return node in self.members and not self.members[node].is_suspected
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
-        """Take the members of the gossip, this one included."""
+        """Record the gossip's current members, which include this node."""
         self.members = members
         self.machine.on_members(members, now=now)
 
     def on_check(self, *, is_ready: bool, now: float) -> None:
-        """Take the result of a check of the local API server."""
+        """Record the result of a readiness check of this node's API server."""
         if is_ready != self._is_ready:
             self._is_ready, self._steady_at = is_ready, now + STEADY_S
             self._server = Server.CHANGING
@@ -163,7 +183,10 @@ class Holder:
         return min(self.machine.next_deadline(), self._steady_at, self._decide_at)
 
     def take_actions(self, *, now: float) -> list[Send | Probe]:
-        """Do what is due, and return what to send once the kernel agrees with `held`."""
+        """Run the due timers, update `held`, and return the messages and probes to send.
+
+        Send them only after the interface's virtual IPs have been changed to match `held`.
+        """
         if now > self._acted_at + self._lifetime_s:
             self._yields_until, self._decide_at = now + HANDOVER_S, now
         self._acted_at = now
@@ -242,9 +265,10 @@ class Holder:
         )
 
     def _route(self) -> tuple[IPAddress, ...]:
-        """Return the addresses that this node announces by BGP: all, if its API server is ready.
+        """Return the virtual IPs that this node announces by BGP: all, if its API server is ready.
 
-        If no server is ready, the nodes that have them keep them, or else the first by name does.
+        If no node's API server is ready, the nodes that already announce them continue. If there
+        are no such nodes, the first node by name announces them.
         """
         present = sorted(filter(self.is_present, self.members))
         keepers = [*filter(self.holds, present)] or present[:1]

@@ -12,7 +12,10 @@ if TYPE_CHECKING:
 
 
 def static_pod(options: VipOptions, flags: Sequence[str], *, image: str) -> JsonObject:
-    """Return the Pod. It mounts single files, because the authority's key lies beside them."""
+    """Return the manifest of the static Pod that runs `ferrolb vip`.
+
+    It mounts single files instead of their directory, which also holds the CA's private key.
+    """
     tls = (options.ca_file, options.client_cert, options.client_key)
     paths = dict.fromkeys(filter(None, (options.key_file, *tls, options.bgp_password_file)))
     files = {f"file-{number}": str(path) for number, path in enumerate(paths)}

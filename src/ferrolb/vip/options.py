@@ -13,10 +13,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class VipOptions:
-    """Checked flags."""
+    """The validated command-line options of `ferrolb vip`."""
 
     addresses: tuple[IPAddress, ...]
-    """One for each family, IPv4 first."""
+    """The virtual IP addresses: at most one for each family, IPv4 first."""
     peers: tuple[IPAddress, ...]
     key_file: Path
     interface: str | None

@@ -24,7 +24,10 @@ def pages(
     nodes: Collection[NodeName],
     problems: Callable[[], list[str]],
 ) -> Pages:
-    """Return the application. `nodes` is a live view."""
+    """Return the HTTP application that serves the probes, metrics and status of `ferrolb vip`.
+
+    `nodes` is read at each request, so later changes to that collection are shown.
+    """
     registry = new_registry()
 
     def gauge(name: str, text: str, value: Callable[[], float]) -> None:

@@ -35,18 +35,21 @@ if TYPE_CHECKING:
     from ferrolb.vip.options import VipOptions
 
 JOIN_S: Final = 2.0
-"""Between two attempts to join absent nodes, and how long a starting program waits for them."""
+"""Seconds between two attempts to contact the configured nodes that are not in the gossip.
+
+A starting `ferrolb vip` also waits this long for the other nodes to join.
+"""
 
 _STARTING: Final = b"starting"
 
 
 def new_key() -> str:
-    """Return the content of a key file."""
+    """Return a new random gossip encryption key in hex, as `--key-file` expects it."""
     return os.urandom(32).hex()
 
 
 def read_key(path: Path) -> Keyring:
-    """Return the key in a file, or raise `StartupError`."""
+    """Return the gossip encryption key in a file, or raise `StartupError`."""
     remedy = "write the output of `ferrolb vip key` to it, the same on every node"
     try:
         text = path.read_bytes().strip()
@@ -58,7 +61,10 @@ def read_key(path: Path) -> Keyring:
 
 
 class Peers:
-    """Gives the gossip's events to the holder, and calls `act` after each."""
+    """Runs the gossip between `ferrolb vip` nodes, and passes its events to the `Holder`.
+
+    After each event it calls `act`, which applies the holder's decision about the virtual IP.
+    """
 
     def __init__(
         self,
@@ -86,27 +92,27 @@ class Peers:
         self._configured = [SocketAddress(ip, self.port) for ip in options.peers]
 
     async def listen(self) -> None:
-        """Gossip until cancelled. Peers notice the end when their TCP connections close."""
+        """Gossip until cancelled; other nodes detect that stop by their closed TCP connections."""
         try:
             await self._driver.run()
         except GossipBindError as error:
             raise StartupError(f"{error}; stop its other user, or set --gossip-port") from error
 
     async def join(self) -> None:
-        """Join the absent nodes again and again, until cancelled."""
+        """Keep contacting the configured nodes that are not in the gossip, until cancelled."""
         await self._driver.listening.wait()
         self._follow_members()
         asyncio.get_running_loop().call_later(JOIN_S, self._stop_waiting)
         await Rejoin(self._driver, peers=lambda: self._configured, interval_s=JOIN_S).run()
 
     def report_start(self) -> None:
-        """Tell the others that this node can take the address."""
+        """Tell the other nodes that this one has finished starting, and can take the virtual IP."""
         self._membership.describe(b"", now=now(), is_urgent=True)
         self._driver.wake()
         self._follow_members()
 
     def is_present(self, name: NodeName) -> bool:
-        """Return whether a node's program is a member, and not suspected."""
+        """Return whether a node's `ferrolb vip` is in the gossip, and not suspected to be dead."""
         return self._holder.is_present(name)
 
     def ping(self, name: NodeName) -> None:
@@ -115,7 +121,7 @@ class Peers:
         self._driver.wake()
 
     def send(self, name: NodeName, data: bytes) -> None:
-        """Send a datagram; to an unknown node it is lost."""
+        """Send a gossip datagram to a node; drop it if the node's address is unknown."""
         if name in self.addresses:
             self._membership.send_user(SocketAddress(self.addresses[name], self.port), data)
             self._driver.wake()

@@ -1,4 +1,4 @@
-"""The main loop of `ferrolb vip`: feeds the decision, and adds or removes the address."""
+"""The main loop of `ferrolb vip`: adds or removes the virtual IP as the `Holder` decides."""
 
 from __future__ import annotations
 
@@ -44,11 +44,14 @@ if TYPE_CHECKING:
     from ferrolb.vip.options import VipOptions
 
 RENEW_S: Final = 1.0
-"""Seconds between two renewals of the address's lifetime."""
+"""Seconds between two renewals of the virtual IP's lifetime, after which the kernel removes it."""
 
 
 async def run_vip(options: VipOptions) -> None:
-    """Run in an `AnsweringLoop` until cancelled. The address outlasts that by its lifetime."""
+    """Run `ferrolb vip` until cancelled; the event loop must be an `AnsweringLoop`.
+
+    Afterwards the virtual IP stays on the interface until its lifetime in the kernel expires.
+    """
     key = read_key(options.key_file)
     _require_capabilities()
     links_changed = asyncio.Event()
@@ -126,7 +129,7 @@ class _Program:
             self._write_addresses()
 
     def on_request(self, *_: object, **__: object) -> None:
-        """Ignore a client's ARP or NDP request: `vip` never answers in another node's name."""
+        """Ignore a client's ARP or NDP request: `ferrolb vip` never answers for another node."""
 
     def on_frame(
         self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
@@ -136,10 +139,10 @@ class _Program:
             asyncio.get_running_loop().call_soon_threadsafe(self._act)
 
     async def _keep(self, group: asyncio.TaskGroup) -> None:
-        """Start the BGP sessions, then renew the address and log new problems every second.
+        """Start the BGP sessions, then renew the virtual IP and log new problems every second.
 
-        The sessions wait for the first decision, or a router would drop the routes that it has
-        kept during a graceful restart.
+        The sessions start only once this node has decided whether it announces the address.
+        Otherwise a router would drop the routes that it has kept during a graceful restart.
         """
         await self._started.wait()
         self._peers.report_start()
@@ -186,9 +189,9 @@ class _Program:
             self._timer.set_no_later_than(deadline)
 
     def _write_addresses(self) -> None:
-        """Add or renew the held addresses on the interface, and remove the others.
+        """Add or renew the virtual IPs that this node should have, and remove the other ones.
 
-        If the kernel refuses that, and again at the next renewal, the program ends.
+        An error from the kernel is recorded; if it recurs at the next renewal, the program exits.
         """
         self._refusal = ""
         for ip in self._options.addresses:
@@ -204,7 +207,7 @@ class _Program:
                 )
 
     def _problems(self) -> list[str]:
-        """Return why this node cannot serve the address."""
+        """Return why this node cannot serve the API server's virtual IP."""
         holder, name = self._holder, self._link.name
         if not holder.has_started:
             return ["waiting for the other nodes"]

@@ -1,4 +1,4 @@
-"""Announces the held addresses to a BGP router."""
+"""Announces the API servers' virtual IPs to a BGP router while this node has them."""
 
 from __future__ import annotations
 
@@ -28,18 +28,22 @@ if TYPE_CHECKING:
     from ferrolb.vip.options import VipOptions
 
 HOLD_TIME_S: Final = 3
-"""The least that BGP allows: nothing else tells the router of a node's death."""
+"""The BGP hold time, set to the protocol's minimum: only its expiry reveals a dead node."""
 
 
 class Router:
-    """One session. With graceful restart, the routes last as long as the address in the kernel."""
+    """The BGP session that announces the API servers' virtual IPs to one router.
+
+    Its graceful restart time equals the addresses' lifetime in the kernel. So if this process dies,
+    the router keeps the routes about as long as the node keeps the addresses.
+    """
 
     def __init__(
         self, options: VipOptions, address: IPAddress, *, node: NodeName, monitor: LinkMonitor
     ) -> None:
         self._addresses, self._monitor = options.addresses, monitor
         self.failure = "no answer"
-        """Why the session carries no route; empty if it does."""
+        """Why the BGP session cannot carry routes; empty if it can."""
         versions = {ip.version for ip in options.addresses}
         settings = PeerSettings(
             asn=options.bgp_asn,

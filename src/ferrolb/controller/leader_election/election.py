@@ -67,8 +67,10 @@ class LeaderElection:
         self.record: LeaseRecord | None = None
         """The Lease's content as last seen; None until there has been a Lease."""
         self.term: int | None = None
-        """The number of this candidate's term as leader; None for a standby. It outlasts an
-        outage in which no other candidate took over."""
+        """The number of this controller's current period as leader; None for a standby.
+
+        It stays the same across an outage in which no other controller took over.
+        """
         # `record` as the API server stored it
         self._stored: LeaseRecord | None = None
         self._seen_at = 0.0
@@ -79,7 +81,10 @@ class LeaderElection:
         self._declared: set[InFlight] = set()
 
     def is_active(self, *, now: float) -> bool:
-        """Return whether this candidate leads, with a renewal so recent that no other can."""
+        """Return whether this controller is the leader and may still act as such.
+
+        It may for `deadline_s` after renewing the Lease; no other can take over in that time.
+        """
         return self.term is not None and now < self._renewed_at + self.deadline_s
 
     def is_declared(self, name: str, *, is_waiting: bool) -> bool:
@@ -153,7 +158,10 @@ class LeaderElection:
         return self._own((record.term + 1) % 2**31, replace(record.in_flight, waiting=True))
 
     def renew(self, in_flight: InFlight) -> LeaseRecord:
-        """Return what the leader writes to stay the leader."""
+        """Return the Lease record that the leader must write to stay the leader.
+
+        The record lists `in_flight`, the Services for which it may have unfinished writes.
+        """
         self._declared.add(in_flight)
         return self._own(self.term or 0, in_flight)
 

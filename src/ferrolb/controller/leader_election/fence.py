@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import Cache, ServiceObject, StatusWriter
 
 PATIENCE_S: Final = 60.0
-"""How long a new leader may delay assignments while it fails to block its predecessor's writes.
+"""Seconds for which a new leader tries to block its predecessor's delayed Service writes.
 
-An API server abandons a request after that time, so also those of the earlier leader.
+It then assigns addresses anyway: by that time the API server has timed out those requests.
 """
 
 

@@ -98,7 +98,7 @@ class Leadership:
         self._needs_right_at = math.inf
         self.term: Term | None = None
         self.tried = asyncio.Event()
-        """Set once the first try has made this controller the leader, a standby, or has failed."""
+        """Set once the first attempt to become leader has ended, whether won, lost or failed."""
         metrics.leader.set_function(self._is_leading)
         metrics.leader_election.set_function(self._lease.joined.is_set)
 

@@ -51,8 +51,10 @@ class Term:
         self._election = election
         self._renew = renew
         self.inherited = InFlight() if election is None else inherited
-        """The Services that the previous leader's late writes may change; None if there was no
-        Lease."""
+        """The Services that the previous leader's delayed API requests may still change.
+
+        None if no Lease existed before this controller became the leader.
+        """
         self.ended = asyncio.Event()
         self._renewed = asyncio.Event()
         self._is_fenced = False
@@ -63,15 +65,16 @@ class Term:
     def on_fenced(self, services: Cache[ServiceObject]) -> None:
         """Note that the previous leader's delayed writes to Services can no longer succeed.
 
-        The cache `services` is kept to tell whether one of our failed writes may still be applied,
-        which is possible until its Service changes.
+        A write of ours that seemed to fail may still be applied until its Service changes. The
+        cache `services` is kept to detect that change.
         """
         self._is_fenced, self._services = True, services
 
     def start_over(self) -> None:
         """Prepare to restart address assignment within the same term as leader.
 
-        Our unfinished Service writes must then be blocked first, like those of a previous leader.
+        The caller must then annotate the Services with unfinished writes of ours, so that those
+        writes fail with a conflict, as it does after a change of leader.
         """
         self.inherited = self.in_flight()
         self._is_fenced, self._services = False, Cache()
@@ -87,9 +90,10 @@ class Term:
         self._renewed.set()
 
     def in_flight(self) -> InFlight:
-        """Return the Services that late writes may still change, to be listed in the Lease.
+        """Return the Services that delayed API requests may still change, to list in the Lease.
 
-        After the term has ended, these are only the ones with unfinished writes.
+        While this controller leads, that includes all Services without an address. Afterwards it is
+        only those with unfinished writes.
         """
         is_open = not self.ended.is_set()
         if not self._is_fenced:
@@ -130,7 +134,13 @@ class Term:
 
     @asynccontextmanager
     async def writing(self, obj: ServiceObject, outcome: Outcome) -> AsyncIterator[None]:
-        """Track a Service's status write as in flight; first wait and raise like `permit`."""
+        """Wait until this leader may write a Service's status, which the `with` block then does.
+
+        A write that changes addresses is tracked for `in_flight`.
+
+        Raises:
+            ConflictError: this controller is no longer the leader.
+        """
         if self._election is None or not _changes_addresses(obj, outcome):
             await self.permit()
             yield

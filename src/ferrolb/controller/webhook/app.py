@@ -1,4 +1,7 @@
-"""The webhooks as an ASGI application: reads the body within bounds, lets `admission` answer."""
+"""The ASGI application that serves the admission and conversion webhooks.
+
+It reads each request's body within size and time limits, and passes it to the `admission` package.
+"""
 
 from __future__ import annotations
 

@@ -46,7 +46,7 @@ CONFIGURATION: Final = "metallb-webhook-configuration"
 """MetalLB's ValidatingWebhookConfiguration, in all its manifests."""
 
 DEFINITIONS: Final = ("bgppeers.metallb.io", "addresspools.metallb.io")
-"""The CRDs that have a conversion webhook, each in some of MetalLB's versions."""
+"""The names of the CRDs that have a conversion webhook in at least one MetalLB release."""
 
 MAX_PAUSE_S: Final = 60.0
 """The longest pause between patches while another client keeps overwriting the `caBundle`."""
@@ -80,10 +80,10 @@ class ClientConfig(msgspec.Struct, frozen=True, rename={"bundle": "caBundle"}):
         return urlsplit(self.url or "").hostname or ""
 
     def leads_to(self, options: WebhookOptions, *, namespace: str) -> bool:
-        """Return whether this webhook `clientConfig` points at our controller's Service.
+        """Return whether this webhook `clientConfig` points at our controller.
 
-        A URL that names no Service is for a controller outside the cluster; only its port tells
-        which one.
+        A URL that names no Service is for a controller outside the cluster. It counts as ours if it
+        has our webhook port.
         """
         if found := _SERVICE_HOST.fullmatch(self.host):
             names = (options.service, _FORMER_SERVICES.get(options.service))
@@ -126,7 +126,10 @@ class Call(msgspec.Struct, frozen=True):
     config: ClientConfig
 
     def patch(self, bundle: str) -> JsonArray:
-        """Return the JSON patch that sets `caBundle`; it fails if the place now leads elsewhere."""
+        """Return the JSON patch that sets the `caBundle` of this `clientConfig`.
+
+        The patch fails if the `clientConfig` at `path` now names another Service or URL.
+        """
         service = self.config.service
         target = (
             {"url": self.config.url}

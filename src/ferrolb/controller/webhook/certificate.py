@@ -153,7 +153,11 @@ class CertificateKeeper:
         return None if secret is None else identity_from(secret.data or {})
 
     async def _store(self, identity: Identity) -> None:
-        """Write the Secret; only over the version that we know, so that all instances agree."""
+        """Write the webhook certificate to its Secret.
+
+        The write fails if the Secret has changed since it was cached, so that controller replicas
+        do not overwrite each other's certificates.
+        """
         namespace, name = self._namespace, self._options.secret
         secret = self._secrets.get((namespace, name))
         metadata: JsonObject = {"name": name, "namespace": namespace}

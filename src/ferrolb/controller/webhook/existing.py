@@ -62,10 +62,10 @@ class ExistingObjects:
         self._namespace = namespace
 
     async def read(self, kinds: Iterable[str]) -> Existing:
-        """Return all objects of these kinds.
+        """Return all objects of these kinds in FerroLB's namespace.
 
         Raises:
-            ExistingError: not within `PATIENCE_S`.
+            ExistingError: they could not be listed within `PATIENCE_S` seconds.
         """
         wanted = tuple(kinds)
         found = await asyncio.gather(*(self._read(kind) for kind in wanted))

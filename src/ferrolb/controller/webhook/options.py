@@ -23,5 +23,5 @@ class WebhookOptions:
     cert_dir: Path = Path("/tmp/k8s-webhook-server/serving-certs")  # noqa: S108 - where it is mounted
     """The folder with `tls.crt` and `tls.key`; read only if `is_rotated` is false."""
     is_rotated: bool = True
-    """Whether the certificate is made, renewed and published to the API server here."""
+    """Whether the controller creates and renews the webhook certificate, and sets `caBundle`."""
     tls: TlsOptions = field(default_factory=TlsOptions)

@@ -1,4 +1,7 @@
-"""Decides whether an operation on an object is admitted: first alone, then with other objects."""
+"""Decides whether the admission webhook allows a change to a configuration object.
+
+The request is first checked by itself, and then against the objects that exist in the cluster.
+"""
 
 from __future__ import annotations
 
@@ -92,9 +95,10 @@ def _decide_alone(rule: Rule, review: Review, namespace: str) -> Decision | None
 
 
 def _may_invalidate(review: Review) -> bool:
-    """Return whether the update may make the object invalid.
+    """Return whether an update changes the spec, or adds or changes one of our annotations.
 
-    An object that is invalid already must not keep a label or finalizer from being changed.
+    It is False for an object that is being deleted. Other updates need no validation, so labels and
+    finalizers can be changed even on an object that is already invalid.
     """
     new, old = object_at(review.new), object_at(review.old)
     is_going = bool(object_at(new, "metadata").get("deletionTimestamp"))

@@ -67,7 +67,7 @@ NODE_KIND: Final = "Node"
 
 
 def _check_with_pools(kind: str, new: Json, existing: Existing) -> Decision:
-    """Check a pool or a Community by loading it together with those that exist."""
+    """Validate a new or changed pool or Community together with the existing configuration."""
     together = {**existing, kind: [*existing.get(kind, ()), new]}
     config = ConfigurationObjects.by_kind(lambda wanted: together.get(wanted, ())).load_pools()
     return _decision(kind, new, config.errors, config.remarks)

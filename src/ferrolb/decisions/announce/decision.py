@@ -42,7 +42,7 @@ class WithholdReason(StrEnum):
     INTERNAL_ERROR = "internalError"
     """Never reported by FerroLB; MetalLB reports it if a pool vanishes during a decision."""
     LOAD_BALANCER_IP_CHANGED = "loadBalancerIPChanged"
-    """The Service has other addresses now (`is_moved`), which are announced right afterwards."""
+    """The Service's addresses have changed: the old ones are withdrawn, then the new announced."""
     NOT_OWNER = "notOwner"
     SHARED_IP_WITH_SERVICE_SELECTOR = "sharedIPWithServiceSelector"
     NO_MATCHING_ADVERTISEMENT = "noMatchingAdvertisement"
@@ -53,10 +53,16 @@ class WithholdReason(StrEnum):
     NODE_IN_MAINTENANCE = "nodeInMaintenance"
     """FerroLB only: this node is in maintenance, and other nodes announce to its routers."""
     NODE_STARTING = "nodeStarting"
-    """FerroLB only: this node may not forward yet, and other nodes announce to its routers."""
+    """FerroLB only: this node is starting, and might not be able to forward traffic yet.
+
+    It applies only if another node announces the Service to one of this node's BGP routers.
+    """
     NO_LOCAL_ENDPOINTS = "noLocalEndpoints"
     LOCAL_ENDPOINTS_TERMINATING = "localEndpointsTerminating"
-    """FerroLB only: nodes with a ready endpoint announce to the same routers."""
+    """FerroLB only: the Service's endpoints on this node are terminating.
+
+    It applies only if nodes with a ready endpoint announce the Service to the same BGP routers.
+    """
     NO_ENDPOINTS = "noEndpoints"
     ADDRESS_CLAIMED = "addressClaimed"
     """FerroLB only, on layer 2: a host had the address before any node announced it."""
@@ -89,7 +95,7 @@ class Announce:
     None if the decision relies on no such object.
     """
     occupied: tuple[Occupied, ...] = ()
-    """Addresses of the Service that are left out since other hosts have them."""
+    """The Service's addresses that are not announced, as hosts outside the cluster use them."""
     successor: NodeName | None = None
     """The node that is to take over the addresses; this node announces them only until then."""
     is_cut_off: bool = False
@@ -120,14 +126,14 @@ class Judgement:
 
     pool: PoolName | None
     reason: WithholdReason | None = None
-    """Why no node announces, if that was clear before the election."""
+    """Why no node announces the Service, if that was clear before trying to elect one."""
     advertisements: tuple[L2Advertisement, ...] = ()
     standing: Standing | None = None
     verdict: NodeVerdicts = _UNJUDGED
     recheck_at: float | None = None
 
     def announce(self, addresses: tuple[IPAddress, ...], node: NodeName) -> Announce:
-        """Return the decision of a node that announces these addresses."""
+        """Return the decision that `node` announces these addresses, with the interfaces to use."""
         return Announce(
             addresses=addresses,
             pool=self.pool,
@@ -137,7 +143,7 @@ class Judgement:
         )
 
     def withhold(self, node: NodeName) -> Withhold:
-        """Return the decision of a node that announces nothing."""
+        """Return the decision that `node` does not announce the Service, with the reason."""
         reason = self.reason or _lost(node, self.standing)
         return Withhold(reason=reason, verdict=self.verdict, recheck_at=self.recheck_at)
 
@@ -183,7 +189,10 @@ def judge(
     now: float,
     first: tuple[NodeName, ...] = (),
 ) -> Judgement:
-    """Elect the node that announces a Service on layer 2; it must have no `unfit_reason`."""
+    """Elect the node that announces a Service on layer 2.
+
+    The caller must have checked that `unfit_reason` finds nothing wrong with the Service.
+    """
     subject = Subject(service, addresses_of(service), endpoints, first)
     judged = _judge(subject, view)
     if view.former and endpoints.has_usable:
@@ -332,9 +341,10 @@ def _lost(node: NodeName, standing: Standing | None) -> WithholdReason:
 def unusable(
     addresses: tuple[IPAddress, ...], rule: InterfaceRule, existing: Collection[str]
 ) -> tuple[IPAddress, ...]:
-    """Return all addresses if the node has none of their configured interfaces, otherwise none.
+    """Return the addresses that this node cannot announce for lack of an interface.
 
-    They count as not announced: no responder, no `nodeAssigned`, no metric, no status.
+    That is all of them if `rule` names only interfaces that are not in `existing`, and otherwise
+    none. They get no ARP or NDP replies, `nodeAssigned` event, metric or status object.
     """
     if rule.names is None or not rule.names.isdisjoint(existing):
         return ()

@@ -21,10 +21,13 @@ class Obstacle(NamedTuple):
 
     reason: str
     is_pending: bool = False
-    """The route only waits for a session or a write. ServiceBGPStatus lists the peer meanwhile, as
-    MetalLB defines it; otherwise each lost session would rewrite thousands of objects."""
+    """Whether the route only waits for a BGP session, or to be written to the FRRConfiguration.
+
+    The Service's ServiceBGPStatus lists the peer meanwhile, as it does with MetalLB. Otherwise each
+    lost session would rewrite thousands of those objects.
+    """
     is_family: bool = False
-    """The session does not carry the route's address family."""
+    """Whether the obstacle is that the BGP session does not carry the route's address family."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -32,7 +35,7 @@ class Delivery:
     """Which of one Service's routes from this node have reached a router, and which have not."""
 
     peers: frozenset[str] = frozenset()
-    """BGPPeers that have a route, or for which one is pending."""
+    """The BGPPeers that were sent a route of the Service, or for which one waits to be sent."""
     addresses: tuple[IPAddress, ...] = ()
     """The addresses whose routes are sent or pending."""
     is_sent: bool = False
@@ -104,7 +107,7 @@ def explain_undelivered(delivery: Delivery, others: OtherNodes) -> str | None:
 def _explain_password(others: OtherNodes) -> str | None:
     """Return a Warning's text if missing BGP passwords keep the Service from being announced.
 
-    Return None if another node announces the Service, or is to report the problem.
+    Return None if another node announces the Service, or is responsible for sending the Warning.
     """
     bgp = others.bgp
     matching = [

@@ -19,7 +19,7 @@ MESSAGE_LIMIT_BYTES: Final = 1024
 _ELLIPSIS: Final = "..."
 
 IPVS_INTERFACE: Final = "kube-ipvs0"
-"""Where kube-proxy in IPVS mode keeps the addresses of all Services, on every node."""
+"""The interface on which kube-proxy in IPVS mode configures all Service addresses."""
 
 
 def node_assigned(node: NodeName) -> EventNote:
@@ -111,7 +111,10 @@ def address_occupied(address: IPAddress, mac: MacAddress, *, node: NodeName) -> 
 
 
 def proxy_not_healthy(port: int) -> EventNote:
-    """Return the warning that a starting speaker gave up waiting for the service proxy."""
+    """Return the warning that kube-proxy, or its replacement, did not become healthy in time.
+
+    A starting speaker waits for that before it takes its addresses back from other nodes.
+    """
     return EventNote(
         EventType.WARNING,
         "proxyNotHealthy",
@@ -122,7 +125,7 @@ def proxy_not_healthy(port: int) -> EventNote:
 
 
 def pods_not_reached() -> EventNote:
-    """Return the warning that a starting speaker gave up waiting for the Pod network."""
+    """Return the warning that a starting speaker timed out waiting to reach other nodes' Pods."""
     return EventNote(
         EventType.WARNING,
         "podsNotReached",

@@ -25,14 +25,18 @@ Sessions: TypeAlias = "Mapping[NodeName, frozenset[str]]"
 
 
 def session_id(peer: str, version: int) -> str:
-    """Return the gossip's short name for one IP version of the session with a BGPPeer."""
+    """Return a short hash of a BGPPeer's name and an IP version.
+
+    Speakers gossip these hashes to tell each other which of their BGP sessions work.
+    """
     return f"{zlib.crc32(f'{peer}/{version}'.encode()):08x}"
 
 
 def reluctance(view: View, node: NodeName) -> Hindrance:
-    """Return why other nodes should preferably announce BGP routes in place of this one.
+    """Return why `node` should leave announcing BGP routes to other nodes, if they can do it.
 
-    Its speaker is starting, or it is in maintenance; otherwise the result is `Hindrance.NONE`.
+    The reasons are a speaker that is starting, and node maintenance. If neither applies, the result
+    is `Hindrance.NONE`.
     """
     if node in view.fitness.starting:
         return Hindrance.STARTING
@@ -110,7 +114,10 @@ class OtherNodes:
                 yield name
 
     def _announcing(self, peers: list[BgpPeer], version: int) -> Iterator[NodeName]:
-        """Yield the nodes that announce to one of these peers; unknown sessions count as up."""
+        """Yield the other nodes that announce the Service to one of these BGPPeers.
+
+        If a node does not report the state of its BGP sessions, they are assumed to be up.
+        """
         by_id = {session_id(peer.name, version): peer for peer in peers}
         for name in self.view.nodes:
             up = [by_id[session] for session in self.sessions.get(name, by_id) if session in by_id]

@@ -12,11 +12,17 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName, ServiceKey
 
 MAX_ANSWERS: Final = 65_536
-"""Addresses whose last answer to a probe is remembered; a few megabytes."""
+"""The most addresses for which the time of the last reply to an ARP or NDP probe is kept.
+
+That many take a few megabytes.
+"""
 
 
 class Outages:
-    """Measures failover outages from this node's decisions. Times are monotonic seconds."""
+    """Measures how long addresses went unanswered before this node took over from a failed one.
+
+    Times are monotonic seconds.
+    """
 
     def __init__(self, silent_since: Callable[[NodeName], float | None]) -> None:
         """Create an outage tracker that knows no Service yet.

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 class PoolIndex:
-    """The prefixes of a set of pools, in order; those in force never overlap."""
+    """The pools' address ranges, sorted for binary search; the ranges must not overlap."""
 
     def __init__(self, pools: PoolSet) -> None:
         self.pools = pools

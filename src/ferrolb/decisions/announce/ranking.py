@@ -31,7 +31,7 @@ class Subject(NamedTuple):
     addresses: tuple[IPAddress, ...]
     endpoints: Endpoints
     first: tuple[NodeName, ...]
-    """Nodes to rank first: the address's current owner, then its successors."""
+    """Nodes to rank first: the one that has the address now, then those planned to take it over."""
 
 
 def is_shared(service: Service) -> bool:
@@ -93,7 +93,7 @@ def rank(
 def _candidates(
     subject: Subject, standing: Standing, view: View
 ) -> tuple[tuple[NodeName, ...], tuple[NodeVerdict, ...]]:
-    """Return the nodes that take part in the election, and the others."""
+    """Return the nodes that may announce the Service, and the excluded ones with their reasons."""
     service, addresses, endpoints, _ = subject
     candidates, excluded = standing.candidates, standing.excluded
     if service.is_local:
@@ -119,7 +119,7 @@ def _in_front(order: tuple[NodeName, ...], first: Iterable[NodeName]) -> tuple[N
 def _unfit(
     order: tuple[NodeName, ...], subject: Subject, standing: Standing, view: View
 ) -> frozenset[NodeName]:
-    """Return the candidates that would lose the address to a healthier node."""
+    """Return the nodes in `order` that may not announce the Service, since another is healthier."""
     ailing = {*standing.hindered, *standing.failed, *subject.endpoints.terminating}
     if not ailing or ailing.isdisjoint(order):
         return frozenset()
@@ -133,7 +133,11 @@ def _unfit(
 def _fittest_first(
     order: tuple[NodeName, ...], subject: Subject, standing: Standing, view: View
 ) -> tuple[NodeName, ...]:
-    """Reorder the nodes if the first is less fit to serve, or has only terminating endpoints."""
+    """Reorder a Service's node ranking if its first node should not announce.
+
+    That is so if the node is starting, faulty or in maintenance, or, with traffic policy Local, has
+    only terminating endpoints.
+    """
     service, addresses, endpoints, _ = subject
     hindered = standing.hindered
     failed = failed_interfaces(service, addresses, standing)

@@ -189,7 +189,7 @@ def _advertisement_reason(
 def _contradict(
     advertisement: BgpAdvertisement, other: BgpAdvertisement, versions: set[int]
 ) -> bool:
-    """Return whether a router may be given two local preferences for one prefix."""
+    """Return whether two BGPAdvertisements may give one route different local preferences."""
     if advertisement.local_pref == other.local_pref:
         return False
     if advertisement.peers and other.peers and advertisement.peers.isdisjoint(other.peers):

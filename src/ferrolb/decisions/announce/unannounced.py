@@ -11,13 +11,18 @@ if TYPE_CHECKING:
     from ferrolb.model import ServiceKey
 
 DELAY_S: Final = 10.0
-"""Seconds that a Service may go unannounced before its user is warned: an administrator who applies
-pools, Services and advertisements one after the other is done by then, and so is the update of an
-only pod (C-25)."""
+"""Seconds that a Service may go unannounced before it gets a Warning event.
+
+That is enough to apply pools, Services and advertisements one after the other, or to replace a
+Service's only Pod (C-25 in docs/conformance.md).
+"""
 
 TOLD_AT_ONCE: Final = 50
-"""Most warnings per batch, at about one batch a second. One missing advertisement may concern
-every Service, and other events must not wait behind thousands of these."""
+"""The most Warning events about unannounced Services per batch, at about one batch a second.
+
+One missing advertisement may affect every Service, and other events must not wait behind thousands
+of warnings.
+"""
 
 
 class UnannouncedReason(StrEnum):
@@ -38,7 +43,7 @@ class Unannounced(NamedTuple):
 
     reason: UnannouncedReason
     message: str = ""
-    """The event's text; empty if there is no event."""
+    """The text of the Warning event on the unannounced Service; empty if none is to be sent."""
 
 
 @with_old_methods
@@ -63,8 +68,7 @@ class WarningDelays:
     def update(self, key: ServiceKey, why: str | None, *, now: float) -> bool:
         """Record why no node announces the Service; None clears its warning.
 
-        Returns:
-            True where what has been reported is true no longer.
+        Return whether this call has cleared a warning that was already sent.
         """
         if why is None:
             self._waiting.pop(key, None)

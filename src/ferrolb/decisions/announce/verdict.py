@@ -16,15 +16,18 @@ class NodeRule(StrEnum):
     NOT_SELECTED = "notSelected"
     """No advertisement of the Service lists the node."""
     EXCLUDED_BY_LABEL = "excludedByLabel"
-    """It bears the label that keeps it out of external load balancing."""
+    """The node has the label `node.kubernetes.io/exclude-from-external-load-balancers`."""
     NETWORK_UNAVAILABLE = "networkUnavailable"
     """Its condition `NetworkUnavailable` is `True`."""
     NOT_A_MEMBER = "notAMember"
     """No speaker of that name is in the gossip."""
     NO_ENDPOINT = "noEndpoint"
-    """Policy Local, and none of its endpoints is usable; or no node has a usable one."""
+    """The Service has no usable endpoint, or none on the node if its traffic policy is Local."""
     OUTSIDE_SUBNET = "outsideSubnet"
-    """Its advertisements say `in-subnet`, and only other nodes are attached to that subnet."""
+    """The node is outside the address's subnet, while another candidate is inside.
+
+    This applies only if the node's L2Advertisements are annotated with the value `in-subnet`.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,13 +45,22 @@ class Placing:
     able: frozenset[NodeName]
     """The candidates that are healthy enough to keep the address."""
     eldest: IPAddress | None = None
-    """The first of a Service's addresses that are to be on different nodes; None if none are."""
+    """The key that groups those of a Service's addresses that should be on different nodes.
+
+    It is the first of those addresses; None if the Service has none to keep apart.
+    """
     spread: str = ""
-    """The L2Advertisement whose addresses are spread evenly."""
+    """The L2Advertisement that asks to spread its addresses, including this one, over nodes.
+
+    Empty if there is none.
+    """
     failback_s: float = 0.0
-    """The failback delay that the advertisements configure, whether or not they use `spread`."""
+    """Seconds until an address returns to a recovered node, from `ferrolb.io/failback`.
+
+    It is set whether or not the L2Advertisements ask to spread their addresses over nodes.
+    """
     evens_out: bool = False
-    """Whether addresses also leave working nodes to make the spread even."""
+    """Whether addresses may move off healthy nodes, so that all nodes announce about as many."""
 
 
 @dataclass(frozen=True, slots=True)

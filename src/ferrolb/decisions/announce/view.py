@@ -50,12 +50,12 @@ class Hindrance(IntEnum):
     NONE = 0
     MAINTENANCE = 1
     STARTING = 2
-    """Its speaker waits for the Node to be ready, the service proxy, or the Pod network."""
+    """The node's speaker still waits for the Node, service proxy or Pod network to be ready."""
     NO_INTERFACE = 3
     """The node can use none of the L2Advertisements' `interfaces`, or the interface that served the
     address has failed."""
     NOT_READY = 4
-    """The Node is not Ready. This counts only without gossip, which is the better sign of life."""
+    """The Node is not Ready. Ignored if gossip is enabled, which shows better if a node is up."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -70,21 +70,28 @@ class Standing:
     excluded: tuple[NodeVerdict, ...]
     """The nodes that may not announce, each with the reason, sorted by name."""
     listed: frozenset[NodeName]
-    """The nodes that any of the advertisements selects, even those excluded for other reasons."""
+    """The nodes that any of the L2Advertisements selects, whether or not they may announce."""
     scores: Mapping[NodeName, int]
-    """Each node's total weight from `preferredNodeSelectors`; 0 if it is missing here."""
+    """Each node's total weight from `preferredNodeSelectors`; an unlisted node has weight 0."""
     has_selectors: bool
     """Whether any of the advertisements has `serviceSelectors`."""
     hindered: Mapping[NodeName, Hindrance] = field(default_factory=lambda: MappingProxyType({}))
-    """Candidates that give way to healthier nodes, each with the reason."""
+    """The nodes that may announce, but rank below healthier nodes, each with the reason."""
     foreign: frozenset[NodeName] = frozenset()
-    """Nodes that run MetalLB's speaker; they never take addresses from a node in `hindered`."""
+    """The nodes that run MetalLB's speaker.
+
+    They never take over the addresses of a node just because it is in maintenance or otherwise
+    impaired (`hindered`).
+    """
     failed: Mapping[NodeName, Sequence[FailedInterface]] = field(
         default_factory=lambda: MappingProxyType({})
     )
     """For each candidate node, its failed interfaces among those that the advertisements allow."""
     failback_s: float = 0.0
-    """The longest failback delay among the advertisements."""
+    """The longest failback delay among the L2Advertisements, in seconds.
+
+    For so long, an address stays on its node after a higher-ranked node has appeared.
+    """
     spread: str = ""
     """The name of the first advertisement with the placement `spread`; empty if there is none."""
     evens_out: bool = False
@@ -111,7 +118,7 @@ class Standing:
 
     @cached_property
     def by_rule(self) -> Mapping[NodeRule, Sequence[NodeName]]:
-        """All nodes, grouped by why they may not announce.
+        """All nodes, grouped by why they may not announce a Service that has no endpoints.
 
         The nodes that the advertisements allow are listed under `NO_ENDPOINT`.
         """
@@ -130,7 +137,7 @@ class Standing:
         return sorted((*self.excluded, *lacking), key=_NODE)
 
     def failed_for(self, addresses: Collection[IPAddress]) -> dict[NodeName, FailedInterface]:
-        """Return the candidates on which an interface has failed that served these addresses."""
+        """Return the eligible nodes whose interface for these IPs has failed, with the failure."""
         pairs = ((node, failure) for node, failures in self.failed.items() for failure in failures)
         return {node: failure for node, failure in pairs if failure.serves(addresses)}
 
@@ -147,7 +154,10 @@ class View:
         default_factory=lambda: MappingProxyType({})
     )
     default_advertisements: tuple[L2Advertisement, ...] = ()
-    """The advertisements that select every pool; they also apply to a deleted pool (C-17)."""
+    """The L2Advertisements that select every pool.
+
+    They also apply to addresses that Services keep from a pool that no longer exists.
+    """
     routed_pools: frozenset[PoolName] = frozenset()
     """Pools advertised over BGP; having no layer-2 announcer is no fault for their addresses."""
     nodes: Mapping[NodeName, Node] = field(default_factory=lambda: MappingProxyType({}))
@@ -180,7 +190,10 @@ class View:
     guests: Mapping[ServiceKey, tuple[IPAddress, ...]] = field(
         default_factory=lambda: MappingProxyType({})
     )
-    """Services of other classes that `ferrolb.io/announce-classes` admits, with their addresses."""
+    """The addresses of Services that we announce although their loadBalancerClass is not ours.
+
+    A pool asks for this with its annotation `ferrolb.io/announce-classes`.
+    """
     former: tuple[Former, ...] = field(default=(), repr=False, compare=False)
     """Recently replaced pools and L2Advertisements, the newest last.
 
@@ -227,10 +240,10 @@ class View:
         return self.handles(service) or self.guests.get(service.key) == service.addresses_in_status
 
     def pool_of(self, service: Service, addresses: Sequence[IPAddress]) -> PoolName | None:
-        """Return the pool that holds the addresses of the Service.
+        """Return the pool of a Service's addresses; None if they are not from one of our pools.
 
         While any pool is invalid, a Service keeps addresses that lie in no valid pool. Its
-        annotation `ip-allocated-from-pool` then names the pool (C-17).
+        annotation `ip-allocated-from-pool` then names the pool (C-17 in docs/conformance.md).
         """
         pool = self.index.pool_of(addresses)
         if pool is not None and self._is_foreign(service, pool):
@@ -258,7 +271,7 @@ class View:
         )
 
     def advertisements_of_pool(self, pool: PoolName) -> tuple[L2Advertisement, ...]:
-        """Return all advertisements of a pool, also of a pool that no longer exists (C-17)."""
+        """Return a pool's L2Advertisements; for a deleted pool, those that select every pool."""
         return self.advertisements.get(pool, self.default_advertisements)
 
     def advertisements_of(

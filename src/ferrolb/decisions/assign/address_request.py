@@ -68,7 +68,11 @@ class AddressRequest:
         return tuple(kept)
 
     def lacks_unnamed(self, held: Sequence[IPAddress], version: int) -> bool:
-        """Return whether the held and requested addresses of a family are fewer than `count`."""
+        """Return whether the Service needs more addresses of this IP version picked for it.
+
+        It does if those that it holds and those that it requests explicitly are together fewer than
+        `count`, the number that it wants.
+        """
         return sum(ip.version == version for ip in {*held, *self.ips}) < self.count
 
 

@@ -58,7 +58,10 @@ class RequestAllocator:
         return not isinstance(first, Refused) and pool_of(first[0]) is pool_of(ip)
 
     def wrong_families(self) -> Refused | None:
-        """Refuse a request that names a family too many, or lacks one that the Service requires."""
+        """Return a refusal if the requested addresses' IP families differ from the Service's.
+
+        A PreferDualStack Service is exempt.
+        """
         request, ips = self.request, self.request.requested.ips
         is_right = not ips or request.is_prefer_dual or families_of(ips) == request.claim.family
         return None if is_right else self.family_mismatch(ips)
@@ -120,7 +123,7 @@ class RequestAllocator:
         )
 
     def _allocate_former(self) -> Assigned | None:
-        """Give a Service that was deleted and created again what it had, if that is still free."""
+        """Give a deleted and recreated Service its former addresses, if still free and allowed."""
         claim, requested, former = self.request.claim, self.request.requested, self.situation.former
         if former:
             wanted = self.request.still_wanted(former)

@@ -42,7 +42,10 @@ _UNSUITABLE: Final = {
 """Condition messages for the reasons why a pool does not suit a Service, such as its IP family."""
 
 POOL_REASONS: Final = (*_CLOSE, *_UNSUITABLE)
-"""The reasons that rule out a pool; those that suggest it was the intended pool come first."""
+"""The reasons why a pool gives a Service no address.
+
+Those that apply to an otherwise suitable pool, such as being full, come first.
+"""
 
 _MESSAGES: Final = {
     **_CLOSE,

@@ -17,7 +17,10 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, ServiceKey
 
 MAX_COOLING: Final = 10_000
-"""Freed addresses that are remembered, the oldest forgotten first; each costs about 1 KB."""
+"""The most freed addresses whose reuse is delayed; beyond it, the oldest are forgotten.
+
+Each takes about 1 KB of memory.
+"""
 
 
 class Cooling:
@@ -30,7 +33,7 @@ class Cooling:
         self._by_service: dict[ServiceKey, list[IPAddress]] = {}
         self._ends: DueQueue[IPAddress] = DueQueue()
         self.changes = 0
-        """Counts up with each address that is freed."""
+        """A counter that rises with each freed address, so callers can detect new ones."""
 
     def add(self, key: ServiceKey, ips: Iterable[IPAddress], *, now: float) -> None:
         """Note addresses that a Service has lost, unless others still hold them."""
@@ -39,7 +42,10 @@ class Cooling:
                 self._put(Freed(ip=ip, service=key, at=now))
 
     def restore(self, freed: Iterable[Freed]) -> None:
-        """Load freed addresses from a previous leader; the later entry for an address wins."""
+        """Load the recently freed addresses that a previous leading controller recorded.
+
+        If an address was freed more than once, the latest time is kept.
+        """
         for entry in sorted(freed, key=lambda entry: entry.at):
             known = self._freed.get(entry.ip)
             if self._duration_s(entry.ip) and (known is None or known.at < entry.at):

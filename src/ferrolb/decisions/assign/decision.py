@@ -39,20 +39,27 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Decision:
-    """The result of reconciling a Service's addresses: the verdict, events and what it awaits."""
+    """The result of reconciling a Service's addresses.
+
+    It has the assigned addresses or the reason for a refusal, the Kubernetes Events to record, and
+    the changes that the Service waits for, such as a free address in a pool.
+    """
 
     verdict: Verdict
     new_events: tuple[EventNote, ...] = ()
     """Kubernetes events about what this reconciliation changed in the Service's addresses."""
     standing_events: tuple[EventNote, ...] = ()
-    """Events about lasting problems; every pass repeats them until something changes."""
+    """Kubernetes Events about lasting problems; each reconciliation returns them again."""
     waits: Waits = NOTHING
     wanted_pool: PoolName | None = None
     """The pool asked for by name."""
     is_requested: bool = False
     """The Service asks for specific addresses."""
     duplicates: frozenset[IPAddress] = frozenset()
-    """Addresses in the status that others hold rightfully and this Service never held (C-19)."""
+    """Addresses in this Service's status that the allocator has assigned to other Services.
+
+    They were never assigned to this Service, so it loses them (C-19).
+    """
     is_untouched: bool = False
     """Whether the Service's status must be left unchanged, whichever addresses it shows."""
 
@@ -99,7 +106,10 @@ class Pass:
         self._waits = NOTHING
 
     def adopt(self) -> bool:
-        """Allocate the addresses in the Service's status if they are legal; return whether so."""
+        """Record the addresses in the Service's status in the allocator, if it may keep them.
+
+        Return whether they were recorded.
+        """
         if self._unmet_condition() is not None:
             return False
         ips = self._wanted_of_status()
@@ -110,10 +120,11 @@ class Pass:
         return True
 
     def adopt_provisionally(self) -> None:
-        """Let the Service keep, for now, the addresses in its status that the rules do not allow.
+        """Let the Service keep, for now, addresses in its status that are not allowed for it.
 
         They may become valid when further changes to pools or to other Services arrive. An address
-        that another Service holds validly is left out (C-19), unless both have one sharing key.
+        that another Service holds validly is left out (C-19), unless both Services have the same
+        sharing key (`allow-shared-ip`).
         """
         request, unmet = self._request, self._unmet_condition()
         is_foreign = unmet is Reason.NO_POOLS and request.service.allocated_from is None
@@ -190,7 +201,10 @@ class Pass:
     # steps 6 and 7: may it keep what it has
 
     def _keep(self) -> bool:
-        """Let the Service keep all addresses that it has and still wants; False if it may not."""
+        """Let the Service keep all its addresses that it still requests; return whether it may.
+
+        It may not if they break a rule, for example by lying in no pool.
+        """
         for ips in self._candidates():
             validated = self._validator.validate(ips)
             if isinstance(validated, Legal):
@@ -220,10 +234,11 @@ class Pass:
         return self._wanted(self._shown())
 
     def _shown(self) -> tuple[IPAddress, ...]:
-        """Return the addresses in the status, except those that another load balancer assigned.
+        """Return the addresses in the Service's status, except another load balancer's.
 
-        Our annotation that names the pool marks addresses as ours. Its absence alone does not make
-        them foreign, because `kubectl replace` removes it.
+        All count as ours if the Service has the annotation `ip-allocated-from-pool`. Since `kubectl
+        replace` removes that, they also do if they fit the Service's IP families. Otherwise only
+        those count that lie in a pool and are unused.
         """
         request, ips = self._request, addresses_in(self._request.status)
         if request.service.allocated_from or request.may_hold_family_of(request.status):
@@ -257,7 +272,10 @@ class Pass:
             self._allocator.assign(self._request.claim, ips)
 
     def _keep_for_now(self) -> bool:
-        """Let the Service keep illegal addresses provisionally; return whether it may."""
+        """Let the Service keep, for a while, addresses that are no longer allowed for it.
+
+        Return whether it keeps them. The cause may be temporary, such as a pool being replaced.
+        """
         held = self._request.still_wanted(self._held())
         if not held or not self._validator.may_keep_for_now(held):
             return False
@@ -268,8 +286,8 @@ class Pass:
     def _keep_some(self) -> bool:
         """Let the Service keep those of its addresses that are still allowed; False if none.
 
-        A Service that requires both IP families keeps the addresses of one only if their pool can
-        supply an address of the other.
+        If the Service requires both IP families and the allowed addresses cover just one, it keeps
+        them only if their pool can supply an address of the missing family.
         """
         request, filler = self._request, Filler(self._request_allocator)
         for ips in self._validator.legal_parts((*self._shown(), *self._held())):
@@ -313,9 +331,11 @@ class Pass:
         return self._decision(reason, text, considered)
 
     def _add_other_family(self, pool: PoolName) -> tuple[PoolVerdict, ...]:
-        """Give a PreferDualStack Service an address of its missing IP family, or let it wait.
+        """Give a PreferDualStack Service an address of its missing IP family.
 
-        Return the verdict on each pool that was tried; none if no second address is needed.
+        If `pool` has that family but refuses, record a warning and that the Service waits for the
+        pool. Return why each tried pool did or did not supply an address; empty if the Service
+        needs no second one.
         """
         request = self._request
         if (

@@ -135,11 +135,11 @@ class Engine:
         return frozenset(concerned)
 
     def adopt(self, services: Iterable[Service]) -> frozenset[ServiceKey]:
-        """Load the legal addresses in all statuses into the allocator, before any is assigned.
+        """Load existing assignments from Services' statuses; return the Services to reconcile.
 
-        `services` are all that exist. An address that stands in a status and is not adopted is not
-        assigned until it has gone from there. Call it again whenever the statuses may have changed
-        unseen; it returns the Services to wake.
+        `services` must be all that exist. Call this before assigning any address, and again
+        whenever status changes may have been missed. An address that its Service may not keep is
+        not loaded, but no other Service gets it while the status still shows it.
         """
         by_key = {service.key: service for service in services}
         gone = (self._allocator.allocations.keys() | self._allocator.leavers()) - by_key.keys()
@@ -199,12 +199,18 @@ class Engine:
             self._known[service.key] = Known(wanted_pool=wanted)
 
     def restore_freed(self, freed: Iterable[Freed], *, now: float = 0.0) -> None:
-        """Load the addresses that a previous leader freed recently. Call `set_pools` first."""
+        """Load the addresses that the previous controller freed recently, to delay their reuse.
+
+        Call `set_pools` first.
+        """
         self._now = max(self._now, now)
         self.cooling.restore(freed)
 
     def set_older_speakers(self, nodes: Iterable[NodeName]) -> frozenset[ServiceKey]:
-        """Record the nodes that cannot announce several addresses; return the Services to wake."""
+        """Record the nodes whose speaker is too old for several addresses per Service and family.
+
+        If that set has changed, return the Services that wait for those speakers to be upgraded.
+        """
         before, self._older_speakers = self._older_speakers, frozenset(nodes)
         return self.waiting_for_speakers() if before != self._older_speakers else frozenset()
 
@@ -215,14 +221,18 @@ class Engine:
     def set_node(
         self, node: NodeName, addresses: Iterable[RequestedAddress]
     ) -> frozenset[ServiceKey]:
-        """Note a Node's addresses, none if it is gone; return the Services to wake."""
+        """Record a Node's own IP addresses; return the Services to reconcile again.
+
+        For a deleted Node, pass no addresses.
+        """
         concerned = self._allocator.set_foreign(node, uses_of_node(node, addresses))
         return concerned | self._woken()
 
     def set_host(self, ip: IPAddress, mac: MacAddress | None) -> frozenset[ServiceKey]:
-        """Record a speaker's report that a host outside the cluster uses a new address of ours.
+        """Record a speaker's report that a host outside the cluster uses a newly assigned address.
 
-        A `mac` of None withdraws the report. Return the Services to reconcile again.
+        `mac` is that host's MAC address; None withdraws the report. Return the Services to
+        reconcile again.
         """
         if mac is None:
             self._replacer.on_withdrawn(ip)
@@ -348,11 +358,11 @@ class Engine:
         return key in self._allocator.allocations
 
     def has_open_request(self, key: ServiceKey) -> bool:
-        """Return whether the Service waits for particular addresses."""
+        """Return whether the Service requests specific IP addresses, and still lacks one."""
         return self._promises.has_open_request(key)
 
     def former_addresses(self, key: ServiceKey) -> tuple[IPAddress, ...]:
-        """Return what a deleted Service of this name held."""
+        """Return the addresses that a deleted Service with this namespace and name had."""
         return self._former.get(key)
 
     def usage(self) -> Mapping[PoolName, PoolUsage]:

@@ -31,7 +31,7 @@ MESSAGE_LIMIT_BYTES: Final = 1024
 any of them may need truncating."""
 
 NO_POOLS_TEXT: Final = "no address pools are configured"
-"""Why a Service gets nothing where the configuration has no pool at all."""
+"""The reason given for a failed address assignment when no pool is configured."""
 
 LOST_POOLS_TEXT: Final = (
     "the CustomResourceDefinition ipaddresspools.metallb.io is missing, or was deleted with all "
@@ -42,7 +42,7 @@ _MAX_USES: Final = 5
 """Most other uses of an address that an event lists; there may be thousands."""
 
 _MAX_POOLS: Final = 5
-"""Pools that an event lists with their addresses."""
+"""The most pools that one event's message lists with their address ranges."""
 
 _REMEDIES: Final = {
     Reason.PINNED_ELSEWHERE: "spec.serviceAllocation reserves a pinned pool for other namespaces "
@@ -120,7 +120,7 @@ def not_enough_cluster_ips(cluster_ips: Iterable[RequestedAddress]) -> EventNote
 
 
 def no_family_of_status(ips: Sequence[RequestedAddress]) -> EventNote:
-    """Return the warning that the status has neither one valid address nor a dual-stack pair."""
+    """Return the warning that a Service's status IPs are not one address or a dual-stack pair."""
     return _warn(
         "nolbIPsIPFamily",
         f"Failed to retrieve LBIPs IPFamily for {quote_list(ips)}: {family_error(ips)}",
@@ -154,7 +154,7 @@ def address_without_definition(key: ServiceKey, ips: Sequence[IPAddress]) -> Eve
 
 
 def address_in_use(uses: Sequence[ForeignUse]) -> EventNote:
-    """Return the warning that something else also uses one of the Service's addresses."""
+    """Return the warning that a Service's address is also, say, a Node's IP or an external IP."""
     told = [f"{quote(use.ip)} is also {use.describe()}: {_ADVICE[use.kind]}" for use in uses]
     if len(told) > _MAX_USES:
         told[_MAX_USES:] = [f"and {len(told) - _MAX_USES} more"]
@@ -214,7 +214,7 @@ def address_not_in_pool(ips: Sequence[IPAddress], pools: PoolSet, namespace: str
 
 
 def annotations_ignored(sentences: Iterable[str]) -> EventNote:
-    """Return the warning that some annotations have no effect."""
+    """Return the warning that some of a Service's annotations have no effect."""
     return _warn("AnnotationIgnored", "; ".join(sentences))
 
 

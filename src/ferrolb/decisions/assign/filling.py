@@ -27,7 +27,7 @@ class Filler:
         return [refused for refused in refusals if refused is not None]
 
     def can_add_other_family(self, kept: IPAddress) -> bool:
-        """Return whether the Service could get an address of the other family than `kept`."""
+        """Return whether the Service could get a second address that makes `kept` dual-stack."""
         request_allocator = self.request_allocator
         if named := [
             ip for ip in request_allocator.request.requested.ips if ip.version != kept.version

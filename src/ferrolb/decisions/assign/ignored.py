@@ -86,7 +86,10 @@ def meant_annotation(name: str) -> str:
 
 @lru_cache(maxsize=256)
 def _explain_unknown(name: str) -> str:
-    """Return what to write instead; "" for an annotation that may belong to another program."""
+    """Return a message that an annotation is unknown, with advice on how to correct it.
+
+    Return "" if the annotation may belong to another program.
+    """
     own = next((prefix for prefix in ANNOTATION_PREFIXES if name.lower().startswith(prefix)), None)
     text = f"the annotation {quote(name)} is unknown and has no effect"
     if meant := meant_annotation(name):

@@ -30,9 +30,15 @@ class Known:
     They are remembered so that the metric of resolved duplicates counts each conflict only once.
     """
     refused_version: str = ""
-    """The Service's resourceVersion when it got no address; an edit repeats the warning."""
+    """The Service's resourceVersion when assigning it an address failed; empty after a success.
+
+    If the Service is edited after that, the Warning about the failure is recorded again.
+    """
     waits_for_speakers: bool = False
-    """The Service gets further addresses once all speakers can announce several."""
+    """Whether the Service lacks some of its addresses until older speakers are upgraded.
+
+    Those speakers cannot announce several addresses of one IP family for a Service.
+    """
 
     def reported_of(self, service: Service) -> tuple[EventNote, ...]:
         """Return the Events about ongoing problems that were already recorded for the Service.

@@ -18,8 +18,11 @@ MAX_FORMER: Final = 10_000
 back. As many as a large cluster has; each costs some 300 bytes."""
 
 MAX_WRITTEN: Final = 1_000
-"""Most Services for which the resource version of the status write is remembered. It decides who
-was first if another controller assigns the same address within seconds."""
+"""The most Services for which the resourceVersion of our status write is remembered.
+
+If another controller gives the same address to a different Service within seconds, the versions
+show which Service had it first.
+"""
 
 MISSING_POOL_DELAY_S: Final = 1.0
 """Seconds for which a pool must be missing before the Service that names it is warned: one `kubectl
@@ -27,20 +30,23 @@ apply` may create the pool right after the Service."""
 
 
 class Former:
-    """Addresses of Services that were deleted, the oldest forgotten first."""
+    """Remembers deleted Services' addresses, so that a re-created Service can get them back.
+
+    Beyond `MAX_FORMER` Services, the one deleted first is forgotten.
+    """
 
     def __init__(self) -> None:
         self._ips: OrderedDict[ServiceKey, tuple[IPAddress, ...]] = OrderedDict()
 
     def put(self, key: ServiceKey, ips: tuple[IPAddress, ...]) -> None:
-        """Remember what a Service held that is deleted now."""
+        """Remember the addresses of a Service that has been deleted."""
         self._ips[key] = ips
         self._ips.move_to_end(key)
         if len(self._ips) > MAX_FORMER:
             self._ips.popitem(last=False)
 
     def get(self, key: ServiceKey) -> tuple[IPAddress, ...]:
-        """Return what a Service of this name held; nothing where that is not known."""
+        """Return the addresses that a deleted Service of this name had; empty if unknown."""
         return self._ips.get(key, ())
 
 
@@ -57,9 +63,9 @@ class Unconfirmed:
     def put(self, service: Service, addresses: tuple[IPAddress, ...]) -> frozenset[IPAddress]:
         """Record a Service's assigned addresses until its status shows them.
 
-        Return those recorded earlier that are no longer assigned. The status on the API server may
-        still have them, since a write can succeed while its response is lost. Only another write
-        settles this: it fails if the Service has changed since it was read.
+        Return the addresses recorded earlier that are no longer assigned. The status on the API
+        server may still have them, since a write can succeed while its response is lost. Only
+        another status write reveals whether that happened: it then fails with a conflict.
         """
         shown = frozenset(addresses_in(service.addresses_in_status))
         before = self._ips.pop(service.key, frozenset()) - shown
@@ -69,12 +75,15 @@ class Unconfirmed:
         return before.difference(addresses)
 
     def drop(self, key: ServiceKey) -> None:
-        """Forget a Service, because its status was written or it is no longer ours."""
+        """Stop waiting for a Service's status to show its assigned addresses.
+
+        Call it when the status has been written, or this controller no longer handles the Service.
+        """
         self._ips.pop(key, None)
 
 
 class Written:
-    """Resource versions at which statuses first showed their addresses."""
+    """Remembers the resourceVersion at which each address was first written to a Service."""
 
     def __init__(self) -> None:
         self._versions: OrderedDict[ServiceKey, Mapping[IPAddress, int]] = OrderedDict()
@@ -108,7 +117,7 @@ _NOTHING: Final[MappingProxyType[IPAddress, int]] = MappingProxyType({})
 
 
 class MissingPools:
-    """Since when pools that Services name are missing."""
+    """Tracks for each Service how long the pool that it requests by name has not existed."""
 
     def __init__(self) -> None:
         self._since: dict[ServiceKey, tuple[PoolName, float]] = {}
@@ -116,7 +125,11 @@ class MissingPools:
     def untold_s(
         self, key: ServiceKey, wanted: PoolName | None, pools: PoolSet, *, now: float
     ) -> float | None:
-        """Return how long to delay the report that the pool is missing; None: report now."""
+        """Return the seconds left before warning a Service that its requested pool does not exist.
+
+        None means that there is no reason to delay: the time is up, no requested pool is missing,
+        or there are no pools at all.
+        """
         if wanted is None or not pools.pools or pools.exists(wanted):
             self._since.pop(key, None)
             return None

@@ -30,12 +30,15 @@ class Outcome:
     """The status must be written: addresses or annotation differ, or may differ after a write
     whose result is unknown."""
     events: tuple[EventNote, ...]
-    """The events to record; a lasting refusal is among them in every pass."""
+    """The Events to record on the Service.
+
+    A warning that it got no address is included at every reconciliation while that stays true.
+    """
     is_repeat: bool
     """Whether `events` are the same as when this Service was last reconciled."""
     verdict: Verdict
     wake: frozenset[ServiceKey]
-    """Pending Services that may get an address that this pass has freed."""
+    """Waiting Services to requeue, since they may get an address that this reconciliation freed."""
     reported: tuple[EventNote, ...] = ()
     """The events that were recorded earlier; the caller skips these when it records `events`."""
     look_again_s: float | None = None
@@ -45,7 +48,7 @@ class Outcome:
 def untouched(
     service: Service, reason: Reason, wake: frozenset[ServiceKey] = frozenset()
 ) -> Outcome:
-    """Return the outcome of a pass that leaves the Service as it is."""
+    """Return the result of a reconciliation that neither changes the Service nor records events."""
     return Outcome(
         key=service.key,
         addresses=addresses_in(service.addresses_in_status),

@@ -31,7 +31,7 @@ They are assigned only when no other address is free.
 
 
 class Replacer:
-    """Knows which addresses this controller chose, and which of them other hosts use."""
+    """Replaces automatically assigned addresses that hosts outside the cluster already use."""
 
     def __init__(self, allocator: Allocator) -> None:
         self._allocator = allocator
@@ -63,7 +63,10 @@ class Replacer:
         self._replaced.pop(key, None)
 
     def review(self, service: Service, decision: Decision, pools: PoolSet) -> Decision:
-        """Return the decision with addresses that outside hosts use replaced, where possible."""
+        """Return a Service's address assignment, with conflicting addresses replaced if possible.
+
+        An address conflicts if a speaker has reported that a host outside the cluster uses it.
+        """
         key, shown = service.key, service.addresses_in_status
         if decision.is_requested or not decision.verdict.addresses:
             self.forget(key)

@@ -34,12 +34,16 @@ class Request:
 
     @property
     def lacks_cluster_ip(self) -> bool:
-        """Whether it requires dual stack without having two cluster IPs."""
+        """Whether the Service is RequireDualStack, but has fewer than two cluster IPs."""
         needs_two = self.claim.policy == IPFamilyPolicy.REQUIRE_DUAL_STACK
         return needs_two and len(self.service.cluster_ips) < 2
 
     def family_of(self, ips: Sequence[RequestedAddress]) -> Family:
-        """Return the family of the addresses; unknown if they are too many for this Service."""
+        """Return the IP family of `ips`, or `DUAL` if they include both families.
+
+        Return `UNKNOWN` if there is none, if one is invalid, or if there are several of one family
+        although the Service did not ask for several.
+        """
         return families_of(ips) if self.requested.is_several else family_of(ips)
 
     def may_hold_family_of(self, ips: Sequence[RequestedAddress]) -> bool:
@@ -54,7 +58,10 @@ class Request:
         return self.claim.family in (family_of([ip]), Family.DUAL)
 
     def still_wanted(self, ips: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
-        """Return the addresses that fit the Service's families, count and named addresses."""
+        """Return which of its current addresses, `ips`, the Service should keep.
+
+        That depends on its IP families, and on how many and which addresses it requests.
+        """
         named = self.requested.ips
         if named and not (self.requested.is_several or any(map(self.has_family_of, named))):
             return ()

@@ -1,4 +1,4 @@
-"""An engine that follows another controller's assignments instead of making its own."""
+"""Mirrors another controller's address assignments, to dry-run what FerroLB would assign."""
 
 from __future__ import annotations
 

@@ -22,9 +22,12 @@ class Situation:
     leaves_foreign: bool = False
     """Whether another load balancer's address stays in the status until we can assign one."""
     wanted_pool: PoolName | None = None
-    """The pool that the Service named at its last pass."""
+    """The pool that the Service requested when it was last reconciled."""
     former: tuple[IPAddress, ...] = ()
-    """The addresses that a Service of this name held before it was deleted, or lost recently."""
+    """Addresses to give back to the Service if they are still free.
+
+    It lost them recently, or held them before it was deleted and created again.
+    """
     unwritten: frozenset[IPAddress] = frozenset()
     """Addresses that were assigned to the Service and are not in its status yet."""
     written: Mapping[IPAddress, int] = field(default_factory=lambda: MappingProxyType({}))
@@ -35,9 +38,15 @@ class Situation:
     older_speakers: frozenset[NodeName] = frozenset()
     """Nodes whose speakers cannot announce several addresses of one family for a Service."""
     is_promised: Callable[[IPAddress], bool] = frozenset[object]().__contains__
-    """Tells whether another Service requests an address, and gets it when it is next reconciled."""
+    """Returns whether an address should be left free for another Service that requests it.
+
+    That Service gets the address when it is next reconciled.
+    """
     namespace: str = ""
-    """The namespace of the pools. If empty, events have only MetalLB's text, without advice."""
+    """The namespace of the IPAddressPools, for advice in Events on how to fix a failed assignment.
+
+    If it is empty, Events have only the text that MetalLB would write.
+    """
 
 
 NOTHING_SPECIAL = Situation()

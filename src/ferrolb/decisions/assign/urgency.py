@@ -1,4 +1,4 @@
-"""In which order Services that wait at the same time are served."""
+"""The order in which the controller reconciles queued Services."""
 
 from __future__ import annotations
 

@@ -35,15 +35,18 @@ class Legal:
 
 @dataclass(frozen=True, slots=True)
 class Illegal:
-    """Addresses that the Service may not go on holding."""
+    """The verdict that a Service may not keep its IP addresses."""
 
     refused: Refused | None = None
-    """The reason; None if the addresses merely do not match the Service's request."""
+    """Why the Service may not keep its addresses; None if they just do not match its request."""
 
 
 @dataclass(frozen=True, slots=True)
 class Validator:
-    """Validates what one Service holds; changes nothing."""
+    """Checks whether a Service may keep its IP addresses, without assigning or releasing any.
+
+    They are checked against the Service's request, the pools, and other Services' addresses.
+    """
 
     request: Request
     allocator: Allocator
@@ -93,7 +96,7 @@ class Validator:
         return bool(requested.error) or not (is_elsewhere or self._names_another_pool(ips))
 
     def _names_another_pool(self, ips: Sequence[IPAddress]) -> bool:
-        """Return whether the requested addresses lie in another pool than `ips`."""
+        """Return whether the Service requests addresses only from other pools than `ips` are in."""
         named = self.request.requested.ips
         if not named or any(ip in named for ip in ips):
             return False
@@ -104,7 +107,7 @@ class Validator:
         return bool(theirs) and theirs.isdisjoint(own)
 
     def may_keep_for_now(self, ips: Sequence[IPAddress]) -> bool:
-        """Return whether the Service may keep for a while addresses that are not legal any more.
+        """Return whether a Service may briefly keep addresses that it would no longer be given.
 
         It may, unless an edit of the Service itself gave them up. A cause in the configuration or
         in other Services may be temporary: a pool that is being replaced, or the first of two
@@ -122,9 +125,9 @@ class Validator:
         )
 
     def is_status_foreign(self) -> bool:
-        """Return whether another load balancer wrote the status, and it may stay as it is.
+        """Return whether a Service's status is another load balancer's, and is to be left alone.
 
-        It may not if we assigned one of its addresses to another Service (rule C-19 in
+        It is not left alone if we assigned one of its addresses to another Service (rule C-19 in
         docs/conformance.md).
         """
         service, situation = self.request.service, self.situation

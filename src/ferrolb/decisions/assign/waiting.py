@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 _T = TypeVar("_T")
 
 _OCCUPIED: Final = (Reason.NO_FREE_ADDRESS, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)
-"""Refusals by a pool that end when one of its addresses becomes free."""
+"""The reasons for a failed assignment that may end when one of the pool's addresses is freed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,10 +55,10 @@ def waits_after(request: Request, refusals: Sequence[Refused], *, also: Waits = 
 
 
 class WaitingRoom:
-    """An index of waiting Services by the addresses and pools that they wait for.
+    """An index of Services that lack an address, by the addresses and pools they wait for.
 
-    A freed address wakes all that wait for it, because which of them can use it depends on
-    families, ports and pools.
+    When an address is freed, all Services that wait for it are requeued, because which of them can
+    use it depends on families, ports and pools.
     """
 
     def __init__(self) -> None:

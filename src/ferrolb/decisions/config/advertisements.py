@@ -58,7 +58,7 @@ class AcceptedAdvertisements:
 
     l2: Mapping[ObjectRef, AdvertisementDraft] = field(default_factory=lambda: MappingProxyType({}))
     legacy_protocols: Mapping[PoolName, str] = field(default_factory=lambda: MappingProxyType({}))
-    """The last legal `spec.protocol` of each AddressPool."""
+    """The last valid `spec.protocol` of each legacy AddressPool, by pool name."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

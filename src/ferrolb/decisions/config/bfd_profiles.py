@@ -19,7 +19,10 @@ _RANGES: Final = {
     "minimumTtl": (1, 254, "minimum ttl"),
     "echoInterval": (10, 60_000, "echo interval"),
 }
-"""Minimum, maximum and MetalLB's name of each field, in the order in which it checks them."""
+"""For each numeric BFDProfile field: minimum, maximum, and its name in MetalLB's error messages.
+
+The fields are in the order in which MetalLB validates them.
+"""
 
 
 def read_bfd_profile(raw: Json) -> tuple[BfdProfile, list[Issue]]:

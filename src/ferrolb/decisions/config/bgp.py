@@ -97,7 +97,11 @@ class BgpConfig:
     )
     """This node's advertisements for each pool, sorted by name."""
     defaults: tuple[BgpAdvertisement, ...] = ()
-    """The advertisements that select every pool; they also apply to a deleted pool (C-17)."""
+    """The advertisements that select every pool.
+
+    They also apply to addresses that Services keep from a deleted pool (C-17 in
+    docs/conformance.md).
+    """
     other_peers: tuple[BgpPeer, ...] = ()
     """Valid BGPPeers that select only other nodes."""
     other_by_pool: Mapping[PoolName, tuple[BgpAdvertisement, ...]] = field(
@@ -112,7 +116,7 @@ class BgpConfig:
 
     @property
     def node_labels(self) -> frozenset[str]:
-        """The keys of the labels by which its peers and advertisements select nodes."""
+        """The label keys in the node selectors of all BGPPeers and BGPAdvertisements."""
         by_pool = (self.defaults, *self.by_pool.values(), *self.other_by_pool.values())
         of_routes = (advertisement.node_selectors for group in by_pool for advertisement in group)
         of_peers = (peer.node_selectors for peer in (*self.peers, *self.other_peers))
@@ -220,7 +224,7 @@ def _resolve(
     new_ledger: Callable[[], Ledger[DraftT]],
     is_here: Callable[[DraftT], bool] = lambda _: True,
 ) -> tuple[dict[ObjectRef, DraftT], tuple[ConfigError, ...]]:
-    """Resolve conflicts among objects of one kind; return those in force, and the errors."""
+    """Resolve conflicts among BGP objects of one kind; return the accepted ones and the errors."""
     here = sorted(
         (candidate for candidate in candidates if is_here(candidate.draft)),
         key=lambda candidate: (candidate.ref.name, candidate.ref),
@@ -243,7 +247,7 @@ def _completed(
 ) -> tuple[BgpPeer, list[Issue]]:
     """Parse a BGPPeer, adding an issue if its BFDProfile or Secret is missing.
 
-    If `reads`, the peer has the password that its Secret holds.
+    If `reads` is true, the password is copied from the Secret into the returned peer.
     """
     peer, issues = read_peer(raw)
     issues = [*issues, *missing_profile(peer, profiles)]
@@ -319,7 +323,10 @@ class _Independent:
         """Do nothing, since no later object can conflict with this one."""
 
     def covers(self, draft: object) -> bool:
-        """Return True: these objects need no name or address that another object could hold."""
+        """Return True, which means that `draft` claims no new name or address.
+
+        Objects of a kind that cannot conflict never claim any.
+        """
         del draft
         return True
 
@@ -358,7 +365,10 @@ class _AdvertisementLedger:
         self._advertisements: list[BgpAdvertisement] = []
 
     def conflicts(self, draft: BgpAdvertisement) -> list[Issue]:
-        """Return an advertisement's conflicts with the pools and the advertisements in force."""
+        """Return a BGPAdvertisement's conflicts with the pools and the accepted advertisements.
+
+        Its aggregation length may not fit a pool, or its local preference may contradict another's.
+        """
         return pool_issues(draft, self._advertisements, self._pools, [self._labels])
 
     def add(self, draft: BgpAdvertisement, place: int) -> None:

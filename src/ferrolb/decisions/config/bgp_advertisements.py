@@ -111,7 +111,10 @@ def selects_pool(
 
 
 def _meet(advertisement: BgpAdvertisement, other: BgpAdvertisement, nodes: Nodes) -> bool:
-    """Return whether two advertisements without service selectors share a node and a peer."""
+    """Return whether two BGPAdvertisements apply to a common node and a common peer.
+
+    Return False if either has service selectors.
+    """
     if advertisement.service_selectors or other.service_selectors:
         return False
     if advertisement.peers and other.peers and not advertisement.peers & other.peers:

@@ -35,7 +35,7 @@ _NAMES_SHOWN: Final = 5
 
 
 def without_bfd(fault: str) -> str:
-    """Return the sentence about a session that lacks the BFD that it should have."""
+    """Return the message that BGP continues without BFD, giving `fault` as the reason."""
     return f"BGP continues without BFD, because {fault}"
 
 

@@ -33,7 +33,7 @@ class BadCommunity:
 
 @dataclass(frozen=True, slots=True)
 class CommunityDraft:
-    """One Community object: its aliases in order."""
+    """The valid aliases of one Community object, not yet checked against other such objects."""
 
     aliases: tuple[tuple[str, Community], ...] = ()
     lines: tuple[int, ...] = field(default=(), compare=False)
@@ -83,7 +83,10 @@ def explain_community(text: str, aliases: Collection[str] | None = None) -> str:
 
 
 def read_community(raw: Json) -> tuple[CommunityDraft, list[Issue]]:
-    """Parse one Community object; the draft holds its valid aliases, the first of each name."""
+    """Parse a Community object; return its valid aliases, and its errors.
+
+    If an alias name is repeated, the first valid definition counts and the others are errors.
+    """
     reader = Reader()
     spec = reader.mapping(reader.mapping(raw, "").get("spec"), "spec")
     aliases: dict[str, Community] = {}
@@ -137,7 +140,7 @@ class CommunityLedger:
         self._names: set[str] = set()
 
     def conflicts(self, draft: CommunityDraft) -> list[Issue]:
-        """Return an issue for each alias that is defined already."""
+        """Return an error for each alias of a Community object that another one already defines."""
         return [
             Issue(f"spec.communities[{line}].name", duplicate_alias(name))
             for line, (name, _) in zip(draft.lines, draft.aliases, strict=True)
@@ -150,5 +153,5 @@ class CommunityLedger:
         self._names.update(name for name, _ in draft.aliases)
 
     def covers(self, draft: CommunityDraft) -> bool:
-        """Return whether all aliases of this Community object are already accepted."""
+        """Return whether every alias name of this Community object has been recorded by `add`."""
         return all(name in self._names for name, _ in draft.aliases)

@@ -8,11 +8,13 @@ from typing import Final
 from ferrolb.model import ObjectRef, quote
 
 MAX_MESSAGE_CHARS: Final = 1024
-"""Longest message of one error. MetalLB's texts with legal values have under 300 characters; the
-rest is oversized input, quoted twice."""
+"""The length limit for a configuration error's message.
+
+MetalLB's messages have under 300 characters unless they quote oversized input, at times twice.
+"""
 
 MAX_CAUSE_CHARS: Final = 512
-"""Longest cause of one error; it quotes a line at most twice."""
+"""The length limit for a configuration error's `cause`, which may quote the input twice."""
 
 MAX_PATH_CHARS: Final = 256
 """Longest field path of one error; label keys of any length occur in it."""
@@ -23,7 +25,10 @@ MAX_ERRORS_PER_OBJECT: Final = 50
 
 @dataclass(frozen=True, slots=True)
 class Issue:
-    """One thing wrong inside an object: where, what, and whether another object may fix it."""
+    """One problem in a configuration object: the field's path, a message, and the cause.
+
+    `transient` means that creating or changing another object may resolve it.
+    """
 
     path: str
     message: str

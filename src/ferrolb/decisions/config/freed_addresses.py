@@ -24,7 +24,7 @@ _LINE: Final = re.compile(r"(\S{1,45}) ([^\s/]+)/(\S+) (\S+Z)")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Freed:
-    """An address, the Service that had it last, and until when."""
+    """A freed address, the Service that had it last, and the time at which it was freed."""
 
     ip: IPAddress
     service: ServiceKey
@@ -33,7 +33,10 @@ class Freed:
 
 
 def freed_condition(freed: Sequence[Freed], *, wall: datetime, now: float) -> Condition:
-    """Return a condition with the last 600 or so freed addresses; `wall` is the time at `now`."""
+    """Return the status condition that lists the most recently freed addresses; about 600 fit.
+
+    `wall` and `now` are the current time on the wall clock and on the monotonic clock.
+    """
     lines, room = [], MAX_CONDITION_CHARS
     for entry in reversed(freed):
         at = (wall + timedelta(seconds=entry.at - now)).astimezone(UTC)

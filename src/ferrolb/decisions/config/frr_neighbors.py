@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 def frr_endpoints(configurations: Iterable[Json]) -> frozenset[tuple[str, int, str]]:
     """Return address, port and VRF of each neighbor in FRRConfigurations, skipping bad fields.
 
-    A router keeps one session with a node. A second connection only disturbs that session.
+    A speaker should not connect to these routers itself: a router keeps only one BGP session per
+    node, so a second connection would disturb the session of frr-k8s.
     """
     reader = Reader()
     return frozenset(endpoint for raw in configurations for endpoint, _ in _neighbors(raw, reader))

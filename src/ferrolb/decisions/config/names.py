@@ -1,4 +1,4 @@
-"""Why a name refers to nothing, and which name was probably meant."""
+"""Explains references to objects that do not exist, and suggests the name that was meant."""
 
 from __future__ import annotations
 

@@ -60,6 +60,6 @@ def read_path_annotations(raw: Json) -> PathAnnotations:
 
 
 def own_annotations(raw: Json) -> JsonObject:
-    """Return the annotations of an object that are addressed to the load balancer."""
+    """Return an object's annotations whose keys start with `ferrolb.` or `metallb.`."""
     annotations = object_at(raw, "metadata", "annotations")
     return {key: value for key, value in annotations.items() if key.lower().startswith(_PREFIXES)}

@@ -76,7 +76,7 @@ class PoolDraft:
     `==` ignores them, because they cannot make one pool conflict with another.
     """
     lines: tuple[int, ...] = field(default=(), compare=False)
-    """For each entry its index in `spec.addresses`."""
+    """For each parsed address range in `entries`, its index in the pool's `spec.addresses`."""
     bad_lines: tuple[str, ...] = field(default=(), compare=False)
     """The first invalid lines of `spec.addresses`, kept to explain why a Service got no address."""
 
@@ -330,7 +330,7 @@ def _check_lengths(
 
 
 class PoolLedger:
-    """The pools in force so far: names and prefixes that others cannot have."""
+    """The names and IP prefixes of the pools accepted so far, to find conflicts with the next."""
 
     def __init__(self) -> None:
         self._by_name: dict[PoolName, PoolDraft] = {}
@@ -376,7 +376,7 @@ class PoolLedger:
             self._prefixes.add(prefix, (place, index))
 
     def covers(self, draft: PoolDraft) -> bool:
-        """Return whether accepted pools already hold this pool's name and addresses."""
+        """Return whether the pools loaded so far include this pool's name and all its addresses."""
         known = ((self._prefixes.first(prefix), prefix) for _, prefix in draft.prefixes())
         return draft.name in self._by_name and all(
             found is not None and found.prefixlen <= prefix.prefixlen for found, prefix in known

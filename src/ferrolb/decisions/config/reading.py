@@ -123,9 +123,10 @@ def label_map(raw: Json) -> dict[str, str]:
 
 
 def unreadable_object(namespace: str, name: str) -> JsonObject:
-    """Return an invalid placeholder for an object that exists but cannot be decoded.
+    """Return an invalid placeholder for an API object that exists but cannot be decoded.
 
-    Without a spec it would be a valid L2Advertisement of every pool from every node.
+    Its `spec` is a string, so that parsing fails. Omitting `spec` would not do: an L2Advertisement
+    without one is valid, and announces every pool from every node.
     """
     return {"metadata": {"namespace": namespace, "name": name}, "spec": "unreadable"}
 

@@ -17,11 +17,17 @@ if TYPE_CHECKING:
 _Name = TypeVar("_Name", bound=str)
 
 _INTERFACE: Final = re.compile(r"""[^\s/:,;"'*$<>{}\[\]]{1,15}""")
-"""What Linux accepts as the name of an interface, less quotes, lists, patterns and placeholders."""
+"""Matches a plausible Linux interface name.
+
+It rejects characters that suggest a mistake, as in `"eth0"`, `eth0,eth1`, `eth*` or `${NIC}`.
+"""
 
 
 class LabelIndex(Generic[_Name]):
-    """Objects by their labels: a cluster with one BGPPeer per node has thousands of selectors."""
+    """An index of objects by label, for evaluating many label selectors quickly.
+
+    A cluster with one BGPPeer per node can have thousands of selectors.
+    """
 
     def __init__(self, kind: str, labels: Mapping[_Name, Mapping[str, str]]) -> None:
         self.names = frozenset(labels)
@@ -44,7 +50,7 @@ class LabelIndex(Generic[_Name]):
         )
 
     def unmatched(self, selectors: Sequence[LabelSelector], field: str) -> list[Issue]:
-        """Return an issue if there are objects and the selectors match none of them."""
+        """Return a configuration issue if the selectors match nothing in this non-empty index."""
         if not self.names or self.select(selectors):
             return []
         text = (
@@ -91,7 +97,7 @@ def missing_names(
 
 
 def impossible_interfaces(names: Iterable[str]) -> list[Issue]:
-    """Return an issue for each text that is not the name of an interface on any node."""
+    """Return a configuration issue for each name that is malformed as an interface name."""
     return [
         Issue(
             "spec.interfaces",

@@ -48,7 +48,7 @@ class BgpReach:
 
     advertisement: BgpAdvertisement
     nodes: frozenset[NodeName] = frozenset()
-    """Nodes that the BGPAdvertisement selects and that have one of its peers, as far as known."""
+    """The known nodes that both the BGPAdvertisement and one of its BGPPeers select."""
     obstacle: str = ""
     """Why the BGPAdvertisement reaches no router, and the remedy; empty if it may reach one."""
 
@@ -105,7 +105,10 @@ class _Reviewer:
         self._remarks: list[ConfigRemark] = []
 
     def review(self) -> Review:
-        """Check all advertisements, BGPPeers and BFDProfiles; call it only once."""
+        """Return the errors and warnings for all advertisements, BGPPeers and BFDProfiles.
+
+        Call it only once, as they accumulate in this object.
+        """
         for raw in _oldest_first(self._objects.l2_advertisements):
             draft, issues = read_l2_advertisement(raw)
             remarks = self._pool_remarks(draft) + self._node_remarks(draft)

@@ -14,7 +14,10 @@ if TYPE_CHECKING:
     from ferrolb.model import Json
 
 SEVERAL_ADDRESSES: Final = "severalAddresses"
-"""In `NodeFacts.features`: the speaker elects a node for each address of a Service."""
+"""The feature name by which a speaker reports that it elects a node per address of a Service.
+
+Speakers list their features in `NodeFacts.features`.
+"""
 
 _STATE_PREFIX: Final = "speaker-"
 

@@ -67,7 +67,7 @@ def without_never_given(entry: AddressEntry) -> AddressEntry:
 
 
 def never_given_in(entry: AddressEntry) -> Iterator[tuple[IPNetwork, str]]:
-    """Yield each unassignable prefix within an entry, with its kind, such as "loopback"."""
+    """Yield each unassignable prefix in a pool's address range, and its kind, like "loopback"."""
     for block in blocks_in(entry, NEVER_GIVEN):
         for prefix in entry.prefixes:
             if prefix.overlaps(block.prefix):
@@ -76,7 +76,7 @@ def never_given_in(entry: AddressEntry) -> Iterator[tuple[IPNetwork, str]]:
 
 
 def _without(prefix: IPNetwork, block: IPNetwork) -> list[IPNetwork]:
-    """Return what of the prefix lies outside the block, ascending."""
+    """Return the sorted prefixes that remain when `block` is subtracted from `prefix`."""
     if isinstance(prefix, IPv4Network) and isinstance(block, IPv4Network):
         if prefix.subnet_of(block):
             return []

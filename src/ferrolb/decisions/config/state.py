@@ -26,10 +26,10 @@ SPEAKER_CONDITION: Final = "configReconcilerValid"
 """Type of the condition of a speaker's configuration reconciler."""
 
 FIELD_CONDITION: Final = "ferrolb.io/fieldsValid"
-"""Type of our own condition, which has object and field path of every error."""
+"""The type of the status condition that gives each configuration error's object and field."""
 
 RIGHTS_CONDITION: Final = "ferrolb.io/rightsGranted"
-"""Type of our own condition that says which rights the roles lack."""
+"""The type of the status condition that lists the RBAC rights that the program lacks."""
 
 DEFINITIONS_CONDITION: Final = "ferrolb.io/definitionsInstalled"
 """Type of our own condition that names missing CustomResourceDefinitions."""
@@ -50,7 +50,10 @@ _CHECKED: Final = (
     "L2Advertisement",
     "BGPAdvertisement",
 )
-"""Kinds in the order in which MetalLB checks them; others follow."""
+"""The configuration kinds in the order in which MetalLB validates them, for sorting errors.
+
+Errors in any other kind sort last.
+"""
 
 
 class ConfigurationResult(StrEnum):
@@ -96,10 +99,11 @@ class ConfigurationStatus:
 
 
 def pool_condition(errors: Sequence[ConfigError], *, names_objects: bool = False) -> Condition:
-    """Return the controller's pool condition, with the first error exactly as MetalLB words it.
+    """Return the controller's status condition on whether the pools are valid.
 
-    `status.errorSummary` is derived from it. Causes, objects and all other errors are in
-    `field_condition`. `names_objects` is ignored, and accepted only for compatibility.
+    It has only the first error, exactly as MetalLB words it, and `status.errorSummary` is derived
+    from it. `field_condition` lists all errors with their objects and causes. `names_objects` is
+    ignored, and accepted only for compatibility.
     """
     del names_objects
     return _configuration_condition(POOL_CONDITION, errors)

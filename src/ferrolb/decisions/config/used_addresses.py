@@ -31,7 +31,10 @@ This many always fit into the message of a status condition.
 
 
 def used_addresses_condition(hosts: Mapping[IPAddress, MacAddress]) -> Condition:
-    """Return the condition that lists addresses of other hosts; `hosts` has the oldest first."""
+    """Return the status condition that lists assigned addresses which other hosts already use.
+
+    `hosts` maps each address to that host's MAC address, the oldest entry first.
+    """
     newest = islice(reversed(list(hosts)), MAX_REPORTED)
     lines = [f"{ip} is used by the host {hosts[ip].hex(':')}" for ip in newest]
     return listing_condition(_TYPE, "AddressesInUse", lines)

@@ -1,8 +1,9 @@
-"""Keeping TCP connections open while addresses move: which node passes which packets to which.
+"""Decides how nodes forward packets to each other, so TCP connections survive address moves.
 
 A *serving node* of an address announces it, or did and still has connections to it. `carried`
-tracks this for the own node, `offers` puts it into the gossip, and `peers` remembers it for the
-others. `passing` derives the next hops. The kernel's rules are in `platform.net`.
+tracks which addresses this node serves, `offers` puts them into the gossip, and `peers` remembers
+those that other nodes serve. `passing` derives the next hops for forwarding. The kernel's rules are
+in `platform.net`.
 """
 
 from __future__ import annotations

@@ -25,7 +25,11 @@ class _Former:
 
 
 class Carried:
-    """This node's announced addresses, and withdrawn ones until they drain or time out."""
+    """Tracks the Service addresses for which this node may have open connections.
+
+    These are the addresses that it announces, and those that it has stopped announcing, until their
+    connections have ended or `limit_s` has passed.
+    """
 
     def __init__(self, *, limit_s: float) -> None:
         self._limit_s = limit_s
@@ -36,7 +40,10 @@ class Carried:
 
     @property
     def addresses(self) -> frozenset[IPAddress]:
-        """The addresses whose packets other nodes should forward to this one."""
+        """The addresses that this node announces, or announced and may still have connections to.
+
+        Other nodes forward the packets of those connections to this node.
+        """
         return self._announced.union(self._former)
 
     @property
@@ -46,19 +53,20 @@ class Carried:
 
     @property
     def connections(self) -> int:
-        """The open connections to former addresses, at the last count."""
+        """The latest count of open connections to addresses that this node no longer announces."""
         return sum(former.connections for former in self._former.values())
 
     def resume(self, counts: Mapping[IPAddress, int], *, now: float) -> None:
         """Record, by address, the open connections that this node has when its speaker starts.
 
-        The addresses count as withdrawn at `now`, so they are served for the full time limit again.
+        The addresses count as withdrawn at `now`, so their connections get another `limit_s` to
+        end.
         """
         self._former |= {ip: _Former(now, count) for ip, count in counts.items() if count}
         self._resumed_at = now
 
     def on_announced(self, addresses: Iterable[IPAddress], *, now: float) -> None:
-        """Record the addresses announced now, and drop withdrawn ones past the time limit."""
+        """Set the addresses that this node announces; forget those withdrawn `limit_s` ago."""
         before, self._announced = self._announced, frozenset(addresses)
         self._former |= {ip: _Former(now) for ip in before - self._announced}
         self._former = {
@@ -69,7 +77,11 @@ class Carried:
         self._is_settled = self._resumed_at is not None and now - self._resumed_at >= LINGER_S
 
     def on_counts(self, counts: Mapping[IPAddress, int], *, began: float) -> None:
-        """Record connection counts taken at `began`, and drop the addresses that have drained."""
+        """Update the number of open connections to each address that this node has withdrawn.
+
+        An address without connections is forgotten if it had been withdrawn for at least `LINGER_S`
+        at `began`, the start of the count.
+        """
         for ip, former in list(self._former.items()):
             former.connections = counts.get(ip, 0)
             if not former.connections and began - former.since >= LINGER_S:

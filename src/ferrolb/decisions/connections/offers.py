@@ -24,9 +24,10 @@ if TYPE_CHECKING:
 STARTING: Final = "starting"
 
 _FIRST_PORTS: Final = 3
-"""How many interfaces are encoded in the `>` word of the gossip metadata; the rest get own words.
+"""How many of a node's interfaces are listed in the gossip metadata's field that starts with `>`.
 
-Speakers up to FerroLB 0.5 read only that word, and only if it fits into the metadata's 512 bytes.
+Each further interface gets a field of its own. Speakers up to FerroLB 0.5 read only the `>` field,
+and only if it fits into the metadata's 512 bytes.
 """
 
 _SIGN: Final = b">"
@@ -44,7 +45,7 @@ class Port:
     """The interface's addresses, at most one of each family."""
     index: int = 0
     subnets: frozenset[IPNetwork] = frozenset()
-    """The interface's subnets. Like `index`, they are known only for this node."""
+    """The interface's subnets; empty for other nodes' interfaces, as subnets are not gossiped."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,7 +91,10 @@ def offer_word(offer: Offer) -> str:
 
 
 def with_offer(mark: bytes, word: str) -> bytes:
-    """Append a node's encoded address bitmap and interfaces, if any, to its gossip metadata."""
+    """Return the gossip metadata `mark` with `word` appended, unless `word` is empty.
+
+    `word` encodes the Service addresses that this node has connections to, and its interfaces.
+    """
     return with_words(mark, _SIGN, [word] if word else [])
 
 
@@ -101,7 +105,10 @@ def is_starting(mark: bytes) -> bool:
 
 @lru_cache(maxsize=_CACHED)
 def read_offer(mark: bytes) -> Offer | None:
-    """Parse a node's address bitmap and interfaces from gossip metadata; None if absent or bad."""
+    """Parse from gossip metadata which addresses a node has connections to, and its interfaces.
+
+    Return None if that information is absent or malformed.
+    """
     buckets, *ports = min(words(mark, _SIGN), default="").split(";")
     ports += sorted(words(mark, _FURTHER.encode()))
     try:

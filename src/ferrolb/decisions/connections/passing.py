@@ -44,7 +44,7 @@ class Passing:
     senders: frozenset[MacAddress] = frozenset()
     """The other nodes' MAC addresses; a packet from one of them was already forwarded."""
     first: Mapping[IPAddress, Hop] = field(default_factory=dict)
-    """By Service address, the node that gets a client's packet of a connection unknown here.
+    """By Service address, where to forward a client's packet if this node lacks its connection.
 
     Without an entry, the packet goes to this node's service proxy.
     """

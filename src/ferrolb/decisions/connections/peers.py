@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName
 
 ABSENCE_S: Final = 180.0
-"""How long packets are still forwarded to a node whose speaker is absent.
+"""Seconds for which packets of a node's open connections are forwarded after its speaker stops.
 
-It must end before that node's own kernel rules expire.
+This time must end before that node's own kernel rules for these packets expire.
 """
 
 SILENCE_S: Final = 10.0

@@ -1,6 +1,6 @@
-"""Which node announces a layer-2 address: MetalLB's order, from the same inputs.
+"""Elects the node that announces a layer-2 address, ranking the nodes as MetalLB does.
 
-Which nodes may take part is decided in `announce`.
+The package `announce` decides which nodes are candidates.
 """
 
 from __future__ import annotations

@@ -22,7 +22,7 @@ metadata, nor do FerroLB releases from before this word was introduced.
 """
 
 MARK_WATCHING: Final = b"ferrolb/2"
-"""The first word of the gossip metadata of speakers up to 0.5 that use fast failure detection."""
+"""The first word of gossip metadata in FerroLB up to 0.5, if fast failure detection is on."""
 
 DRAINS: Final = b" +drain"
 """The gossip metadata flag of a speaker that avoids nodes with terminating endpoints.
@@ -59,7 +59,7 @@ def knows_preferences(mark: bytes) -> bool:
 
 
 def is_watching(mark: bytes) -> bool:
-    """Return whether this metadata is that of a speaker up to 0.5 with fast failure detection."""
+    """Return whether gossip metadata comes from FerroLB up to 0.5 with fast failure detection."""
     found = _MARK.fullmatch(mark)
     return found is not None and int(found[1]) > 1
 
@@ -67,7 +67,8 @@ def is_watching(mark: bytes) -> bool:
 def without_interfaces(mark: bytes, names: Iterable[str]) -> bytes:
     """Return gossip metadata that lists a speaker's unusable interfaces: `ferrolb/1 -eth1`.
 
-    No interface has a space in its name. Those that find no room are left out.
+    Spaces are safe separators, since interface names cannot contain any. Names that would exceed
+    the metadata's size limit are left out.
     """
     return shortened(with_lost(mark, names)).removesuffix(_MORE)
 
@@ -93,7 +94,11 @@ def working_sessions(mark: bytes) -> frozenset[str]:
 
 
 def knows_draining(mark: bytes) -> bool:
-    """Return whether the speaker with this metadata avoids nodes with terminating endpoints."""
+    """Return whether a speaker's gossip metadata has the flag `DRAINS`.
+
+    When electing the node to announce a Service, such a speaker avoids nodes on which the Service's
+    endpoints are terminating.
+    """
     return DRAINS + b" " in mark + b" " and knows_preferences(mark)
 
 

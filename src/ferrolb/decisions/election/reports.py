@@ -69,7 +69,10 @@ def node_id(name: NodeName) -> str:
 
 
 def with_report(mark: bytes, report: Report, *, sessions: Iterable[str] = ()) -> bytes:
-    """Add node health and BGP sessions to a speaker's gossip metadata, the most important first."""
+    """Return the gossip metadata `mark` with the node's health and BGP sessions added.
+
+    The metadata's size is limited, so the most important entries are added first.
+    """
     flags = {"report": True, "starting": report.is_starting, "proxy": report.has_proxy}
     flags |= {"place": True, "kubelet": report.has_kubelet}
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}

@@ -44,10 +44,11 @@ def keep_apart(
     able: frozenset[NodeName],
     scores: frozenset[tuple[NodeName, int]],
 ) -> tuple[NodeName, ...]:
-    """Spread a Service's addresses over the `able` nodes, regardless of their current owners.
+    """Return a node for each of a Service's addresses, spreading them over different nodes.
 
-    The addresses are first spread over all `listed` nodes, working or not. Only those whose node is
-    not in `able` then get another, so the rest stay in place whichever other nodes fail.
+    The addresses are first spread over all selected nodes (`listed`), working or not. Only those
+    whose node cannot announce (is not in `able`) then get another, so the rest stay in place
+    whichever other nodes fail. Which node announces an address now is ignored.
     """
     orders = [elect(ip, listed, scores=dict(scores)) for ip in addresses]
     homes = share_out(orders, Counter())

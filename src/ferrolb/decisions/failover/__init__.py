@@ -1,6 +1,7 @@
-"""Decides whether this node answers for a layer-2 address. Read `machine` first.
+"""Decides whether this node answers ARP and NDP for an address. Read the module `machine` first.
 
-Pure: events and the time come in; decisions and actions go out. The election is `announce`'s.
+It does no I/O: events and the time come in; decisions and actions go out. The nodes are ranked for
+each address by `decisions.announce`.
 """
 
 from __future__ import annotations

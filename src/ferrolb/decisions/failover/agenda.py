@@ -24,7 +24,7 @@ class Agenda:
         self._undecided: dict[ServiceKey, None] = {}
         self.must_decide_all = False
         self.must_review = True
-        """Whether this node's published interfaces, or the nodes that it pings, may be outdated."""
+        """Whether to recompute what to tell other speakers about this node, and whom to ping."""
 
     def __bool__(self) -> bool:
         return bool(self._actions or self._undecided or self.must_decide_all or self.must_review)

@@ -1,4 +1,8 @@
-"""Elects the node for a layer-2 address, and finds the nodes that this one pings or answers for."""
+"""Elects the node for a layer-2 address, and decides which other nodes this speaker backs up.
+
+It pings some nodes to detect their failure, and answers ARP and NDP on behalf of some whose speaker
+is absent.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,10 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Facts, Port
 
 NEIGHBOURS: Final = 2
-"""How many speakers ping each announcing node, and how many per segment can answer for it."""
+"""How many speakers ping each announcing node to detect its failure.
+
+It is also how many per segment may answer ARP and NDP for a node whose speaker is absent.
+"""
 
 MAX_VIEWS: Final = 64
 """The size limit of the cache of election inputs.
@@ -116,7 +123,7 @@ class Cluster:
             yield from ((own, other) for own in usable if there & _segments(own, ports))
 
     def neighbour(self, port: Port) -> IPAddress | None:
-        """Return the address of a running speaker's node on the segment of an interface."""
+        """Return an IP address of another running speaker's node on `port`'s segment, or None."""
         names = sorted(self._speakers.running - {self._node})
         others = (other for name in names for other in self._ports(name))
         found = (other.address_beside(own.ip) for other in others for own in port.addresses)
@@ -128,7 +135,11 @@ class Cluster:
         return len([*islice(self._speakers.after(owner), NEIGHBOURS)]) < NEIGHBOURS
 
     def stand_ins_before(self, owner: NodeName, port: Port) -> int:
-        """Count the speakers ahead of this one in line to answer for `owner` on a segment."""
+        """Count the speakers that precede this one as stand-ins for `owner`, up to `NEIGHBOURS`.
+
+        A stand-in answers ARP and NDP for a node whose speaker is absent. Only speakers that share
+        a segment with this node's interface `port` are counted.
+        """
         if (owner, port.name) not in self._stands_in:
             before = (
                 name

@@ -21,8 +21,10 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Port
 
 NEIGHBOURS: Final = 3
-"""How many nearby addresses are probed too once a host has answered. A host that answers for all
-of them is an ARP proxy (RFC 1027), and owns none."""
+"""How many nearby addresses are also probed when a host answers for a Service's new address.
+
+A host that answers for all of them is an ARP proxy (RFC 1027), and owns none.
+"""
 
 
 class FirstUse:

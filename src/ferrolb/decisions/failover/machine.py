@@ -165,9 +165,15 @@ class Ownership:
         # the events of the segment, which make the machine an announcer's listener
         self.on_request, self.on_frame = self._inbox.on_request, self._inbox.on_frame
         self.has_records = False
-        """Whether the other speakers have said who owns each address, or that wait is over."""
+        """Whether this speaker has learned the addresses' owners from the other speakers.
+
+        It also becomes true when the wait for that information times out.
+        """
         self.foreign_hosts: Final[dict[ServiceKey, Mapping[IPAddress, ForeignHost]]] = {}
-        """By Service, the foreign hosts that have addresses which this node therefore withholds."""
+        """By Service and address, the host outside the cluster that already uses the address.
+
+        This node does not announce such an address.
+        """
         self.has_excess_facts = False
         """Whether this node's interface list and gossip metadata are too large to publish."""
         self._mark = b""
@@ -183,7 +189,7 @@ class Ownership:
 
     @property
     def is_plain(self) -> bool:
-        """Whether the first node in the election always announces, as in MetalLB.
+        """Whether each address is simply announced by its top-ranked node, as in MetalLB.
 
         This fallback applies while some speaker does not exchange records of who owns an address.
         """
@@ -191,7 +197,10 @@ class Ownership:
 
     @property
     def records(self) -> Mapping[IPAddress, Record]:
-        """This speaker's copy of the ownership records, by the first address of each election."""
+        """This speaker's copy of the records that say which node owns an address.
+
+        Addresses that move together share one record, whose key is the first of them.
+        """
         return self._replica.records
 
     @property
@@ -201,7 +210,7 @@ class Ownership:
 
     @property
     def refused(self) -> int:
-        """How many messages of other speakers were dropped as malformed or for lack of room."""
+        """How many other speakers' messages were dropped: malformed, or over the storage limit."""
         return self._replica.refused
 
     @property
@@ -210,10 +219,11 @@ class Ownership:
         return bool(self._agenda or self._prober.changed or self._watch.has_news)
 
     def absent_owners(self) -> dict[NodeName, bool]:
-        """Map each node that owns addresses but lacks a speaker to whether that has exited.
+        """Return the nodes that own addresses although their speaker is absent.
 
-        For True, the caller checks if the node is shutting down, and then calls `on_going_down`.
-        For False, it checks if the speaker has exited by now, and then calls `on_ended`.
+        A node maps to True if its speaker is known to have exited. The caller should then call
+        `on_going_down` if the node is shutting down. For False, it should call `on_ended` if it
+        finds that the speaker has exited by now.
         """
         speakers = self._speakers
         return {
@@ -247,7 +257,11 @@ class Ownership:
         *,
         now: float,
     ) -> Announce | Withhold:
-        """Return whether this node announces a Service, or one of its `keyed_parts`, on layer 2."""
+        """Decide whether this node announces a Service on layer 2.
+
+        If the Service's addresses are spread over nodes, call this for each group of addresses that
+        `keyed_parts` returns.
+        """
         self._now = now
         self.foreign_hosts.pop(key, None)
         is_fit = service is not None and unfit_reason(service, view) is None
@@ -278,7 +292,7 @@ class Ownership:
         return replace(decision, recheck_at=earliest(decision.recheck_at, run.recheck_at))
 
     def check_held(self, ip: IPAddress, *, now: float) -> None:
-        """Probe once for other hosts with an address that this node announces."""
+        """Probe once by ARP or NDP whether another host also has an address announced here."""
         for part in self._parts.having(ip):
             if part.answering:
                 for port in self._links.admitted(part.answering.interfaces, ip):
@@ -327,11 +341,11 @@ class Ownership:
         self._inbox.on_cluster_changed()
 
     def set_macs(self, macs: frozenset[MacAddress]) -> None:
-        """Take the MAC addresses of this node, so that no speaker takes it for a foreign host."""
+        """Set this node's MAC addresses, by which speakers recognize its ARP and NDP frames."""
         self._macs, self._agenda.must_review = macs, True
 
     def set_mark(self, mark: bytes) -> None:
-        """Set this speaker's gossip metadata, to send it in full to the other speakers."""
+        """Set the metadata that this speaker sends to the others along with its interface list."""
         self._mark, self._agenda.must_review = mark, True
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
@@ -351,12 +365,12 @@ class Ownership:
         self._inbox.on_cluster_changed()
 
     def on_ended(self, node: NodeName, *, now: float) -> None:
-        """A speaker's process has ended: it said goodbye, or its kernel has closed its sockets."""
+        """Record that a node's speaker has exited: it left the gossip, or its sockets closed."""
         self._speakers.on_ended(node, now=now)
         self._agenda.decide_again(self._needs.users(Owner(node)))
 
     def on_going_down(self, node: NodeName) -> None:
-        """Let a node's addresses move without waiting for its speaker: it seems to shut down."""
+        """Let the addresses of a node that is shutting down move without awaiting its speaker."""
         if self._speakers.end_grace(node):
             self._agenda.decide_again(self._needs.users(Owner(node)))
 
@@ -384,7 +398,10 @@ class Ownership:
         return self._watch.next_deadline()
 
     def take_echoes(self, *, now: float) -> list[Echo]:
-        """Return the ICMP echoes to send now; afterwards call `take_actions` if `has_news`."""
+        """Return the ICMP echo requests to send now, which check that other nodes are alive.
+
+        If `has_news` is true afterwards, call `take_actions`.
+        """
         return self._watch.echoes_to_send(now=now)
 
     def next_deadline(self) -> float:

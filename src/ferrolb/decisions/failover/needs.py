@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Owner:
-    """A decision's dependency on the state of the node that owns its address."""
+    """A Service's dependency on the state of the node that has its layer-2 address."""
 
     node: NodeName
 
@@ -46,10 +46,10 @@ class Question:
     interface: str
     about: IPAddress | MacAddress
     since: float | None = None
-    """When these ARP or NDP probes became necessary; the results of earlier ones are ignored.
+    """The time from which the results of ARP or NDP probes count; earlier ones are ignored.
 
-    None marks a check for a host outside the cluster that uses the address. Such probes are
-    repeated with growing pauses until no host answers.
+    It is None if the probes look for a host outside the cluster that uses the address. Such probes
+    are repeated with growing pauses until no host answers.
     """
 
 
@@ -64,7 +64,7 @@ Need: TypeAlias = Owner | Hail | Target | Question | Takeover
 
 
 class Needs:
-    """Tracks the probes and nodes that each Service's announcement depends on.
+    """Tracks the ARP or NDP probes and the nodes that each Service's announcement depends on.
 
     The speaker's own dependencies, which belong to no Service, are stored under the key None.
     """
@@ -98,5 +98,5 @@ class Needs:
                     self._end(need)
 
     def users(self, need: Need) -> list[ServiceKey]:
-        """Return the Services to re-evaluate when this probe's result or node's state changes."""
+        """Return the Services whose announcement depends on `need`, such as a node's health."""
         return [key for key in self._users.get(need, ()) if key is not None]

@@ -40,15 +40,21 @@ class StandIn(NamedTuple):
     owner: NodeName
     addresses: tuple[IPAddress, ...]
     interfaces: InterfaceRule
-    """The interfaces through which the owner announces."""
+    """The interfaces on which the node whose speaker is absent should announce the addresses."""
     macs: Mapping[str, Mapping[IPAddress, MacAddress]]
-    """The owner's MAC address for each address, by this node's interface on the same segment."""
+    """The MAC addresses to put into ARP or NDP replies, by local interface and Service address.
+
+    Each belongs to the node that owns the Service address, on that local interface's segment.
+    """
     is_reporting: bool
-    """Whether this node reports the announcement on behalf of the owner's absent speaker."""
+    """Whether this node reports, in status objects, that it answers for an absent speaker.
+
+    Several nodes may answer ARP or NDP with that speaker's MAC address; only the first reports it.
+    """
 
 
 class ForeignHost(NamedTuple):
-    """A host that is no node, and has an address which this node therefore withholds."""
+    """A host outside the cluster that uses a Service's IP, so this node does not announce it."""
 
     mac: MacAddress
     is_replaceable: bool
@@ -66,7 +72,7 @@ class Part:
     key: ServiceKey
     addresses: tuple[IPAddress, ...]
     unchecked: set[IPAddress]
-    """The addresses that probes have not yet shown to be free of foreign hosts."""
+    """The addresses not yet shown, by ARP or NDP probes, to be unused outside the cluster."""
     has_candidates: bool = False
     """Whether any node is eligible to announce the addresses for this Service.
 
@@ -75,25 +81,32 @@ class Part:
     answering: Announce | None = None
     """What this node currently announces for the Service; None if nothing."""
     leaving_since: float = inf
-    """Since when this node has been answering only to bridge the time until its successor does."""
-    able_since: float = inf
-    """Since when this node has been able to serve the addresses; failback counts from then."""
-    outbid_since: float = inf
-    """Since when this node has been elected although another node is recorded as the owner.
+    """Since when this node has kept answering ARP or NDP for addresses that it must give up.
 
-    Used only while MetalLB's election alone decides, because some speaker does not track owners.
+    It does so for a limited time, so that there is no gap until the next node takes over.
+    """
+    able_since: float = inf
+    """Since when this node has been eligible and fit to announce the Service's addresses.
+
+    The failback delay, after which it may take them back from a working node, starts then.
+    """
+    outbid_since: float = inf
+    """Since when this node has been elected to announce addresses recorded as another node's.
+
+    Used only while some speaker, such as MetalLB's, keeps no records of address owners. The
+    election then overrides the record, which this node corrects after `DISPUTE_S`.
     """
     asked_at: float = -inf
-    """When this node last asked the owner to hand the addresses over."""
+    """When this node last asked the node that announces the Service's addresses for a handover."""
     consent: int | None = None
     """The version (term) of the ownership record whose owner has agreed to hand over to this node.
 
     None if the owner has not agreed. The consent is void once the record changes.
     """
     asks: dict[NodeName, tuple[Ask, float]] = field(default_factory=dict)
-    """Other speakers' requests for a handover of the addresses, each with its time of arrival."""
+    """Other nodes' requests to take over the Service's addresses, each with its arrival time."""
     consented_to: NodeName | None = None
-    """The node that may take the addresses from this one."""
+    """The node to which this node has agreed to hand over the Service's addresses, if any."""
     stand_in: StandIn | None = None
     may_be_announced: bool = False
     """Whether the addresses may already be announced by BGP, or by a MetalLB or older speaker.
@@ -101,10 +114,11 @@ class Part:
     Clients may then be using them, so they are not replaced if another host turns out to have one.
     """
     contradiction: Claim | None = None
-    """The latest gratuitous ARP or NDP frame for the addresses, if a non-owner node sent it.
+    """The latest gratuitous ARP or NDP frame for the addresses, if an unexpected node sent it.
 
-    It suggests a takeover by a node that the gossip does not reach. It is cleared when the recorded
-    owner sends such a frame, or when the ownership record changes.
+    That is any node but the owner on which the speakers have agreed. It suggests a takeover by a
+    node that the gossip does not reach. The field is cleared when the owner sends such a frame, or
+    when the record of who owns the addresses changes.
     """
     claimed_at: float = -inf
     """When another host last sent gratuitous ARP or NDP for one of the Service's addresses."""
@@ -113,7 +127,10 @@ class Part:
 
     @property
     def ip(self) -> IPAddress:
-        """The first of the addresses; it is the key for electing and recording their owner."""
+        """The first of a Service's addresses that move between nodes as one group.
+
+        It is the key for electing and recording the node that announces the group.
+        """
         return self.addresses[0]
 
 

@@ -65,7 +65,10 @@ class Placed:
     None if the Service has no addresses to keep apart.
     """
     spread: str
-    """The L2Advertisement whose addresses are spread evenly."""
+    """The L2Advertisement that asks to spread its addresses, including this one, over nodes.
+
+    Empty if there is none.
+    """
     able: tuple[NodeName, ...]
     """The nodes that may take the address, the most preferred one first."""
     owner: NodeName | None
@@ -190,7 +193,10 @@ class Plan:
         self._rests_until = -inf
 
     def put(self, address: Placed, *, now: float) -> NodeName | None:
-        """Update an address; return its next node, or None if it stays or is not planned yet."""
+        """Add or update an address to balance over nodes; return the node that should take it.
+
+        Return None if it should stay on its node, or if no plan was computed since it changed.
+        """
         if self._addresses.get(address.ip) != address:
             self._addresses[address.ip] = address
             self._next.pop(address.ip, None)

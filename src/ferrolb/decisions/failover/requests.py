@@ -40,8 +40,8 @@ class Requests:
     def on_broadcast(self, ip: IPAddress, client: IPAddress, *, since: float, now: float) -> Asked:
         """Count an ARP or NDP request; return whether its client is retrying or gets no reply.
 
-        `since` is when the speaker of the address's owner went absent. Earlier requests are no
-        evidence of missing replies, but can still make this request a retry.
+        `since` is when the speaker that should answer for `ip` went absent. Requests before that
+        time are no evidence of missing replies, but can still make this request a retry.
         """
         earlier = self._times.pop((ip, client), ())
         is_polling = bool(earlier) and now - earlier[-1] < POLLING_S

@@ -1,4 +1,4 @@
-"""Whose speaker runs, and for how long a node keeps its addresses while its speaker is absent."""
+"""Tracks which nodes have a running speaker, and how long the others keep their addresses."""
 
 from __future__ import annotations
 
@@ -55,7 +55,10 @@ class _Absence:
 
 
 class Speakers:
-    """Tracks which speakers run, and how long absent ones keep addresses. `now` is monotonic."""
+    """Tracks which nodes have a running speaker, and how long the others keep their addresses.
+
+    The methods' argument `now` is monotonic time in seconds.
+    """
 
     def __init__(self, node: NodeName, *, grace_s: float, shortens_hangs: bool = True) -> None:
         self._node = node
@@ -67,10 +70,10 @@ class Speakers:
         self.running: frozenset[NodeName] = frozenset()
         """The unsuspected members that have finished starting. All other speakers are *absent*."""
         self.old_until = -inf
-        """Until when to assume that the cluster has a speaker that does not record address owners.
+        """Until when to assume that some speaker does not gossip which node owns each address.
 
-        MetalLB's speakers are such. The time is infinite while one is in the gossip, and ends
-        `grace_s` after the last has left, since it may only be restarting.
+        MetalLB's speakers do not. The time is infinite while such a speaker is a gossip member, and
+        ends `grace_s` after the last one has left, since it may only be restarting.
         """
         self._ring: list[NodeName] = []
         self._absences: dict[NodeName, _Absence] = {}
@@ -109,7 +112,7 @@ class Speakers:
                 self._grace_ends.set(name, until)
 
     def on_ended(self, name: NodeName, *, now: float) -> None:
-        """A speaker's process has ended: it said goodbye, or its kernel closed its sockets."""
+        """Record that a speaker exited: it left the gossip, or its kernel closed its sockets."""
         absence = self._absences.setdefault(name, _Absence(now, now, None))
         if absence.ended_at is None:
             absence.ended_at = now
@@ -195,10 +198,11 @@ class Speakers:
         return ended_at is not None and now < ended_at + LEAVING_S
 
     def after(self, name: NodeName) -> Iterator[NodeName]:
-        """Yield the running speakers that are ahead of this one in line to monitor node `name`.
+        """Yield the running speakers between node `name` and this node, in hash ring order.
 
-        The line starts after that node, on a ring sorted by the hashes of the node names. Sorting
-        by name would make neighbours of the nodes of one rack, which fail together.
+        They take precedence over this speaker in monitoring that node, and in answering ARP and NDP
+        for it. The ring is sorted by the hashes of the node names. Sorting by name would make
+        neighbours of the nodes of one rack, which fail together.
         """
         ring, own = self._ring, _position(self._node)
         start = _position(name)

@@ -39,7 +39,10 @@ draw clients away from a working node as soon as its network returned.
 """
 
 WITNESSES: Final = 2
-"""How many other nodes get echoes before a takeover, to show that this one is connected."""
+"""How many other nodes this node pings before it takes over a failed node's addresses.
+
+A reply shows that this node is not itself cut off from the network.
+"""
 
 
 class Finding(Enum):
@@ -70,11 +73,17 @@ class Takeovers:
         self._checks: dict[NodeName, _Checks] = {}
 
     def end(self, owner: NodeName) -> None:
-        """Forget the probes that precede a takeover from `owner`, as no Service waits for them."""
+        """Drop the state of the checks whether this node may take over node `owner`'s addresses.
+
+        Call it once no Service needs their result.
+        """
         del self._checks[owner]
 
     def on_echo_reply(self, *, now: float) -> list[NodeName]:
-        """Count an ICMP reply as proof of connectivity; return the owners whose takeover waited."""
+        """Record an ICMP echo reply as proof that this node is connected to the network.
+
+        Return the nodes whose addresses this node could not take over for lack of that proof.
+        """
         waiting = (name for name, checks in self._checks.items() if checks.witnessed_at is None)
         owners = [name for name in waiting if self._checks[name].counts_echoes]
         for owner in owners:

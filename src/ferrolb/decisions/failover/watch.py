@@ -96,7 +96,11 @@ class Watch:
         self._kernels.discard(target)
 
     def health(self, target: Target) -> Health:
-        """Return whether a node answers ICMP echoes; others' reports make it DOUBTED at worst."""
+        """Return a node's health, judged by its replies to this speaker's ICMP echoes.
+
+        A node that this speaker does not ping is DOUBTED if another speaker reports it as silent,
+        and otherwise ANSWERING.
+        """
         if target in self._watched:
             return self._watched[target].health
         is_reported = target.address is None and target.node in self._reports
@@ -104,14 +108,14 @@ class Watch:
 
     @property
     def has_news(self) -> bool:
-        """Whether a pinged node's health has changed, or its silence may need reporting."""
+        """Whether any monitored node has changed its health, or is not answering ICMP echoes."""
         return bool(self.changed) or any(watched.health for watched in self._watched.values())
 
     def __contains__(self, target: Target) -> bool:
         return target in self._watched
 
     def silent_since(self, node: NodeName) -> float:
-        """Return when a watched node missed its first echo."""
+        """Return when the first of the ICMP echoes that a node is not answering was sent."""
         return self._watched[Target(node)].since
 
     def without_echo(self) -> list[NodeName]:

@@ -1,4 +1,4 @@
-"""What a Service holds, and the value that the allocator returns when it assigns."""
+"""Types for the addresses that a Service holds, and for the result of assigning them."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Allocation:
     terms: Terms
     load_balancer_class: str = ""
     is_doubtful: bool = False
-    """Whether the Service may no longer have these addresses, but keeps them for a grace period."""
+    """Whether the addresses are no longer allowed for the Service, and kept only temporarily."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

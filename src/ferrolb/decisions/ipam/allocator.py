@@ -105,14 +105,14 @@ class Allocator:
         return frozenset(moved)
 
     def is_uncovered(self, ips: Sequence[IPAddress]) -> bool:
-        """Return whether one of the addresses is in no prefix of any pool in force.
+        """Return whether one of the addresses is outside the ranges of all current pools.
 
         An address that `avoidBuggyIPs` leaves out still counts as covered.
         """
         return any(self._table.covering(ip) is None for ip in ips)
 
     def pool_covering(self, ip: IPAddress) -> Pool | None:
-        """Return the pool in force that has the address in one of its prefixes."""
+        """Return the current pool whose address ranges contain this address, if any."""
         state = self._table.covering(ip)
         return None if state is None else state.pool
 
@@ -207,14 +207,17 @@ class Allocator:
         return self._occupancy.foreign(key, ip)
 
     def set_foreign(self, owner: Owner, uses: Collection[ForeignUse]) -> frozenset[ServiceKey]:
-        """Set the IPs that `owner` uses without our assignment; return the affected Services."""
+        """Record the IPs that an object uses without our assigning them, such as a Node's own.
+
+        Return the Services that hold an address whose use by that object, `owner`, has changed.
+        """
         changed = self._occupancy.set_foreign(owner, uses)
         pools = filter(None, map(self.pool_covering, changed))
         self._touched.update(pool.name for pool in pools if pool.rules.announced_classes)
         return frozenset[ServiceKey]().union(*map(self._occupancy.holders, changed))
 
     def hold_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
-        """Let the Service provisionally hold addresses that are no longer legal for it.
+        """Let a Service provisionally hold addresses that it would no longer be given.
 
         They count as taken, and no new Service may share them. This Service's ports and sharing key
         do not restrict the Services that share them already.
@@ -233,7 +236,7 @@ class Allocator:
         )
 
     def adopt_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
-        """Let the Service hold addresses that are illegal for it, until that is decided for good.
+        """Let a Service provisionally hold addresses that it would no longer be given.
 
         Unlike `hold_in_doubt`, skip those that another Service holds without the same sharing key.
         """
@@ -241,7 +244,10 @@ class Allocator:
             self.hold_in_doubt(claim, uncontested)
 
     def doubtful(self, ips: Sequence[IPAddress]) -> frozenset[ServiceKey]:
-        """Return the Services that keep one of the addresses for now, though illegal for them."""
+        """Return the Services that hold one of these addresses only provisionally.
+
+        They would no longer be given the address, but have not lost it yet; see `hold_in_doubt`.
+        """
         return frozenset[ServiceKey]().union(*map(self._occupancy.provisional, ips))
 
     def hold_frozen(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
@@ -341,7 +347,8 @@ class Allocator:
     def exchange(self, claim: Claim, ip: IPAddress, *, keeps_pool: bool) -> Assigned | None:
         """Replace one address of a Service by a free one; None if there is none.
 
-        Its own pool comes first, and is the only one if the Service has a second address.
+        The old address's pool is tried first. No other pool is tried with `keeps_pool`, or if the
+        Service has a second address.
         """
         others = [other for other in self._allocations[claim.key].ips if other != ip]
         states = [self._table.covering(ip)]

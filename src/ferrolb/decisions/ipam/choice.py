@@ -29,7 +29,10 @@ class Choice:
 
 
 def pick(claim: Claim, found: Candidates) -> tuple[IPAddress, ...]:
-    """Return the found addresses that fit the Service's IP family policy; empty if it is unmet."""
+    """Return those of a pool's candidate addresses that the Service's IP families call for.
+
+    The result is empty if the candidates cannot satisfy the Service's `ipFamilyPolicy`.
+    """
     has_both = found.ipv4 is not None and found.ipv6 is not None
     match claim.family:
         case Family.IPV4:

@@ -25,7 +25,7 @@ class UseKind(StrEnum):
     CLUSTER_IP = "clusterIP"
     """In a Service's `spec.clusterIPs`."""
     NODE = "node"
-    """Among a Node's addresses."""
+    """The address is in a Node's `status.addresses`."""
     SUBNET_ROUTERS = "subnetRouters"
     """The anycast address of the routers of a Node's subnet (RFC 4291 section 2.6.1)."""
     HOST = "host"

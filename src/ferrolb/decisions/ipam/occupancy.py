@@ -52,20 +52,26 @@ class _Snapshot(NamedTuple):
     users: frozenset[ServiceKey]
     leavers: frozenset[ServiceKey]
     others: frozenset[Owner]
-    """Those who block the address for all other Services.
+    """The objects that keep any new Service from being assigned the address.
 
-    They are Services that hold it only provisionally, and users that we did not assign it to.
+    They are Services that keep it without a right to it, and objects that use it without an
+    assignment by FerroLB.
     """
     deleted: frozenset[ServiceKey] = frozenset()
     """The Services that hold the address and are being deleted.
 
-    When one is added, the Services that wait for the address are told this new reason.
+    When this set grows, the Services that wait for the address are requeued, so that they report
+    the pending deletion as their reason for waiting.
     """
 
 
 @dataclass(slots=True)
 class _Holder:
-    """The state of one address: the Services that hold or are leaving it, and its other uses."""
+    """The allocator's state of one address.
+
+    It has the Services that hold the address or still show it in their status, and the uses that
+    FerroLB did not assign, such as a Node's IP.
+    """
 
     place: _Place | None
     users: dict[ServiceKey, Terms] = field(default_factory=dict)
@@ -76,11 +82,11 @@ class _Holder:
     group: tuple[str, str] = ("", "")
     foreign: tuple[ForeignUse, ...] = ()
     freed_at: float | None = None
-    """When the address was freed, while its `reuse-after` time is running."""
+    """When the address was freed; None unless the pool's `reuse-after` delay is still running."""
 
     @property
     def is_held(self) -> bool:
-        """Whether a Service of ours holds it."""
+        """Whether the address is assigned to a Service that FerroLB manages."""
         return bool(self.users or self.provisional)
 
     @property
@@ -130,12 +136,18 @@ _NOBODY = _Snapshot(("", ""), frozenset(), frozenset(), frozenset(), frozenset()
 
 
 class Occupancy:
-    """Tracks who uses each address.
+    """Tracks who uses each address. An address may have these four kinds of use at once.
 
-    A *user* holds an address on terms that suit all its users. A *provisional holder* has lost the
-    right to it but keeps it for a while: no new Service may join, and the users need not suit it. A
-    *leaver* no longer holds it, but its status still shows it, so no new Service may have it. A
-    *foreign use* is one that we did not assign. An address may have all four at once.
+    A *user* is a Service that holds the address, with a sharing key and ports that are compatible
+    with those of the other users.
+
+    A *provisional holder* is a Service that has lost the right to the address, but keeps it for a
+    while. It blocks new Services from the address, but need not be compatible with the users.
+
+    A *leaver* is a Service that no longer holds the address, but still shows it in its status. It
+    blocks new Services too.
+
+    A *foreign use* is one that FerroLB did not assign, such as a Node's IP.
     """
 
     def __init__(self, table: PoolTable) -> None:
@@ -146,22 +158,26 @@ class Occupancy:
         self._foreign: dict[Owner, tuple[ForeignUse, ...]] = {}
 
     def is_user(self, key: ServiceKey, ip: IPAddress) -> bool:
-        """Return whether the Service holds the address, even provisionally."""
+        """Return whether the Service holds the address, even if it has lost the right to it."""
         holder = self._holders.get(ip)
         return holder is not None and (key in holder.users or key in holder.provisional)
 
     def holders(self, ip: IPAddress) -> frozenset[ServiceKey]:
-        """Return the Services that hold the address, even provisionally."""
+        """Return the Services that hold the address, even those that have lost the right to it."""
         holder = self._holders.get(ip)
         return frozenset() if holder is None else holder.provisional.union(holder.users)
 
     def provisional(self, ip: IPAddress) -> frozenset[ServiceKey]:
-        """Return the Services that hold the address provisionally."""
+        """Return the Services that have lost the right to the address, but keep it for now."""
         holder = self._holders.get(ip)
         return frozenset() if holder is None else holder.provisional
 
     def is_contested(self, claim: Claim, ip: IPAddress) -> bool:
-        """Return whether a Service holds the address without the requester's sharing key."""
+        """Return whether the address is held by a Service that lacks the sharing key of `claim`.
+
+        If `claim` has no sharing key, any Service counts. Services that have lost the right to the
+        address are ignored.
+        """
         holder = self._holders.get(ip)
         if holder is None:
             return False
@@ -169,7 +185,10 @@ class Occupancy:
         return bool(keys) and (not claim.terms.sharing or keys != {claim.terms.sharing})
 
     def foreign(self, key: ServiceKey, ip: IPAddress) -> tuple[ForeignUse, ...]:
-        """Return the uses of a pool's address that we did not assign, except those by `key`."""
+        """Return the uses of a pool address that FerroLB did not assign, such as a Node's IP.
+
+        Uses by the Service `key` itself are left out.
+        """
         holder = self._holders.get(ip)
         if holder is None or not holder.foreign:
             return ()
@@ -212,13 +231,16 @@ class Occupancy:
         self._index(ip, holder)
 
     def add_provisional(self, key: ServiceKey, ip: IPAddress) -> None:
-        """Add a Service that does not hold the address as a provisional holder."""
+        """Record that the Service keeps the address for now, without having a right to it.
+
+        The Service must not already be recorded as holding the address.
+        """
         holder = self._unindex(ip)
         holder.provisional |= {key}
         self._index(ip, holder)
 
     def remove(self, key: ServiceKey, ip: IPAddress) -> None:
-        """Remove the Service from the address's holders, provisional or not."""
+        """Record that the Service no longer holds the address, and release its ports there."""
         holder = self._unindex(ip)
         holder.provisional -= {key}
         terms = holder.users.pop(key, None)
@@ -250,7 +272,10 @@ class Occupancy:
         self._index(ip, holder)
 
     def set_foreign(self, owner: Owner, uses: Collection[ForeignUse]) -> tuple[IPAddress, ...]:
-        """Set the IPs that `owner` uses without our assignment; return those that changed."""
+        """Set the IPs that a Node, Service or other `owner` uses without FerroLB assigning them.
+
+        Return the IPs whose use has begun or ended.
+        """
         before = self._foreign.pop(owner, ())
         # a use that goes on keeps the version at which it was first seen
         kept = tuple(use for use in before if use in uses)
@@ -331,7 +356,7 @@ class Occupancy:
         return holder
 
     def _index(self, ip: IPAddress, holder: _Holder) -> None:
-        """Put a changed holder back into the indexes, or drop it when it is unused."""
+        """Put an edited address back into its pool's indexes and counters, or free it if unused."""
         _offer(holder)
         _count(holder, ip, +1)
         if holder.is_nobodys:

@@ -243,7 +243,10 @@ class PoolTable:
         return first if all(first.position_of(ip) is not None for ip in ips) else None
 
     def why_unusable(self, ips: Sequence[IPAddress]) -> str:
-        """Return why the pools that cover the addresses do not assign them; "" if none does."""
+        """Return why requested addresses cannot be assigned although pools contain them.
+
+        Either `avoidBuggyIPs` excludes one, or they are in different pools. Otherwise return "".
+        """
         covered = [(ip, state) for ip in ips if (state := self.covering(ip)) is not None]
         for ip, state in covered:
             if state.position_of(ip) is None:

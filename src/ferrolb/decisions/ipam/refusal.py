@@ -15,17 +15,17 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """Why an address was not given; `text` is MetalLB's sentence."""
+    """Why no address was assigned; `text` is the error message, MetalLB's where it has one."""
 
     reason: Reason
     text: str
     pools: tuple[PoolVerdict, ...] = ()
     cause: str = ""
-    """The details and remedy that MetalLB's text lacks; may be empty."""
+    """The details and remedy that are appended to the short error message `text`; may be empty."""
 
     @property
     def explanation(self) -> str:
-        """MetalLB's sentence, then the cause."""
+        """The full message about the refused address: `text`, then the details in `cause`."""
         return f"{self.text}: {self.cause}" if self.cause else self.text
 
 
@@ -38,15 +38,16 @@ def refuse(reason: Reason, text: str, pool: PoolName | None = None, *, cause: st
 def not_in_config(
     ips: Sequence[IPAddress], pools: tuple[PoolVerdict, ...], *, cause: str = ""
 ) -> Refused:
-    """Refuse addresses that no pool holds together; one address is printed without brackets."""
+    """Build the error "... is not allowed in config": no single pool contains all of `ips`."""
     named = quote(ips[0]) if len(ips) == 1 else quote_list(ips)
     return Refused(Reason.NOT_IN_POOL, f"{named} is not allowed in config", pools, cause)
 
 
 def none_available(verdict: PoolVerdict, family: Family | None) -> Refused:
-    """Build the refusal "no available IPs in pool ..." from the reason that one pool gave.
+    """Build the allocation error "no available IPs in pool ..." from one pool's `verdict`.
 
-    The text names `family` unless that is None. A refusal for a namespace limit keeps its own text.
+    The message names `family` unless that is None. If the Service's namespace has reached its limit
+    of addresses, the verdict's own message is used instead.
     """
     if verdict.reason is Reason.NAMESPACE_LIMIT:
         return Refused(verdict.reason, verdict.text, (verdict,), verdict.cause)
@@ -59,7 +60,7 @@ def none_available(verdict: PoolVerdict, family: Family | None) -> Refused:
 
 
 def closed_to(pool: Pool, load_balancer_class: str) -> Refused | None:
-    """Return why the pool gives nothing at all to a Service of this class."""
+    """Return why a pool assigns no address to Services of this loadBalancerClass, or None."""
     rules, name = pool.rules, pool.name
     if rules.unreadable_bans:
         text = f"pool {name} assigns nothing while an annotation cannot be read"

@@ -1,4 +1,4 @@
-"""Why a Service may not join the others at an address, in words."""
+"""Builds the messages that explain why a Service cannot share an address with other Services."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, IPNetwork, Port
 
 Avoids: TypeAlias = "Callable[[IPAddress], bool]"
-"""Says which addresses a search must skip."""
+"""A predicate that is true for the addresses to skip when searching a pool for a free one."""
 
 SATURATED: Final = 2**63 - 1
 """The maximum of a pool's counters: the largest signed 64-bit number."""
@@ -67,7 +67,7 @@ class AddressSpace:
         """The number of usable addresses that are not excluded; `SATURATED` for a huge pool."""
 
     def position_of(self, address: IPAddress) -> int | None:
-        """Return the position of an address of this family, None if it is not usable here."""
+        """Return an address's index in the pool; None if outside, or skipped by `avoidBuggyIPs`."""
         number = int(address)
         at = bisect_right(self._spans, number, key=_first) - 1
         if at < 0:
@@ -84,10 +84,10 @@ class AddressSpace:
     def find(
         self, terms: Terms, *, at_last: bool = False, avoids: Avoids | None = None
     ) -> IPAddress | None:
-        """Return the first address that is free, or shareable given the sharing key and ports.
+        """Return the pool's first address that is free, or that a Service with `terms` may share.
 
-        If there is none and `at_last` is true, return a last-resort address (see `reserve`).
-        Addresses for which `avoids` returns true are skipped.
+        If there is none and `at_last` is true, return an address that `reserve` has held back as a
+        last resort. Addresses for which `avoids` returns true are skipped.
         """
 
         def suits(position: int) -> bool:
@@ -123,7 +123,10 @@ class AddressSpace:
                 )
 
     def find_shared(self, terms: Terms, among: Collection[int]) -> IPAddress | None:
-        """Return the first address at these positions that the Service may share with others."""
+        """Return the pool's first assigned address that a Service with `terms` may share.
+
+        Only addresses whose index in the pool is in `among` are considered.
+        """
         found = (
             position
             for positions in self._joinable(terms)
@@ -156,7 +159,7 @@ class AddressSpace:
             insort(self._reserved, (rank, position))
 
     def unreserve(self, position: int, rank: float = inf) -> None:
-        """Remove a position from the last-resort addresses."""
+        """Undo `reserve`: stop offering the address at this index when no other one is free."""
         if position not in self._excluded:
             del self._reserved[bisect_left(self._reserved, (rank, position))]
 
@@ -170,7 +173,7 @@ class AddressSpace:
             insort(self._shared.setdefault(group, {}).setdefault(ports, []), position)
 
     def withdraw(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
-        """Stop offering the address at this position to Services that could share it."""
+        """Undo `offer`: let no further Service share the address at this index of the pool."""
         if position in self._excluded:
             return
         groups = self._shared[group]
@@ -182,7 +185,7 @@ class AddressSpace:
                 del self._shared[group]
 
     def _positions_in(self, prefixes: Iterable[IPNetwork]) -> Iterator[tuple[int, int]]:
-        """Yield the ranges of positions that lie in the prefixes."""
+        """Yield the pool's address ranges in `prefixes`, as first and last index in the pool."""
         numbers = Runs(
             (int(prefix.network_address), int(prefix.broadcast_address))
             for prefix in prefixes

@@ -1,4 +1,7 @@
-"""Failover by probing the segment. No program uses it; an early release exported these classes."""
+"""Layer-2 failover based on ARP and NDP probes, which no FerroLB program uses.
+
+The classes remain because an early release exported them.
+"""
 
 from __future__ import annotations
 

@@ -26,17 +26,17 @@ is missed less than once in 10 ** 10 times.
 """
 
 HEARD_SLOTS: Final = 64
-"""How many rounds of probes must go unanswered (320 ms) if a suspected owner was heard again.
+"""Unanswered probe rounds (320 ms) before taking an address from a node that seemed alive.
 
-The gossip's suspicion is then no evidence of a failure, so the probing itself must last longer than
-a busy machine may pause.
+This applies if the node has answered since the gossip last suspected it. The suspicion is then no
+evidence of a failure, so the probing itself must last longer than a busy machine may pause.
 """
 
 CRASH_SLOTS: Final = 3
-"""How many rounds of probes must go unanswered (15 ms) if the owner's speaker has crashed.
+"""Unanswered probe rounds (15 ms) before taking an address from a speaker that has crashed.
 
-A crash shows when its kernel closes the idle TCP connection to another speaker. The probes only
-guard against a middlebox having closed that connection.
+Speakers keep idle TCP connections to each other, which the kernel closes on a crash. The probes
+only guard against a middlebox having closed the connection instead.
 """
 
 CRASH_S: Final = 0.25
@@ -46,15 +46,21 @@ No speaker can restart and announce an address again within this time.
 """
 
 QUESTIONS: Final = 3
-"""How many of one owner's addresses are probed per round, in rotation."""
+"""How many of a silent node's addresses get an ARP or NDP probe per round; they take turns."""
 
 RETRY_S: Final = 0.25
-"""Shortest pause in probing after an owner has answered. It is stretched randomly up to twice
-this, so that two partitioned speakers do not take and return an address in step."""
+"""The initial backoff in seconds before probing a node's addresses again after it has answered.
+
+It is stretched by a random factor of 1 to 2, so that two speakers that cannot reach each other do
+not keep taking and releasing an address at the same moments.
+"""
 
 RETRY_MAX_S: Final = 4.0
-"""Upper limit of the pause between probes, which doubles each time. Without this backoff a long
-partition of the gossip would flood the segment."""
+"""The longest backoff in seconds between two series of ARP or NDP probes for a node's addresses.
+
+The backoff doubles after each series. Otherwise speakers that cannot gossip with each other for a
+long time would flood the segment with probes.
+"""
 
 FREE_S: Final = 0.5
 """How long an address counts as free to take over after its probes went unanswered."""
@@ -66,14 +72,14 @@ class Round(NamedTuple):
     questions: list[IPAddress]
     """The addresses to probe on the segment."""
     pings: list[NodeName]
-    """Ping these speakers."""
+    """The nodes whose speakers are to be pinged through the gossip protocol."""
     free: list[IPAddress]
     """The addresses that no host answers for any more."""
 
 
 @dataclass(slots=True)
 class _Search:
-    """The probing for the addresses of one owner."""
+    """The state of the ARP or NDP probing for the addresses of one silent node."""
 
     next_at: float
     # the round at which the silence of each address began
@@ -105,7 +111,7 @@ class AddressProbe:
     """Schedules ARP or NDP probes for silent speakers' addresses, and finds the unanswered ones."""
 
     def __init__(self, *, chance: Callable[[], float]) -> None:
-        """Start without probes; `chance` returns a random number from 0 to 1."""
+        """Create an idle probe scheduler; `chance` returns a random number from 0 to 1."""
         self._chance = chance
         # no search is without an address, and an address is in one at most
         self._searches: dict[NodeName, _Search] = {}
@@ -122,7 +128,7 @@ class AddressProbe:
 
     @property
     def sought(self) -> frozenset[IPAddress]:
-        """The addresses being probed; the same object until they change."""
+        """The addresses being probed by ARP or NDP; the set is cached until they change."""
         if self._sought is None:
             self._sought = frozenset(self._owners)
         return self._sought
@@ -146,23 +152,25 @@ class AddressProbe:
         self._sought = None
 
     def owner_of(self, ip: IPAddress) -> NodeName | None:
-        """Return the possible owner of an address that is probed, or was just found free."""
+        """Return the node presumed to own an address that is probed or was just found free."""
         return self._owners.get(ip) or (self._free[ip][0] if ip in self._free else None)
 
     def on_suspected(self, owner: NodeName) -> None:
-        """Restart the count of an owner's unanswered probes, because the gossip now suspects it.
+        """Reset the count of unanswered probes for a node that the gossip now suspects is dead.
 
-        Earlier probes may have failed in the same short outage that caused the suspicion. Earlier
-        signs of life are forgotten too, so the longer `HEARD_SLOTS` no longer applies.
+        Earlier probes may have failed in the same short outage that caused the suspicion. The
+        node's earlier answers are forgotten too, so they no longer raise the required number of
+        unanswered rounds to `HEARD_SLOTS`.
         """
         self._heard.discard(owner)
         if owner in self._searches:
             self._searches[owner].restart()
 
     def on_crashed(self, owner: NodeName, *, now: float) -> None:
-        """Record a speaker's crash, so that fewer unanswered probes free its addresses.
+        """Record a speaker's crash, so that its addresses count as free after fewer probes.
 
-        This lasts for `CRASH_S`, or until the speaker is heard or one of its addresses answers.
+        This lasts for `CRASH_S`, or until the speaker shows a sign of life or a probe for one of
+        its addresses is answered.
         """
         self._crashed = {name: until for name, until in self._crashed.items() if now < until}
         self._crashed[owner] = now + CRASH_S
@@ -175,7 +183,7 @@ class AddressProbe:
             search.next_at, search.retry_s, search.is_paused = 0.0, RETRY_S, False
 
     def on_trusted(self, owner: NodeName) -> None:
-        """Discard an owner's probe results and start over, as the gossip no longer suspects it."""
+        """Restart the probing of a node's addresses: the gossip considers the node alive again."""
         self._free = {ip: found for ip, found in self._free.items() if found[0] != owner}
         self._not_before.pop(owner, None)
         self._heard.add(owner)
@@ -185,7 +193,7 @@ class AddressProbe:
             self.hasten(owner)
 
     def restart(self, ip: IPAddress) -> None:
-        """Reset the count of unanswered probes for an address, so its silence counts from now."""
+        """Reset the count of unanswered ARP or NDP probes for an address to zero."""
         if ip in self._owners:
             search = self._searches[self._owners[ip]]
             search.since[ip] = search.rounds
@@ -207,9 +215,10 @@ class AddressProbe:
         return ip in self._free and now < self._free[ip][1]
 
     def on_answer(self, ip: IPAddress, *, now: float) -> None:
-        """Record a reply to a probe, and restart the probing of the same owner's other addresses.
+        """Record that a host has answered the ARP or NDP probe for `ip`.
 
-        Once all of them have been answered, the probing pauses.
+        The counts of unanswered probes are reset for the other addresses of the node that owns
+        `ip`. Once all of that node's addresses have been answered for, their probing pauses.
         """
         if ip in self._free:
             self._heard.add(self._free.pop(ip)[0])
@@ -228,7 +237,7 @@ class AddressProbe:
             self.on_heard(owner, now=now)
 
     def on_heard(self, owner: NodeName, *, now: float) -> None:
-        """Pause probing an owner's addresses, because it is alive or some host answers for them."""
+        """Pause probing a node's addresses: the node is alive, or some host answers for them."""
         self._heard.add(owner)
         search = self._searches.get(owner)
         if search is None:

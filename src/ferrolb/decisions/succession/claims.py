@@ -24,7 +24,7 @@ class LateClaims:
         """The time of the last claim to each address, the oldest first."""
 
     def add(self, ip: IPAddress, *, now: float) -> None:
-        """Another host has claimed an address that is announced here."""
+        """Record that another host has announced one of this node's addresses by ARP or NDP."""
         self._claims.pop(ip, None)
         self._claims[ip] = now
         while now - self._claims[oldest := next(iter(self._claims))] >= CLAIMED_S:

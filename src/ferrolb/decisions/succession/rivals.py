@@ -25,7 +25,7 @@ The counted announcements are at least a second apart.
 
 
 class Rival(NamedTuple):
-    """A speaker outside the gossip that claims an address which this node announces."""
+    """A speaker that is not in this node's gossip, and announces an address that this node does."""
 
     name: NodeName
     gives_way: bool = True
@@ -47,7 +47,10 @@ class Rivals:
         self._contests: dict[ServiceKey, _Contest] = {}
 
     def on_claim(self, keys: Iterable[ServiceKey], rival: Rival) -> None:
-        """Record that a speaker outside the gossip also announces these Services' address."""
+        """Record an ARP or NDP announcement of these Services' address by another speaker.
+
+        That speaker, `rival`, is not a member of this node's gossip.
+        """
         for key in keys:
             contest = self._contests.get(key)
             if contest is None or contest.rival.name != rival.name:
@@ -57,7 +60,10 @@ class Rivals:
             contest.is_answered = False
 
     def rival_of(self, key: ServiceKey, members: Collection[NodeName]) -> NodeName | None:
-        """Return the speaker that claims a Service's address, unless it is among `members`."""
+        """Return the node of another speaker that was heard announcing a Service's address.
+
+        If that node is now among the gossip's `members`, forget the conflict and return None.
+        """
         contest = self._contests.get(key)
         if contest is not None and contest.rival.name in members:
             del self._contests[key]

@@ -54,7 +54,7 @@ _MAX_SINGLE_READS: Final = 32
 
 
 async def read_change(survey: Survey, intent: Intent) -> Change:
-    """Read the cluster into `survey`, and return the change that the input of `plan` makes.
+    """Read the cluster into `survey`; return how the input of `ferrolb plan` would change it.
 
     Raises:
         SurveyError: objects that the plan needs cannot be read, or do not exist.
@@ -99,7 +99,10 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
 
 
 def _has_own_annotations(snapshot: Snapshot, applied: Sequence[JsonObject]) -> bool:
-    """Return whether an annotation, such as for failback, may keep an address on its node."""
+    """Return whether any object has an annotation that may keep an address on its current node.
+
+    An example is the annotation that delays an address's return to a recovered node.
+    """
     objects = (*snapshot.own("L2Advertisement"), *snapshot.own("IPAddressPool"), *applied)
     names = chain(
         *(own_annotations(obj) for obj in objects),

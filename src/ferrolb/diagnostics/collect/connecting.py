@@ -23,7 +23,10 @@ _MAX_CONNECTIONS: Final = 16
 """The most connections that `connect_to` tries; thousands would be a port scan."""
 
 AT_ONCE: Final = 64
-"""Connections that `status` has open together; macOS allows a process 256 files."""
+"""The most test connections that `ferrolb status` has open at a time.
+
+It stays well below macOS's default limit of 256 open files per process.
+"""
 
 
 async def connect_to_each(

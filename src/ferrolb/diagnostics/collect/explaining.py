@@ -183,7 +183,7 @@ class Explainer:
         )
 
     async def _examine(self, keys: list[ServiceKey]) -> Examination:
-        """Return the cluster's findings, with logged errors that may explain these Services."""
+        """Check the cluster for faults, reading logs if they may explain these Services' faults."""
         examination = Examination(self._decisions())
         services = examination.decisions.snapshot.services
         problems = (diagnose(examination, services[key]).problem for key in keys)

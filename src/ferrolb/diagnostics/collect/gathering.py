@@ -95,7 +95,10 @@ async def gather(
 
 
 def _sessions(snapshot: Snapshot) -> dict[str, list[object]]:
-    """Return the BGP sessions that each speaker publishes, for a reader without this program."""
+    """Return the BGP sessions in each speaker's ConfigurationState, as plain data.
+
+    They go into the support archive, so that people can read them without the `ferrolb` command.
+    """
     states = snapshot.own(kube.CONFIGURATION_STATES.kind)
     return {
         text_at(state, "metadata", "name"): msgspec.to_builtins(list(facts.sessions))

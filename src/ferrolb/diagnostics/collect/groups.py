@@ -39,7 +39,10 @@ def is_slip(written: str, meant: str) -> bool:
 
 
 async def require_groups(client: ApiClient, objects: Sequence[JsonObject]) -> None:
-    """Raise `SurveyError` for a group that neither the cluster nor one of the objects defines."""
+    """Raise `SurveyError` if one of the manifests `objects` has an unknown API group.
+
+    A group is known if the cluster serves it, or if a CRD or APIService in `objects` defines it.
+    """
     defined = {
         text_at(obj, "spec", "group")
         for obj in objects

@@ -64,7 +64,11 @@ _PROXY_SETTINGS: Final = _matches(
 
 
 def _files(data: Json) -> Json:
-    """Reduce ConfigMap data to kube-proxy's mode and strictARP, and whether `extras` is set."""
+    """Reduce a ConfigMap's data to what diagnostics read.
+
+    That is kube-proxy's mode and strictARP, and whether the key `extras`, which holds custom FRR
+    configuration for MetalLB, is set.
+    """
     files = {
         name: _presence(text)
         if name == "extras"
@@ -265,9 +269,9 @@ _FLAG: Final = re.compile(r"--?[a-zA-Z][a-z0-9-]+")
 
 
 def own_message(message: Json) -> str:
-    """Redact a message by or about controller or speaker: cut it off at the first password.
+    """Redact a message that the controller or a speaker wrote, or that is about one of them.
 
-    URLs lose their login and their query.
+    The text is cut off at the first password. Credentials and query strings are removed from URLs.
     """
     text = _QUERY.sub(REMOVED, _LOGIN.sub("", text_at(message)))
     found = _PASSWORD.search(text)

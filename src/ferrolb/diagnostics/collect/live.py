@@ -1,7 +1,8 @@
 """Objects from an API server, listed once and then kept current by watches.
 
-The programs' reflector hides an outage and keeps its cache. A command must not show old values as
-current, so here a failed watch discards its objects, and the next reading lists them or fails.
+Controller and speaker keep their caches during an API outage, but a diagnostic command must not
+show old values as current. So here a failed watch discards its objects, and the next read lists
+them again or fails.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The programs' logs from the API server, which fetches them from the kubelets."""
+"""Reads the logs of controller and speaker Pods through the API server."""
 
 from __future__ import annotations
 
@@ -107,7 +107,11 @@ async def read_log(client: ApiClient, pod: ProgramPod, log: Lines, **params: str
 async def log_lines(
     client: ApiClient, pod: ProgramPod, params: Mapping[str, str], *, silence_s: float
 ) -> AsyncGenerator[str, None]:
-    """Yield an empty line once the log is open, then its lines; raise `ApiError`."""
+    """Yield "" to signal that a Pod's log stream has opened, and then the log's lines.
+
+    Raises:
+        ApiError: the log cannot be read.
+    """
     path = PODS.path(pod.namespace, pod.name, "log")
     query = {"container": pod.container, **params}
     async with client.stream_lines(path, query, silence_s=silence_s) as lines:

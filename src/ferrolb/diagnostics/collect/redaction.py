@@ -111,7 +111,10 @@ def redact_line(line: str) -> str:
 
 
 def program_in(obj: JsonObject) -> ProgramPod | None:
-    """Return the controller or speaker that a Pod runs, or a workload or one of its revisions."""
+    """Describe the controller or speaker that an object runs; None if it runs neither.
+
+    The object is a Pod, or has a Pod template, as a DaemonSet or ControllerRevision does.
+    """
     template = object_at(obj.get("data", obj), "spec", "template")
     return read_program_pod(obj if obj.get("kind") == "Pod" else template, is_running=True)
 

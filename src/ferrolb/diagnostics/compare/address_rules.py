@@ -1,7 +1,7 @@
-"""Finds the documented difference that explains why MetalLB assigns other addresses.
+"""Finds the documented difference that explains why MetalLB and FerroLB assign different IPs.
 
-The predicates read the objects themselves where they can: a fault in FerroLB's parsing must not
-explain its own effect.
+The checks read the raw Kubernetes objects where they can. Otherwise, a bug in FerroLB's parsing
+could make the mismatch that it causes look like a documented difference.
 """
 
 from __future__ import annotations
@@ -53,7 +53,10 @@ def pool_of(state: Decisions, ips: Collection[IPAddress]) -> PoolName | None:
 def find_rule(
     state: Decisions, service: Service, *, ours: Verdict, theirs: frozenset[IPAddress]
 ) -> Rule | None:
-    """Return the documented difference that explains why MetalLB assigned `theirs`, if any."""
+    """Return the documented difference from MetalLB that explains a Service's addresses, if any.
+
+    `theirs` are the addresses that MetalLB assigned; `ours` is what FerroLB would have decided.
+    """
     if _has_own_annotation(state, service, pools=(ours.pool, pool_of(state, theirs))):
         return Rule.OWN_ANNOTATION
     return _metallb_rule(state, service, ours=ours, theirs=theirs) or _dual_stack_rule(

@@ -60,7 +60,10 @@ class AnnouncementComparer:
     subjects: Final = (Subject.NODE, Subject.INTERFACES, Subject.ROUTES, Subject.CONFIGURATION)
 
     def __init__(self, read: Callable[[ServiceKey], Published], *, node: str = "") -> None:
-        """Prepare to compare the announcements of the Services from `read`, on `node` or all."""
+        """Create a comparer of MetalLB's and FerroLB's announcements on `node` (empty: all).
+
+        `read` returns a Service together with what MetalLB's speakers report about it.
+        """
         self._read = read
         self._only = node
         self._state = Decisions(Snapshot())

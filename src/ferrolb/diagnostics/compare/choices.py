@@ -1,8 +1,8 @@
-"""Judges whether FerroLB could have made each of MetalLB's assignments, in the state before it.
+"""Judges whether FerroLB could have assigned the same addresses as MetalLB in the same situation.
 
-MetalLB has one worker and writes with a resource version, so the watch shows its decisions in
-order, each after the version of the Service that it was made for. The watch does not show which
-changes to other objects MetalLB had processed by then, nor its failed writes.
+MetalLB has one worker and writes with a resourceVersion. So a watch of Services shows its
+assignments in order, each right after the Service version that it was based on. The watch does not
+show which changes to other objects MetalLB had processed by then, nor MetalLB's failed writes.
 """
 
 from __future__ import annotations
@@ -35,7 +35,10 @@ not enough, no difference is reported."""
 def address_difference(
     ours: Verdict, theirs: frozenset[IPAddress], rule: Rule | None
 ) -> Comparison:
-    """Return the comparison for differing addresses; a refusal if MetalLB assigns none."""
+    """Return a `Comparison` that says that MetalLB and FerroLB assign different addresses.
+
+    Its subject is `REFUSAL` if MetalLB has assigned none, and otherwise `ADDRESS`.
+    """
     return different(
         Subject.ADDRESS if theirs else Subject.REFUSAL,
         metallb=theirs,
@@ -48,7 +51,7 @@ K = TypeVar("K")
 
 
 class _Recent(Generic[K]):
-    """A set whose members expire after `TRANSITION_S`."""
+    """A set whose members expire after `TRANSITION_S`, the time MetalLB gets to see a change."""
 
     def __init__(self) -> None:
         self._times: OrderedDict[K, float] = OrderedDict()
@@ -74,7 +77,7 @@ class _Recent(Generic[K]):
 class Choices:
     """Judges whether FerroLB could have chosen the addresses that MetalLB has assigned.
 
-    It allows for recent changes to those addresses and pools, which MetalLB may not have seen.
+    It allows for MetalLB not yet having seen a recently freed address or a recently changed pool.
     """
 
     def __init__(self) -> None:
@@ -97,7 +100,10 @@ class Choices:
             recent.expire(now=now)
 
     def on_change(self, engine: Shadow, old: Service, new: Service | None, *, now: float) -> None:
-        """Record the addresses that a Service's change affects; call it before `engine.follow`."""
+        """Remember the addresses whose availability a Service's update or deletion may change.
+
+        Call this before `engine.follow` applies the change, as it needs the earlier allocations.
+        """
         held = addresses_shown(old)
         kept = addresses_shown(new) if new and new.is_load_balancer else frozenset()
         self._freed.add(*(held - kept), now=now)

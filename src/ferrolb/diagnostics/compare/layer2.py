@@ -23,7 +23,7 @@ _NO_SPEAKER: Final = "a ServiceL2Status names a node whose speaker is not known 
 
 
 def view_after_switch(state: Decisions) -> View:
-    """Return the input of the election as it would be if all speakers were FerroLB's."""
+    """Return the cluster state for the layer 2 election, as if all speakers were FerroLB's."""
     has_gossip = state.view.members is not None
     return replace(state.view, is_mixed=False, foreign=frozenset(), skips_terminating=has_gossip)
 
@@ -48,18 +48,22 @@ class Layer2:
     def proven_members(self) -> set[NodeName]:
         """Return the nodes whose MetalLB speakers must be alive, judging by what they announce.
 
-        Each still announces an address that another node would have taken over had it died.
+        Each is the sole announcer of a Service for which other nodes are eligible too. Had its
+        speaker died, one of those would have taken over.
         """
         return set(self._contested.values())
 
     def forget(self, key: ServiceKey) -> None:
-        """Stop counting a Service's announcement as proof that its node is alive."""
+        """Stop treating MetalLB's announcement of this Service as proof that a speaker is alive."""
         self._contested.pop(key, None)
 
     def compare(
         self, service: Service, endpoints: Endpoints, shown: Mapping[NodeName, tuple[str, ...]]
     ) -> list[Comparison]:
-        """Compare a Service's announcing node, and its interfaces if both elect the same."""
+        """Compare which node announces a Service under MetalLB, and which would under FerroLB.
+
+        If it is the same node, compare the interfaces too.
+        """
         order = decide(service, endpoints, self._view, node=_NO_NODE).verdict.order
         ours, theirs = self._nodes.intersection(order[:1]), self._nodes.intersection(shown)
         if len(order) > 1 and set(shown) == {order[0]} and self._view.members is not None:

@@ -9,7 +9,10 @@ _ADDRESSES: Final = "assigning-addresses"
 
 
 class Rule(Enum):
-    """A documented difference from MetalLB: its heading's anchor and words of its table row."""
+    """An intended difference from MetalLB, identified by its place in docs/differences.md.
+
+    Each value is the anchor of a heading there, and a phrase from a table row below that heading.
+    """
 
     MISSING_POOL = _ADDRESSES, "a pool name that does not exist is an error"
     IN_USE = _ADDRESSES, "an address is free when MetalLB has not assigned it"

@@ -1,4 +1,7 @@
-"""Edits that get a Service an address. Each is tried on the controller's engine first."""
+"""Suggests changes to a Service that would get it an address.
+
+Each change is first simulated with the controller's allocation code, to check that it works.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +41,10 @@ class Edit:
         return at_a_cost(f"this {' and '.join(dict.fromkeys(self.costs))}", *self.do)
 
     def annotated(self, name: Annotation, value: str | None) -> Edit:
-        """Return this edit extended to set an annotation; None removes it under both prefixes."""
+        """Return this edit extended to set an annotation on the Service.
+
+        A `value` of None removes both its `metallb.io/` and its `metallb.universe.tf/` form.
+        """
         old = self.service.annotations
         kept = {key: text for key, text in old.items() if key not in {name.stable, name.legacy}}
         added = {} if value is None else {self.service.annotation_name(name): value}

@@ -138,10 +138,10 @@ def no_node(
 def _for_all(
     decisions: Decisions, found: Finding, nodes: list[NodeName], *, is_only_cause: bool
 ) -> Finding:
-    """Widen a finding on why one node may not announce, so that its remedy admits all `nodes`.
+    """Extend a finding on why one node may not announce, so that its fix covers all `nodes`.
 
-    If a label or selector rules out every node, that cannot be intended, so the remedy comes
-    without the usual warning about side effects.
+    If a label or selector rules out every node, that cannot be intended, so the suggested fix
+    carries no warning about side effects.
     """
     if found.entry is of_nodes.EXCLUDED:
         return excluded_by_label(

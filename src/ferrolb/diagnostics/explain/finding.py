@@ -22,7 +22,7 @@ class Announcement:
     """How layer 2 or BGP announces a Service: by which nodes, and with which problem."""
 
     summary: str = ""
-    """Words such as "by node-1 on eth0"; empty if no node was observed to announce."""
+    """Where the Service is announced, as in "by node-1 on eth0"; empty if no node was seen to."""
     nodes: tuple[NodeName, ...] = ()
     problem: Finding | None = None
     is_ruled_out: bool = False
@@ -46,7 +46,10 @@ def not_found(kind: str, name: str, existing: Collection[str] = ()) -> Answer:
 def answer_of(
     found: Finding, snapshot: Snapshot, opening: str, more: Iterable[Cause] = ()
 ) -> Answer:
-    """Return a command's result with the verdict `opening` plus a finding, and its remedy."""
+    """Turn a finding into a diagnostic command's result, with its severity, causes and remedy.
+
+    The result's headline is `opening` followed by the finding's text. `more` are further causes.
+    """
     return Answer(
         severity=found.severity,
         code=found.code,
@@ -66,7 +69,10 @@ def as_sentence(found: Finding) -> str:
 
 
 class NodeGroup(NamedTuple):
-    """Nodes with the same finding, and that finding merged: all objects, the first remedy."""
+    """Nodes for which the same problem was diagnosed, and one finding that stands for them all.
+
+    It is the first node's finding, extended to the Kubernetes objects that any of them concerns.
+    """
 
     nodes: list[str]
     finding: Finding
@@ -106,7 +112,7 @@ def on_nodes(findings: Iterable[tuple[str, Finding | None]]) -> list[Finding]:
 
 
 def by_nodes(findings: Mapping[NodeName, Finding]) -> tuple[Cause, ...]:
-    """Return one line of an answer for each group of nodes with the same finding."""
+    """Return one line of command output for each group of nodes with the same finding."""
     return tuple(group.as_cause() for group in group_by_nodes(sorted(findings.items())))
 
 
@@ -116,7 +122,7 @@ def time_of(moment: datetime) -> str:
 
 
 def age_s(snapshot: Snapshot, timestamp: str) -> float | None:
-    """Return the seconds since a time in an object; None if either time is unknown."""
+    """Return a timestamp's age in seconds when the snapshot was taken; None if unknown."""
     try:
         return (
             (snapshot.now - datetime.fromisoformat(timestamp)).total_seconds()

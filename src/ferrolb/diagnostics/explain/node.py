@@ -71,7 +71,11 @@ def explain_node(examination: Examination, name: NodeName) -> Answer:
 
 
 def _continued(decisions: Decisions, name: NodeName) -> Iterator[Cause]:
-    """Yield output lines on absent speakers a node stands in for, and connections it has kept."""
+    """Yield the lines of `ferrolb explain node` about traffic for other nodes' addresses.
+
+    They name the nodes with an absent speaker for which this node answers ARP and NDP, and count
+    the connections that it still serves for addresses that have moved away.
+    """
     if facts := decisions.facts.get(name):
         if facts.stand_ins:
             yield Cause(

@@ -25,7 +25,10 @@ _OPENINGS: Final = {
     Severity.UNKNOWN: "is configured on {}:",
     Severity.WARNING: "is connected, but on {}",
 }
-"""The opening words of the verdict about a BGPPeer, by its sessions' severity, worst first."""
+"""How `ferrolb explain` begins its summary of a BGPPeer whose sessions have problems.
+
+The keys are the problems' severities, worst first; `{}` stands for the affected nodes.
+"""
 
 
 def explain_peer(examination: Examination, name: str) -> Answer:

@@ -63,9 +63,10 @@ if TYPE_CHECKING:
 _MAY_FOLLOW_FROM_IGNORING: Final = frozenset(
     POOL_REASONS[POOL_REASONS.index(Reason.POOL_RETIRED) :]
 ) - {Reason.POOL_INVALID}
-"""Reasons for refusing an address that may only result from a Service's ignored setting.
+"""Reasons for refusing an address that can be a side effect of an ignored Service setting.
 
-If the Service has such a setting, like a misspelt annotation, it is reported as the error instead.
+If the Service has an ignored setting, like a misspelt annotation, that setting is reported as the
+error in place of the refusal.
 """
 
 _SHARING: Final = (Reason.ADDRESS_IN_USE, Reason.SHARING_REFUSED, Reason.PORT_IN_USE)

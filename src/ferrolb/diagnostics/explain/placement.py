@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 def examine_layer2(
     decisions: Decisions, service: Service, *, pool: PoolName, endpoints: Endpoints
 ) -> Announcement:
-    """Return the node of each address, and the worst problem of any."""
+    """Return which node announces each of a Service's addresses, and the most severe problem."""
     parts = parts_of(service, decisions.view)
     announcements = [
         Layer2(decisions, part, pool=pool, endpoints=endpoints, holder=holder).examine()

@@ -31,7 +31,7 @@ _COMPLAINTS: Final = (
     ConditionReason.MISSING_DEFINITIONS,
     ConditionReason.BGP_NOT_SERVED,
 )
-"""Reasons of a speaker's conditions that keep it from announcing what is configured."""
+"""The `reason` values of ConfigurationState conditions that say why a speaker cannot announce."""
 
 _KNOWN_OTHERWISE: Final = {*_COMPLAINTS, ConditionReason.MISSING_RIGHTS, ConditionReason.REMARKS}
 """Reasons of ConfigurationState conditions that are not quoted, as other findings cover them."""
@@ -56,7 +56,11 @@ def controller_problem(decisions: Decisions) -> Finding | None:
 
 
 def class_differs(decisions: Decisions, service: Service | None = None) -> Finding | None:
-    """Return a finding if no speaker serves the controller's classes, or that of `service`."""
+    """Return a finding if the controller and the speakers disagree on `--lb-class`.
+
+    They do if no speaker serves all of the controller's load balancer classes. With `service`, only
+    that Service's class is checked.
+    """
     installation = decisions.snapshot.installation
     flags = {facts.lb_class for facts in decisions.facts.values()} or {
         pod.flags.get("lb-class", "") for pod in installation.speakers.values() if pod.flags
@@ -122,7 +126,11 @@ def controller_lacks_right(snapshot: Snapshot) -> Finding | None:
 
 
 def program_remarks(decisions: Decisions) -> Iterator[Finding]:
-    """Yield restarts of running programs, and their false conditions that have no other finding."""
+    """Yield findings for restarts of controller and speaker Pods, and for problems they report.
+
+    The problems are those ConfigurationState conditions with status False that no other finding
+    covers.
+    """
     snapshot, installation = decisions.snapshot, decisions.snapshot.installation
     for _, message in _other_conditions(snapshot, "controller"):
         yield of_programs.CONTROLLER_REMARK(message=message)
@@ -178,7 +186,10 @@ def not_reported(snapshot: Snapshot, nodes: Iterable[NodeName]) -> Finding | Non
 
 
 def unreached_webhook(decisions: Decisions) -> Finding | None:
-    """Return a webhook that blocks all configuration, because nothing is behind its Service."""
+    """Return a finding if a validating webhook's Service is missing or has no endpoint.
+
+    The API server then rejects all changes to the configuration.
+    """
     for webhook in decisions.snapshot.webhooks:
         name = webhook.service
         if not webhook.has_service:
@@ -205,7 +216,11 @@ def reported(snapshot: Snapshot, state: str, reason: ConditionReason) -> list[st
 
 
 def lease_holder(snapshot: Snapshot) -> str | None:
-    """Return the leading controller; empty if the Lease is free or expired, None without one."""
+    """Return the name of the controller that holds the leader election's Lease.
+
+    Return "" if the Lease is free or expired, and None if there is no Lease or MetalLB is
+    installed.
+    """
     leases = [
         object_at(lease, "spec")
         for lease in snapshot.own("Lease")

@@ -32,12 +32,15 @@ KUBE_PROXY: Final = ObjectRef("ConfigMap", "kube-system", "kube-proxy")
 
 
 def failed_interface(node: NodeName, failed: FailedInterface) -> Finding:
-    """Return the finding that an interface which served addresses has failed."""
+    """Return the finding that an interface on which a node announced addresses has failed."""
     return of_layer2.INTERFACE_FAILED(node=node, name=failed.name, networks=failed.networks)
 
 
 def starting(decisions: Decisions, node: NodeName) -> Finding | None:
-    """Return what the speaker of a node waits for before it takes addresses from other nodes."""
+    """Return a finding if the node's speaker is still starting, and so takes over no addresses.
+
+    The finding says what the speaker waits for, such as kube-proxy or the Pod network.
+    """
     facts = decisions.facts.get(node)
     if facts is None or not facts.awaited:
         return None
@@ -65,7 +68,10 @@ def other_host(decisions: Decisions, ips: Sequence[IPAddress]) -> Finding | None
 
 
 def is_range_asked_for(decisions: Decisions, prefixes: Sequence[IPNetwork]) -> bool:
-    """Return whether a node got an ARP or NDP request for these prefixes: clients reach them."""
+    """Return whether any node got an ARP or NDP request for an address in these prefixes.
+
+    That shows that clients or their router look for these addresses on the nodes' network.
+    """
     asked = (question.address for facts in decisions.facts.values() for question in facts.questions)
     return any(
         host.version == prefix.version and host.overlaps(prefix)
@@ -144,7 +150,10 @@ def interfaces_for(facts: NodeFacts, ip: IPAddress) -> list[InterfaceFacts]:
 
 
 def subnet_of_pool(decisions: Decisions, name: PoolName, ips: Sequence[IPAddress] = ()) -> str:
-    """Return a subnet of the nodes that overlaps the pool, or `ips` if given; else ""."""
+    """Return a subnet of the nodes' interfaces that overlaps the pool; "" if there is none.
+
+    If `ips` are given, the subnet must contain one of them instead.
+    """
     pool = decisions.view.pools.pools.get(name)
     wanted = [ip_network(ip) for ip in ips] or (pool.prefixes if pool else ())
     subnets = {
@@ -212,7 +221,11 @@ def _prefixes(subnet: str) -> tuple[IPNetwork, ...]:
 
 
 def stand_ins(decisions: Decisions) -> dict[NodeName, dict[NodeName, int]]:
-    """Return by absent speaker's node which nodes answer ARP/NDP for it, for how many Services."""
+    """Return which nodes answer ARP and NDP on behalf of nodes whose speaker is down.
+
+    The result maps each node without a speaker to the answering nodes, and each of those to the
+    number of Services that it answers for.
+    """
     found: dict[NodeName, dict[NodeName, int]] = {}
     for by, facts in sorted(decisions.facts.items()):
         for stand_in in facts.stand_ins:
@@ -221,7 +234,7 @@ def stand_ins(decisions: Decisions) -> dict[NodeName, dict[NodeName, int]]:
 
 
 def standing_in(decisions: Decisions) -> dict[NodeName, Finding]:
-    """Return a finding for each node whose speaker is absent while others answer ARP/NDP for it."""
+    """Return a finding for each node whose speaker is down while others answer ARP/NDP for it."""
     return {
         node: of_layer2.STANDING_IN(
             node=node, by=list(counts), services=count_of(sum(counts.values()), "Service")
@@ -240,7 +253,7 @@ def carried_by_node(facts: Iterable[NodeFacts]) -> dict[str, int]:
 
 
 def carried(facts: Iterable[NodeFacts]) -> list[Cause]:
-    """Return a line about the connections that nodes serve for addresses that have left them."""
+    """Return an output line that counts each node's connections to addresses that moved away."""
     counts = [
         f"{count_of(count, 'connection')} on {node}"
         for node, count in carried_by_node(facts).items()

@@ -100,7 +100,7 @@ class Diagnosis:
 
     @property
     def problem(self) -> Finding | None:
-        """The worst finding that is more than a remark, if any."""
+        """The Service's most severe finding, ignoring those with severity OK; None if none."""
         return next(
             (finding for finding in self.findings if finding.severity is not Severity.OK), None
         )
@@ -217,7 +217,7 @@ def _listed(addresses: Sequence[str]) -> str:
 def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) -> Path:
     """Return the names of the objects that the Service depends on, by kind.
 
-    Its nodes are those that announce it, or all nodes if none does.
+    The nodes in the result are those that announce the Service, or all nodes if none does.
     """
     snapshot, view, ips = decisions.snapshot, decisions.view, addresses_of(service)
     path: dict[Kind, Collection[str]] = {
@@ -288,7 +288,10 @@ def _not_ours(decisions: Decisions, service: Service) -> Finding | None:
 
 
 def _about_address(decisions: Decisions, service: Service) -> Iterator[Finding]:
-    """Yield findings on where the controller's rules disagree with the assigned addresses."""
+    """Yield findings about a Service's assigned addresses, by simulating the controller.
+
+    They cover ignored requests, invalid pools, and addresses that the controller would change.
+    """
     if not can_decide(decisions.snapshot) or not decisions.view.handles(service):
         return
     outcome = decisions.assigner.decide(service)
@@ -368,7 +371,10 @@ def _announcements(decisions: Decisions, service: Service) -> list[Announcement]
 
 
 def _as_reported(decisions: Decisions, service: Service) -> Announcement:
-    """Return who announces a Service by statuses and events, if the configuration is unreadable."""
+    """Return which nodes announce a Service, according to the speakers' status objects and events.
+
+    This is the fallback for when the configuration cannot be read, so the nodes cannot be computed.
+    """
     snapshot = decisions.snapshot
     # a ServiceBGPStatus also lists peers whose session is down
     routing = [

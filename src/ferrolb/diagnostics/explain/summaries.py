@@ -1,7 +1,8 @@
-"""Summary routes that lead a Service with the policy Local to nodes without its Pods.
+"""Finds aggregate BGP routes that lead a Service's traffic to nodes without its Pods.
 
-A node announces a summary while it serves any Service in it. It then gets the requests for all of
-them, unless the router has a longer route.
+This breaks Services with `externalTrafficPolicy: Local`. A node announces an aggregate (summary)
+route while it serves any Service in that prefix. It then gets the traffic for the whole prefix,
+unless the router has a more specific route.
 """
 
 from __future__ import annotations
@@ -57,7 +58,11 @@ def misleading_summary(decisions: Decisions, service: Service) -> Finding | None
 def _summarized(
     decisions: Decisions, service: Service
 ) -> Iterator[tuple[IPAddress, dict[str, IPNetwork]]]:
-    """Yield each address for which a router has no host route, with each router's longest route."""
+    """Yield the addresses of a Service that some router reaches only by an aggregate route.
+
+    Each comes with the longest matching prefix per router. Nothing is yielded unless the Service
+    has `externalTrafficPolicy: Local`.
+    """
     if not (service.is_local and decisions.view.routed_pools):
         return
     routes = sorted(

@@ -1,4 +1,7 @@
-"""Names the cause of a recorded decision, as a code and a phrase to follow "because"."""
+"""Explains logged decisions of controller and speakers, such as the move of an address.
+
+Each cause is a stable code, and a phrase that is printed after "because".
+"""
 
 from __future__ import annotations
 
@@ -64,8 +67,11 @@ _NODE_FACTS: Final = {
         "{} had a ready endpoint",
     ),
 }
-"""By recorded state of a node, in order of precedence: the code of the cause, the phrase for
-entering that state, and the phrase for leaving it."""
+"""Explanations for address moves, by a node's logged state, such as `crashed`.
+
+Each has a cause code, a phrase for a node in that state, and a phrase for one that has recovered.
+If a node is in several states, the first in this table is reported.
+"""
 
 _ROUTE_FACTS: Final = {
     "nodeNetworkUnavailable": "networkUnavailable",
@@ -105,7 +111,7 @@ def node_cause(fact: str, node: str) -> tuple[str, str]:
 
 
 def crash_cause(record: Record) -> tuple[str, str]:
-    """Return code and phrase for a move whose old node's speaker is known to have crashed."""
+    """Return cause code and "because" phrase for an address that left a crashed speaker's node."""
     code, text = node_cause("crashed", record.source)
     return code, text if record.target else text + _NO_SUCCESSOR
 

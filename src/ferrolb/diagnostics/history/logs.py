@@ -53,7 +53,7 @@ class Log:
         self.first: datetime | None = None
         self.last: datetime | None = None
         self.has_start = False
-        """Whether the log has the first line of a process, so that nothing was rotated away."""
+        """Whether the log has the "starting" line that a controller or speaker prints first."""
         self._parts: dict[str, str] = {}
         self._damaged = self._newer = 0
         self._is_metallb = self._has_info = self._has_gap = False

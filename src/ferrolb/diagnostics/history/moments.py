@@ -65,7 +65,7 @@ class Moment:
         return f"{at.astimezone(self.zone):%Y-%m-%d %H:%M:%S %Z}"
 
     def short(self, at: datetime) -> str:
-        """Return the time with hundredths, and with the date if that is another day."""
+        """Format a time to 1/100 s; add its date if the user asked about a different day."""
         local = at.astimezone(self.zone)
         day = "" if local.date() == self.at.astimezone(self.zone).date() else f"{local:%m-%d} "
         return f"{day}{local:%H:%M:%S.%f}"[:-4]

@@ -64,7 +64,7 @@ class Inputs(Struct, frozen=True):
     former: tuple[str, ...] = ()
     """The addresses that the Service got back from a deleted Service of the same name."""
     holders: dict[str, Request] = field(default_factory=dict)
-    """The other Services that already had the requested address, each with its own request."""
+    """The other Services that already had the requested address, with their ports and settings."""
     pools: dict[str, PoolInputs] = field(default_factory=dict)
 
     def has(self, flag: str) -> bool:
@@ -107,5 +107,5 @@ class Record(Struct, frozen=True):
     """The Service's previous addresses."""
     count: int = 0
     only: tuple[str, ...] = ()
-    """In a note on omitted log records, the objects that they were about; empty if many."""
+    """For the kind `omitted`, the objects whose decisions were not logged; empty if too many."""
     inputs: Inputs = Inputs(flags="partial")

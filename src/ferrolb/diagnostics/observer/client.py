@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 
 class ReadingClient(ApiClient):
-    """Sends only GET, and PATCH to the path `summary` if that is given."""
+    """A Kubernetes API client that sends only GET requests, with one optional exception.
+
+    It may PATCH the URL path `summary`: the ConfigMap in which the observer publishes its results.
+    """
 
     def __init__(self, access: Access, *, summary: ApiPath | None = None) -> None:
         super().__init__(access)
@@ -29,7 +32,7 @@ class ReadingClient(ApiClient):
         self._opened = asyncio.Event()
 
     async def next_watch(self) -> None:
-        """Return when another watch has been opened."""
+        """Wait until this client opens its next watch on the API server."""
         self._opened.clear()
         await self._opened.wait()
 

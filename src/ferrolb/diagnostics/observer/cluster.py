@@ -32,7 +32,7 @@ _DISPENSABLE: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Extract(Generic[V]):
-    """An object's identity and the one value that is cached in place of the whole object."""
+    """A Kubernetes object reduced, for caching, to its identifying metadata and one value."""
 
     metadata: kube.Identity
     value: V

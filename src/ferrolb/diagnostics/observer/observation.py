@@ -50,10 +50,11 @@ class Observation:
         node: str = "",
         is_watching: Callable[[], bool] = lambda: True,
     ) -> None:
-        """Set up the caches and the comparer for `component`: controller or speaker.
+        """Create the object caches and the comparer that check MetalLB's decisions against ours.
 
-        `is_watching` returns whether all watches are open. Only then do changes arrive in the order
-        in which they happened; a relist loses that order.
+        `component` is "controller" or "speaker". `is_watching` returns whether all watches are
+        open. Only then do changes arrive in the order in which they happened; a relist loses that
+        order.
         """
         is_controller = component == "controller"
         self.component: Final = component

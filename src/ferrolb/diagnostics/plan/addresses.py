@@ -26,17 +26,23 @@ if TYPE_CHECKING:
     from ferrolb.model import NodeName, PoolSet, RequestedAddress, Service, ServiceKey
 
 _WRITES_AT_ONCE: Final = 16
-"""Parallel status writes, as in the controller; an address is free only after its write."""
+"""How many Service statuses the simulation writes concurrently, as the real controller does.
+
+This affects the result: an address that a Service loses is free only once its status is written.
+"""
 
 _TICK_S: Final = 2**-20
 """The simulated time between applying two objects of a plan.
 
-It is tiny, so that the controller's delays end in the order in which they began, and after the last
-object.
+It is above zero, so that delayed reconciliations run in the order in which they were scheduled. It
+is tiny, so that none of them is due before the plan's last object has been applied.
 """
 
 _HEAD_START_S: Final = 2.0
-"""How long the simulation runs before the change, so that start-up waits for missing pools end."""
+"""Seconds that the simulated controller runs before the planned change is applied.
+
+A controller that has just started waits briefly for missing pools; that wait must be over.
+"""
 
 _MARK: Final = Annotation.IP_ALLOCATED_FROM_POOL.stable
 _SEVERAL: Final = frozenset({ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION})
@@ -66,7 +72,10 @@ class Assignments:
         self.outcomes: Final[dict[ServiceKey, Outcome]] = {}
         """By Service, the simulated controller's latest decision on its addresses, if any."""
         self.writes: Final[dict[ServiceKey, Write]] = {}
-        """By Service, the first simulated status write that removes an address, else the last."""
+        """By Service, the simulated status write that the plan reports.
+
+        That is the first write that removes an address or, if none does, the last write.
+        """
         self.chosen: Final[set[ServiceKey]] = set()
         """The Services to which the simulated controller has assigned an address."""
         self.applied: Final[set[ServiceKey]] = set()
@@ -110,7 +119,11 @@ class Assignments:
 
     @cached_property
     def _engine(self) -> Engine:
-        """The allocation engine in the running controller's state; built only when needed."""
+        """The simulated controller's allocation engine, built on first use.
+
+        It first reconciles the Services that may still wait for an address, as the real controller
+        would have done before the planned change.
+        """
         engine = self._unstarted
         self._work(
             engine, [key for key, service in self.services.items() if self._may_wait(service)]

@@ -1,4 +1,4 @@
-"""Which nodes announce a Service: the speakers' decisions, for all nodes together."""
+"""Predicts for `ferrolb plan` which nodes announce a Service, using the speakers' own rules."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Routing:
 
 
 class Place(NamedTuple):
-    """Addresses that are elected together on layer 2, and their node."""
+    """A Service's addresses that one node announces together on layer 2, and that node, if any."""
 
     addresses: tuple[IPAddress, ...]
     node: NodeName | None
@@ -111,7 +111,11 @@ class Announcers:
         )
 
     def bgp(self, service: Service) -> Routing:
-        """Return which nodes advertise a Service to which peers; cached for alike Services."""
+        """Return which nodes advertise a Service to which BGP peers.
+
+        Services with the same pool, IP families, advertisements and endpoints share a cached
+        result.
+        """
         if not (self._has_bgp and service.is_load_balancer and self._view.announces(service)):
             return Routing()
         ips = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
@@ -166,7 +170,11 @@ class Announcers:
 
     @cached_property
     def _holders(self) -> dict[IPAddress | None, NodeName]:
-        """The layer 2 node of each address: its present one, or where balancing would put it."""
+        """The node that announces each address on layer 2.
+
+        It is the present announcer, except for addresses that are spread over the nodes: for those
+        it is the node on which they are predicted to end up.
+        """
         present = self._present
         holders: dict[IPAddress | None, NodeName] = {
             ip: node

@@ -1,4 +1,4 @@
-"""What differs for each Service between the present and the predicted cluster, and why."""
+"""Reports how and why a planned change would alter each Service's IPs and announcing nodes."""
 
 from __future__ import annotations
 

@@ -64,7 +64,7 @@ CODES: Final = (*(code.value for code in EffectCode), *_PROBLEMS)
 """The codes of effects and problems that `ferrolb plan --ignore` accepts."""
 
 _CAUSES_SHOWN: Final = 2
-"""The most configuration problems that a short answer lists beside a table."""
+"""The most problems that `ferrolb plan` prints with its table of Services, except with -o wide."""
 
 
 def answer_plan(

@@ -1,4 +1,4 @@
-"""What the API server adds to a Service, as far as its address depends on it."""
+"""Imitates how the API server fills in a Service's IP families and cluster IPs, for `plan`."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ _CHOICES: Final = {
 }
 
 _PLACEHOLDERS: Final = {"IPv4": ip_address("127.0.0.1"), "IPv6": ip_address("100::1")}
-"""Stand-ins for new cluster IPs, of which only the family matters: loopback and RFC 6666."""
+"""The base addresses of the dummy cluster IPs that planned Services get.
+
+Only their family matters, so they come from the loopback and discard (RFC 6666) ranges.
+"""
 
 
 def families_of(addresses: Iterable[object]) -> list[str]:
@@ -33,7 +36,10 @@ def families_of(addresses: Iterable[object]) -> list[str]:
 def complete_service(
     live: JsonObject | None, merged: JsonObject, *, families: Sequence[str], serial: int
 ) -> JsonObject:
-    """Return the Service with its cluster IPs; `families` are the cluster's, the primary first.
+    """Fill in a planned Service's IP families and cluster IPs, as the API server would.
+
+    `live` is the existing Service, if any, and `merged` the planned one. `families` are the
+    cluster's IP families, the primary first. `serial` makes new dummy cluster IPs distinct.
 
     Raises:
         RefusedError: the API server would refuse it. Not every invalid Service is found.

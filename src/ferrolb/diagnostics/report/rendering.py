@@ -76,7 +76,10 @@ def _cause_json(cause: Cause) -> JsonObject:
 
 
 def merge_unknown(unknown: Sequence[str]) -> str:
-    """Join the notes on what could not be read; those that differ only in the kind merge."""
+    """Join the notes on what a command could not read into one line.
+
+    Notes that differ only in the resource are merged, as in "you may not list nodes, pods".
+    """
     kinds: dict[tuple[str, str], list[str]] = {}
     for text in unknown:
         start, kind, end = text.parts if isinstance(text, AboutKind) else (text, "", "")

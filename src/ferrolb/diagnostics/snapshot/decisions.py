@@ -50,7 +50,11 @@ class Decisions:
         earlier: Decisions | None = None,
         accepted_pools: AcceptedPools | None = None,
     ) -> None:
-        """Wrap a snapshot; the optional arguments give invalid objects' last valid versions."""
+        """Create the lazily computed configuration and decisions for a snapshot of the cluster.
+
+        An invalid object is replaced by its last valid version, if known. That comes from
+        `accepted_pools` for pools, and from `earlier` for advertisements and BGP configuration.
+        """
         self._earlier = earlier
         self._accepted_pools = accepted_pools
         self.snapshot = snapshot
@@ -67,7 +71,7 @@ class Decisions:
         return self._objects.load_pools(accepted, namespaces=self.snapshot.namespaces)
 
     def _pools_of_controller(self) -> AcceptedPools | None:
-        """Return the pools that the controller reports no error for; None if that is all of them.
+        """Return the pools that the controller has accepted; None if it has rejected none.
 
         Of two overlapping pools, the controller keeps the one that it accepted first. Only its
         ConfigurationState shows which one that is.
@@ -97,7 +101,7 @@ class Decisions:
 
     @cached_property
     def facts(self) -> dict[NodeName, NodeFacts]:
-        """What each speaker publishes on its node's network, unless its Pod is gone or unready."""
+        """Each speaker's report about its node's network; omitted if its Pod is gone or unready."""
         snapshot = self.snapshot
         ready = {pod.name for pod in snapshot.installation.speakers.values() if pod.is_ready}
         return {
@@ -135,7 +139,7 @@ class Decisions:
 
     @cached_property
     def view(self) -> View:
-        """The input of the speakers' election: pools, advertisements, nodes and members."""
+        """The inputs for electing announcing nodes: pools, advertisements, nodes, live speakers."""
         installation = self.snapshot.installation
         view = View(
             pools=self.pools.pools,
@@ -166,7 +170,10 @@ class Decisions:
 
     @cached_property
     def refused_guests(self) -> dict[ServiceKey, str]:
-        """By Service of another class, why it is not announced although a pool lists the class."""
+        """The reason for each Service of another loadBalancerClass that speakers do not announce.
+
+        Only classes that a pool lists in `ferrolb.io/announce-classes` are considered.
+        """
         return refused_guests(self.snapshot.services.values(), self.view)
 
     def reporting(self, part: Service) -> list[NodeName]:
@@ -183,7 +190,10 @@ class Decisions:
         )
 
     def holder_of(self, part: Service) -> NodeName | None:
-        """Return the node that has these addresses on layer 2."""
+        """Return the node whose ServiceL2Status says that it announces the addresses of `part`.
+
+        If several nodes say so, return the first by name; if none does, None.
+        """
         return min(self.reporting(part), default=None)
 
     @cached_property

@@ -1,4 +1,7 @@
-"""Why the speakers do not announce a Service whose class `ferrolb.io/announce-classes` lists."""
+"""Explains why the speakers do not announce a Service of another loadBalancerClass.
+
+It covers the classes that a pool asks to have announced, by `ferrolb.io/announce-classes`.
+"""
 
 from __future__ import annotations
 

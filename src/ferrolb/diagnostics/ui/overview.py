@@ -36,7 +36,7 @@ _SEVERITIES: Final = {
 }
 
 _ANNOUNCED: Final = "announced"
-"""The state shown for a healthy Service. The page tries no connection, so it is not "works"."""
+"""The state shown for a healthy Service; not "works", as the web page never connects to it."""
 
 
 class Overview:
@@ -115,7 +115,7 @@ class Overview:
 
     @cached_property
     def carried(self) -> dict[str, int]:
-        """The connections that nodes still serve for addresses that have left them."""
+        """By node, how many connections it still serves for addresses that have moved away."""
         return carried_by_node(self.decisions.facts.values())
 
     @cached_property

@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 _HOST: Final = "127.0.0.1"
 
 _NICENESS: Final = 5
-"""The reader's `nice` increment, so that server and browser run first on a busy machine."""
+"""The `nice` increment of the process that reads the cluster for `ferrolb ui`.
+
+It lets the HTTP server and the browser run first on a busy machine.
+"""
 
 _DEFECT: Final = Answer(
     severity=Severity.UNKNOWN,

@@ -1,4 +1,4 @@
-"""Fills the templates. This is the one place where text from a cluster is escaped."""
+"""Renders the web UI's HTML templates; the only place where it escapes text from a cluster."""
 
 from __future__ import annotations
 
@@ -78,7 +78,11 @@ def _id_of(*parts: object) -> str:
 
 
 def _amount(number: int) -> str:
-    """Format a number of addresses; a huge one as a power of two minus the rest."""
+    """Format a number of addresses for the web UI.
+
+    Above 2**32 it is shown like "2⁶⁴ - 3", or as "billions" unless it is at or just below a power
+    of two.
+    """
     if number <= 2**32:
         return f"{number:,}"
     bits = (number - 1).bit_length()

@@ -1,4 +1,8 @@
-"""The web page's HTTP server. It runs searches, and gets other views from the reader process."""
+"""The HTTP server of `ferrolb ui`.
+
+It answers the page's searches itself. It requests other content from a separate process, which
+reads the cluster.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +46,10 @@ _MAX_CHARS: Final = 320
 
 
 class Server:
-    """The page's HTTP server; it runs from the reader's first update until the reader ends."""
+    """The HTTP server of `ferrolb ui`, which gets its data from a process that reads the cluster.
+
+    It serves from that process's first update until that process ends.
+    """
 
     def __init__(self, updates: Connection, questions: Connection) -> None:
         self._updates = updates

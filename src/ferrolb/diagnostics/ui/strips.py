@@ -64,14 +64,17 @@ class Run:
 
     @property
     def label(self) -> str:
-        """The cell's caption: the last octet, or IPv6 group, of the first address."""
+        """The range's caption in a pool's usage bar: the last octet or IPv6 group of its start."""
         number = int(self.first)
         return str(number & 0xFF) if self.first.version == 4 else f"{number & 0xFFFF:x}"
 
 
 @dataclass(frozen=True, slots=True)
 class Strip:
-    """The usage bar for one line of a pool's `spec.addresses`, or for its frozen addresses."""
+    """The usage bar for one line of a pool's `spec.addresses`.
+
+    Addresses that Services keep although no valid pool contains them ("frozen") get a bar too.
+    """
 
     title: str
     runs: Sequence[Run]
@@ -84,7 +87,7 @@ class Strip:
         return {use: counts[use] for use in Use if counts[use]}
 
     def cells(self) -> Sequence[Run]:
-        """Return the cells to draw: single addresses if `MAX_CELLS` allows, else ranges."""
+        """Return a pool usage bar's cells: one per address up to `MAX_CELLS`, else ranges."""
         if sum(run.count for run in self.runs) <= MAX_CELLS:
             return [cell for run in self.runs for cell in _singly(run)]
         if len(self.runs) <= MAX_CELLS:

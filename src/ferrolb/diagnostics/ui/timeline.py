@@ -28,7 +28,7 @@ class Incident:
     """Address moves that one cause on one node set off together; at most one per Service."""
 
     name: str
-    """The incident's identifier in URLs; it stays the same while further moves join."""
+    """The incident's identifier in URLs; adding later address moves does not change it."""
     moves: Sequence[Change]
     """The moves of addresses between nodes in this incident, the oldest first."""
 

@@ -38,7 +38,10 @@ _FOLLOW: Final = ("get", "list", "watch")
 
 
 class _Reading(NamedTuple):
-    """A read-only RBAC rule in the roles for people. `watch` is for `status --watch` and `ui`."""
+    """A read-only RBAC rule in the roles for human users.
+
+    The verb `watch` is needed by `ferrolb status --watch` and `ferrolb ui`.
+    """
 
     use: str
     group: str
@@ -147,7 +150,7 @@ def troubleshoot_manifest() -> str:
 
 
 def markdown_table(program: Program) -> str:
-    """Return the rights that a program always has as a table."""
+    """Return a Markdown table of a program's RBAC rights, without those for frr-k8s."""
     return _table([rule for rule in RULES if rule.program is program])
 
 

@@ -39,7 +39,7 @@ class Right:
 
     @property
     def yaml_rule(self) -> str:
-        """The line of a role's `rules` that grants it."""
+        """The YAML list item that grants this right in the `rules` of a Role or ClusterRole."""
         return (
             f'- {{apiGroups: ["{self.group}"], resources: ["{self.resource}"], '
             f'verbs: ["{self.verb}"]}}'

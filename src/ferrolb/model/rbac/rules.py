@@ -36,7 +36,7 @@ class Program(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Rule:
-    """One line of a role, with its reason."""
+    """One rule of an RBAC role, with why the controller or speaker needs it."""
 
     program: Program
     group: str = ""
@@ -49,7 +49,7 @@ class Rule:
     use: str
     """What the program needs the right for."""
     without: str
-    """What a user sees where the right is missing."""
+    """The symptom that users see if this RBAC right is missing."""
 
     @property
     def is_essential(self) -> bool:

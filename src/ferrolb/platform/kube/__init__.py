@@ -1,8 +1,8 @@
-"""Talking to the Kubernetes API: client, reflector, cache, queue driver, writes, Structs.
+"""Access to the Kubernetes API: client, watches, caches, work queue, writes and decoding.
 
-Everything that sends a request to the API or decodes an answer is here, and the conversion to
-`model` values. What is decided with those values is not, nor what a program does with a key: the
-speaker and the controller use this package alike. Times are the event loop's.
+Everything that sends a request to the API or decodes a response is here, and the conversion to
+`model` values. Speaker and controller share this package, so it has none of their reconciliation
+logic. Times are read from the event loop's clock.
 """
 
 from __future__ import annotations

@@ -133,7 +133,8 @@ class AlreadyExistsError(ApiError):
 class GoneError(ApiError):
     """410: the resourceVersion or page token is too old; list from the start.
 
-    Also the 504 of a server that has not come to our resourceVersion, as after a restored backup.
+    Also raised for the 504 that says that our resourceVersion is newer than the server's, as after
+    etcd was restored from a backup.
     """
 
     default_reason = "Expired"

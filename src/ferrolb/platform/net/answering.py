@@ -45,7 +45,7 @@ A shorter pause is too brief for other speakers to suspect this one and take ove
 """
 
 BEAT_S: Final = 0.5
-"""The longest sleep of the loop: it notes the time at least so often, to detect stalls."""
+"""The event loop's longest sleep in seconds, so that an idle process does not look frozen."""
 
 
 class Beat:
@@ -56,12 +56,15 @@ class Beat:
     def __init__(self) -> None:
         self.at = float("inf")
         self.is_stall = False
-        """Whether the program stalled before this turn of the loop, so queued frames are old."""
+        """Whether the process was frozen just before this iteration of the event loop.
+
+        If so, the ARP and NDP frames that wait in the sockets are outdated.
+        """
         self.on_stall: Callable[[], None] = lambda: None
         """Called when the event loop runs again after a pause longer than `STALL_S`."""
 
     def note(self) -> None:
-        """Record that the loop runs now, and call `on_stall` if it had stalled."""
+        """Record that the event loop runs now; call `on_stall` after a gap above `STALL_S`."""
         now = monotonic()
         self.is_stall = now - self.at > STALL_S
         self.at = now
@@ -70,7 +73,10 @@ class Beat:
 
 
 class AnsweringLoop(asyncio.SelectorEventLoop):
-    """An asyncio loop for Linux that can serve chosen sockets directly from its selector."""
+    """An asyncio loop for Linux that answers ARP and NDP requests with little delay.
+
+    Its selector calls the callbacks registered with `answer` directly, instead of scheduling them.
+    """
 
     def __init__(self) -> None:
         self._answering = _Selector(self._on_failure)
@@ -218,7 +224,8 @@ class _Selector(BaseSelector):
     def _poll(self, wait_s: float) -> list[tuple[int, int]]:
         """Wait up to `wait_s` for epoll events (-1: no limit).
 
-        While a `Beat` watches for a frozen process, wait at most `BEAT_S`, and update it.
+        If `self.beat` is set, wait at most `BEAT_S` and record the wake-up time there, so that a
+        longer gap reveals that the process was frozen.
         """
         if self.beat is None:
             return self._epoll.poll(wait_s, _MAX_EVENTS)

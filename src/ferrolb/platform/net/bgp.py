@@ -49,7 +49,7 @@ LINGER_S: Final = 1.0
 
 @dataclass(frozen=True, slots=True)
 class ConnectFailed:
-    """There is no TCP connection; another attempt follows."""
+    """The event that a TCP connection to a BGP peer could not be opened; it will be retried."""
 
     reason: str
     errno: int | None = field(default=None, compare=False)
@@ -73,15 +73,15 @@ class BgpSession:
         addresses_beside: Callable[[IPAddress], Iterable[IPAddress]] = lambda _: (),
         is_unnumbered: bool = False,
     ) -> None:
-        """Make a session that does not run yet.
+        """Create the BGP session with one peer; `run` starts it.
 
         Args:
-            peer: not started; this object runs it.
+            peer: the peer's state machine, not yet started.
             endpoint: where to connect.
-            on_news: called with what an administrator may want to know.
+            on_news: called with events to report, such as a failure to connect.
             addresses_beside: returns the possible next hops on the interface that has a given
                 address, the best first; nothing if no interface has it.
-            is_unnumbered: the peer is named by its interface.
+            is_unnumbered: whether the BGPPeer names an interface instead of an address.
         """
         self.peer = peer
         self._endpoint = endpoint
@@ -190,7 +190,7 @@ class BgpSession:
         self._woken.clear()
 
     def _read(self) -> None:
-        """Pass received bytes to the machine; called before its timers are checked."""
+        """Pass received bytes to the BGP state machine; called before its timers are checked."""
         loop = asyncio.get_running_loop()
         self._lingering = {stream for stream in self._lingering if not stream.is_lost}
         for connection, stream in list(self._streams.items()):
@@ -200,7 +200,7 @@ class BgpSession:
                 self._carry_out(self.peer.on_closed(connection, now=loop.time()))
 
     def _write(self) -> None:
-        """Send the machine's pending bytes on each connection that is not blocked."""
+        """Send the BGP state machine's pending bytes on each connection that accepts more data."""
         now = clock.now()
         for connection, stream in self._streams.items():
             if stream.was_blocked is not stream.is_blocked:
@@ -248,7 +248,7 @@ class BgpSession:
             self.wake()
 
     async def _dial(self, connection: ConnectionId, endpoint: BgpEndpoint) -> None:
-        """Connect, and report the result to the machine."""
+        """Open a TCP connection to the peer, and report the result to the BGP state machine."""
         loop = asyncio.get_running_loop()
         try:
             tcp = open_bgp_socket(endpoint)

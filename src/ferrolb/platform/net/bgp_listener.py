@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 class BgpListener:
-    """One port on all addresses of this node. Connections from non-peers are closed unread."""
+    """Accepts BGP connections on one TCP port, on all of this node's addresses.
+
+    Connections from hosts that are not configured peers are closed unread.
+    """
 
     def __init__(self, port: int, *, find: Callable[[IPAddress], BgpSession | None]) -> None:
         """Create the listener for incoming BGP connections, and bind its sockets.
@@ -82,7 +85,7 @@ class BgpListener:
 
 
 class _Caller(asyncio.Protocol):
-    """An incoming connection, until its session is known."""
+    """Hands an incoming TCP connection to its peer's BGP session, or aborts it if there is none."""
 
     def __init__(self, find: Callable[[IPAddress], BgpSession | None]) -> None:
         self._find = find
@@ -100,7 +103,7 @@ class _Caller(asyncio.Protocol):
 
 
 def _open(port: int) -> dict[int, socket.socket]:
-    """Return a socket for each family that this node has."""
+    """Open BGP listening sockets for IPv4 and, if available, IPv6; return them by IP version."""
     found: dict[int, socket.socket] = {}
     try:
         for version in (4, 6):

@@ -54,7 +54,7 @@ _MD5_IPV6: Final = struct.Struct("=HHI16sI")
 
 
 class BgpSocketError(NetError):
-    """No connection can be made as it is configured; the message says why. Try again later."""
+    """A BGP peer's socket cannot be set up as configured; the message says why. Retry later."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -131,9 +131,10 @@ def _open_tcp(version: int) -> socket.socket:
 
 
 def sign(tcp: socket.socket, peer: IPAddress, password: str) -> None:
-    """Sign all segments to a peer, and drop those of it that are not signed alike.
+    """Set the TCP-MD5 key for a peer (RFC 2385); an empty password removes the key.
 
-    Without a password they are signed no longer.
+    The kernel then signs all segments to the peer, and drops the peer's unless their signature is
+    valid.
 
     Raises:
         BgpSocketError: the password is too long, or the kernel cannot do it.

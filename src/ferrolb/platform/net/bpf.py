@@ -1,9 +1,9 @@
-"""Classic BPF: the filters that keep every frame but ARP and Neighbor Discovery in the kernel.
+"""Classic BPF socket filters, by which the kernel passes us only ARP, NDP or other wanted frames.
 
-A program is written with named labels; jumps are worked out by the assembler, which refuses
-what the kernel would misread. On VLANs: a frame tagged for another network reaches a packet
-socket that is bound to an EtherType with its tag already taken off, distinguished by its packet
-type alone, so that the packet type is the first thing asked.
+Programs use named labels. The assembler resolves the jumps, and rejects invalid programs.
+
+The ARP and NDP filters check the packet type first. A frame of another VLAN reaches a packet socket
+that is bound to an EtherType with its tag already removed, and only its packet type tells it apart.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ MAX_JUMP: Final = 255
 """A conditional jump's distance is one byte."""
 
 ACCEPTED_BYTES: Final = 0x0000FFFF
-"""What an accepting filter returns: so much of the frame is kept, which is all of it."""
+"""A BPF filter's return value to accept a frame: the bytes to keep, enough for any frame."""
 
 PACKET_TYPE_OFFSET: Final = 0xFFFFF004
 """SKF_AD_OFF + SKF_AD_PKTTYPE: a load from there yields the packet type."""
@@ -178,7 +178,10 @@ ARP_FILTER: Final = assemble(
         *_END,
     )
 )
-"""ARP requests and replies of IPv4 over Ethernet (RFC 826). Replies reveal other claimants."""
+"""The BPF filter for ARP requests and replies of IPv4 over Ethernet (RFC 826).
+
+Replies are needed to notice other hosts that use our addresses.
+"""
 
 ND_FILTER: Final = assemble(
     (
@@ -197,16 +200,19 @@ behind the IPv6 header: behind extension headers they are not valid here (RFC 69
 
 
 def only_for(index: int, program: Sequence[Instruction]) -> tuple[Instruction, ...]:
-    """Return a program that first refuses the frames of other interfaces than this one.
+    """Return the BPF `program`, preceded by a check that the frame is for interface `index`.
 
-    A socket on a card also gets the frames of the VLANs and macvlans above it, without their tag.
+    A socket on a NIC also gets the frames of the VLANs and macvlans above it, without their tag.
     """
     is_ours = (Load(Op.LOAD_WORD, INTERFACE_OFFSET), JumpIf(index, equal="program"))
     return (*assemble((*is_ours, Return(0), Label("program"))), *program)
 
 
 def icmp_filter(at: int, kind: int, identifier: bytes) -> tuple[Instruction, ...]:
-    """Return the filter for an ICMP header at an offset, with this type and last four bytes."""
+    """Return a BPF filter that accepts only ICMP messages of type `kind` with this `identifier`.
+
+    `at` is the offset of the ICMP header. `identifier` is compared with that header's bytes 4 to 7.
+    """
     is_ours = _require(Op.LOAD_WORD, at + 4, int.from_bytes(identifier))
     return assemble((*_require(Op.LOAD_BYTE, at, kind), *is_ours, *_END))
 

@@ -38,7 +38,7 @@ class _AesGcm:
         return self._cipher.encrypt(nonce, data, aad)
 
     def open(self, nonce: bytes, data: bytes, aad: bytes) -> bytes | None:
-        """Return the plain text; None if the tag does not fit, or there is none."""
+        """Decrypt `data`; return None if its authentication tag is wrong or missing."""
         try:
             return self._cipher.decrypt(nonce, data, aad)
         except self._refused:

@@ -78,7 +78,10 @@ async def count_connections(
 
 
 def _deletion(entry: bytes, ip: IPAddress) -> bytes:
-    """Return the netlink request to delete a conntrack entry. Without a tuple it deletes all."""
+    """Return the netlink request to delete a conntrack entry.
+
+    The request must have the entry's address and port tuple, or the kernel deletes all entries.
+    """
     fields = dict(decode_attributes(entry, 0))
     return request(
         _DELETE,

@@ -32,10 +32,10 @@ class Gossip(Protocol):
         """The gossip port, which is the same on every node."""
 
     def is_present(self, name: NodeName) -> bool:
-        """Return whether a node is a member, and not suspected."""
+        """Return whether a node's speaker is a gossip member that is not suspected to be dead."""
 
     def ping(self, name: NodeName) -> None:
-        """Ping a member once."""
+        """Send one gossip ping to a node's speaker."""
 
 
 class EchoDriver:

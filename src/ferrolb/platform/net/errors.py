@@ -12,7 +12,10 @@ class NetError(Exception):
 
 
 class InterfaceGoneError(NetError):
-    """There is no interface of that index (any more); the next list of links says so too."""
+    """No network interface has the given index; it may just have been deleted.
+
+    The next list of interfaces from the kernel lacks it too.
+    """
 
 
 class PacketSocketError(NetError):

@@ -261,7 +261,7 @@ class GossipDriver:
                 self.unsent += 1
 
     def _set_timer(self) -> None:
-        """Have the timer fire at the next deadline, and not for one that is cancelled."""
+        """Set the timer to the gossip's next deadline, dropping an earlier one that is obsolete."""
         deadline = self._membership.next_deadline()
         if self._loop is None or deadline is None:
             return

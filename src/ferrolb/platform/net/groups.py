@@ -76,7 +76,10 @@ class GroupMemberships:
         return GroupReport(joined=len(new) - len(failed), left=len(gone), failed=failed)
 
     def forget(self, index: int) -> None:
-        """Leave every group on an interface, whose memberships the kernel has dropped or will."""
+        """Leave all multicast groups on the interface with this index.
+
+        Call it when the interface goes away, as the kernel then drops its memberships.
+        """
         for group in [held for held in self._by_group if held[0] == index]:
             self._leave(group)
 

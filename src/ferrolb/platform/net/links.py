@@ -54,7 +54,10 @@ _ON_SAME_SEGMENT: Final = frozenset({"macvlan", "macvtap", "ipvlan", "ipvtap"})
 """Kinds of links that are on the segment of the link below them, which a VLAN is not."""
 
 MAX_MACS: Final = 256
-"""MAC addresses of one node that the other speakers are told; each keeps those of all nodes."""
+"""The most MAC addresses that a speaker tells the others about its node.
+
+The limit bounds memory, because every speaker stores the MAC addresses of all nodes.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,15 +71,15 @@ class Link:
     is_up: bool = False
     """Whether the interface is administratively up (IFF_UP)."""
     has_carrier: bool = False
-    """It can carry frames: up, and its operational state is up or not known (IFF_RUNNING)."""
+    """Whether the interface is up, and its operational state is up or unknown (IFF_RUNNING)."""
     is_ethernet: bool = True
     is_noarp: bool = False
     is_broadcast: bool = False
     is_loopback: bool = False
     has_master: bool = False
-    """It belongs to a bridge, bond, team or VRF, which gets the frames in its place."""
+    """Whether the interface belongs to a bridge, bond, team or VRF, which receives its frames."""
     link_local: IPv6Address | None = None
-    """The first of fe80::/10 that is neither tentative nor a duplicate."""
+    """The interface's first IPv6 link-local address that is neither tentative nor a duplicate."""
     addresses: tuple[IPAddress, ...] = ()
     """The interface's usable addresses, in the order in which they appeared."""
     subnets: frozenset[IPNetwork] = frozenset()
@@ -197,9 +200,9 @@ def _link_local(addresses: Iterable[IPAddress]) -> IPv6Address | None:
 
 
 def interface_names(links: Mapping[int, Link], excluded: NamePattern | None) -> frozenset[str]:
-    """Return the names of the interfaces that exist, down ones too, without the excluded ones.
+    """Return the names of this node's interfaces, up or down, that do not match `excluded`.
 
-    An advertisement that names another one cannot be followed here.
+    On this node, an L2Advertisement can select only among these interfaces.
     """
     return frozenset(link.name for link in links.values() if not _is_excluded(link, excluded))
 
@@ -228,7 +231,10 @@ def interfaces_for(
 def interfaces_down(
     links: Mapping[int, Link], excluded: NamePattern | None
 ) -> Mapping[str, frozenset[IPNetwork]]:
-    """Return the subnets of the interfaces that lack only a carrier to be used, by name."""
+    """Return, by name, the subnets of interfaces that are down or have no carrier.
+
+    Only interfaces that could otherwise announce Service addresses are included.
+    """
     return {
         link.name: link.subnets
         for link in links.values()
@@ -241,7 +247,8 @@ def interfaces_down(
 def node_macs(links: Mapping[int, Link], excluded: NamePattern | None) -> frozenset[MacAddress]:
     """Return the MAC addresses with which this node's kernel may answer other nodes.
 
-    Excluded links count, but not those that evidently lead to Pods, which come and go.
+    Interfaces that match `excluded` are included too. The exception is a veth that has no subnet
+    and cannot announce addresses: it presumably leads to a Pod, and Pods come and go.
     """
     found = [
         link.mac

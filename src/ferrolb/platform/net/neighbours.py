@@ -31,7 +31,10 @@ kernel keeps 1,024 per family."""
 MAX_DATAGRAM_BYTES: Final = 64 * 1024
 
 _FAR_AWAY: Final = (IPv6Address("100::1"), IPv4Address("192.0.0.8"))
-"""No host has these (RFC 6666, RFC 7600), so their routes are the default routes."""
+"""Addresses whose routes are looked up to find the default routes.
+
+They are reserved (RFC 6666, RFC 7600), so no host has them.
+"""
 
 
 def default_gateways() -> dict[int, IPAddress]:

@@ -1,7 +1,7 @@
-"""Messages of rtnetlink about links, addresses, routes and neighbours: a pure codec (RFC 3549).
+"""Encodes and decodes rtnetlink messages on links, addresses, routes and neighbours (RFC 3549).
 
-Integers are in the byte order of the machine. What is not known is passed over; what does not fit
-its own lengths raises `NetlinkError`, upon which the reader starts over.
+Integers are in the machine's byte order. Unknown messages and attributes are skipped. A wrong
+length field raises `NetlinkError`; the caller should then read the kernel's state anew.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ IFA_F_TENTATIVE: Final = 0x40
 ARPHRD_ETHER: Final = 1
 
 MAX_NAME_BYTES: Final = 15
-"""IFNAMSIZ without its closing zero."""
+"""The length limit for an interface's name: IFNAMSIZ without the terminating NUL."""
 
 
 NO_MAC: Final = MacAddress(b"")
@@ -81,8 +81,11 @@ _IFA_LOCAL: Final = 2
 _IFA_CACHEINFO: Final = 6
 _IFA_FLAGS: Final = 8
 _WHOLE: Final = (_IFLA_ADDRESS, _IFLA_MTU)
-"""Attributes of which every full description of a link has one. A message without them is only
-an event, such as a wireless scan: it has the name, but neither address nor master."""
+"""The netlink attributes that mark a message as a full description of a link; one is enough.
+
+A message without any only reports an event, such as a wireless scan. It has the link's name, but
+neither its MAC address nor its master.
+"""
 _RTA_DST: Final = 1
 _RTA_SRC: Final = 2
 _RTA_OIF: Final = 4
@@ -138,7 +141,7 @@ class AddressMessage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NeighbourMessage:
-    """The kernel has talked to an address on the link, and knows its MAC."""
+    """An entry of the kernel's neighbour (ARP or NDP) table: an IP address and its MAC address."""
 
     address: IPAddress
     mac: MacAddress
@@ -164,7 +167,7 @@ class DumpDone:
 
 @dataclass(frozen=True, slots=True)
 class Lost:
-    """Messages were lost, or a dump saw a state in change: read everything again."""
+    """Netlink messages were lost, or a change interrupted a dump; the caller must dump again."""
 
 
 Message = LinkMessage | AddressMessage | NeighbourMessage | DumpDone | Lost

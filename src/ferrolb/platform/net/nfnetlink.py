@@ -34,7 +34,7 @@ def open_netfilter() -> socket.socket:
 
 
 def attribute(kind: int, value: bytes | int | str) -> bytes:
-    """Encode an attribute; a number has 32 bits."""
+    """Encode a netlink attribute; an int becomes 32 big-endian bits, a str ends with NUL."""
     if isinstance(value, int):
         value = value.to_bytes(4)
     elif isinstance(value, str):
@@ -55,7 +55,7 @@ def find_attribute(data: bytes, path: Iterable[int]) -> bytes:
 
 
 def request(kind: int, family: int, *attributes: bytes, flags: int = 0, resource: int = 0) -> bytes:
-    """Encode a message to the kernel."""
+    """Encode a netfilter netlink request with these attributes."""
     body = _GENERAL.pack(family, resource) + b"".join(attributes)
     return _HEADER.pack(_HEADER.size + len(body), kind, NLM_F_REQUEST | flags, 0, 0) + body
 

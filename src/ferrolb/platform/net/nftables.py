@@ -1,6 +1,7 @@
-"""Writes nf_tables over netlink: the few messages and expressions that `passing_rules` needs.
+"""Encodes nftables rules, and loads them into the kernel over netlink.
 
-The numbers are those of linux/netfilter/nf_tables.h.
+It has only what the module `passing_rules` needs to forward packets to other nodes. The numeric
+constants come from linux/netfilter/nf_tables.h.
 """
 
 from __future__ import annotations
@@ -44,7 +45,7 @@ class DataType(NamedTuple):
     number: int
     size: int
     byte_order: int = 2
-    """1: the host's; 2: the network's."""
+    """The byte order of this nftables data type: 1 for host order, 2 for network order."""
 
 
 IPV4_ADDRESS: Final = DataType(7, 4)
@@ -87,7 +88,10 @@ def _value(kind: int, value: bytes) -> bytes:
 
 
 def payload(header: Header, offset: int, size: int, *, register: int = 1) -> bytes:
-    """Load bytes of the packet. The other expressions use register 1 unless they say otherwise."""
+    """Return an expression that loads bytes of the packet into an nftables register.
+
+    The default is register 1, which this module's other expressions use unless they say otherwise.
+    """
     fields = (register, header, offset, size)
     return _expression("payload", *(attribute(kind, value) for kind, value in enumerate(fields, 1)))
 
@@ -108,7 +112,7 @@ def conntrack_status() -> bytes:
 
 
 def counter(packets: int) -> bytes:
-    """Count the packet, beginning at this number."""
+    """Return an expression that counts packets, with `packets` as its initial count."""
     return _expression("counter", attribute(2, packets.to_bytes(8)))
 
 
@@ -119,17 +123,20 @@ def mask(bits: bytes) -> bytes:
 
 
 def compare(operator: Is, value: bytes) -> bytes:
-    """End the rule unless the comparison holds."""
+    """Return an expression that matches if register 1 compares to `value` as `operator` says."""
     return _expression("cmp", attribute(1, 1), attribute(2, operator), _value(3, value))
 
 
 def member(name: str) -> bytes:
-    """End the rule unless the set has the value."""
+    """Return an expression that matches if the value in register 1 is in the set `name`."""
     return _expression("lookup", attribute(1, name), attribute(2, 1))
 
 
 def mapped(name: str, *, register: int) -> bytes:
-    """Replace a register by its entry in a map; end the rule if there is none."""
+    """Return an expression that replaces a register's value by its entry in the map `name`.
+
+    If the map has no such entry, the rule does not match.
+    """
     return _expression("lookup", attribute(1, name), attribute(2, register), attribute(3, register))
 
 
@@ -160,7 +167,7 @@ def drop() -> bytes:
 
 
 def accept() -> bytes:
-    """Leave the packet to other tables."""
+    """Return the nftables verdict `accept`; other tables still process the packet."""
     return _verdict(_ACCEPT)
 
 
@@ -187,7 +194,7 @@ def read_rules(family: int, table: str) -> list[bytes]:
 
 
 def counted(rule: bytes) -> int:
-    """Return the packets of a rule that begins with a `counter`; 0 for any other."""
+    """Return the packet count of a rule that begins with a `counter`; 0 for other rules."""
     first = find_attribute(rule, (4, 1))
     is_counter = find_attribute(first, (1,)) == b"counter\0"
     return int.from_bytes(find_attribute(first, (2, 2))) if is_counter else 0
@@ -235,7 +242,11 @@ class Transaction:
         value: DataType | None = None,
         timeout_s: int,
     ) -> None:
-        """Fill a map whose elements expire. Without `value` it is a set, and values are empty."""
+        """Add an nftables map to the transaction, replacing its elements with `elements`.
+
+        They expire after `timeout_s`. Without a `value` type it is a set, and the values of
+        `elements` must be empty.
+        """
         named = attribute(2, name)
         byte_orders = struct.pack("=BBI", 0, 4, key.byte_order)
         fields = [attribute(4, key.number), attribute(5, key.size)]

@@ -46,10 +46,10 @@ def answered_by_kernel(
     *,
     arp_ignore: Callable[[str], int] = read_arp_ignore,
 ) -> dict[IPAddress, str]:
-    """Return the node's own addresses that hosts on these interfaces get an answer for.
+    """Return the node's addresses for which its kernel answers ARP or NDP on these interfaces.
 
-    Each with the name of the link that has it. A link that is down, as kube-proxy's `kube-ipvs0`,
-    keeps its IPv4 addresses reachable. For IPv6 an interface answers for its own addresses only.
+    Each maps to the name of the link that has it. IPv4 addresses count even on a link that is down,
+    such as kube-proxy's `kube-ipvs0`. For IPv6, an interface answers only for its own addresses.
     """
     settings = {
         interface.index: arp_ignore(interface.name)
@@ -67,7 +67,10 @@ def answered_by_kernel(
 
 
 def _answers_for(index: int, settings: Iterable[tuple[int, int]]) -> bool:
-    """Return whether one of the interfaces answers ARP for the addresses of a link."""
+    """Return whether the kernel answers ARP anywhere for the addresses of the interface `index`.
+
+    `settings` has the index and the `arp_ignore` value of each interface that could answer.
+    """
     return any(
         value != _NEVER and (value not in _ONLY_ITS_OWN or own == index) for own, value in settings
     )

@@ -29,19 +29,25 @@ SOL_PACKET: Final = 263
 PACKET_STATISTICS: Final = 6
 
 MAX_FRAME_BYTES: Final = 1514
-"""Ethernet header and 1500 bytes. ARP needs 60; a solicitation that is longer than this carries
-unknown options, and what is cut off makes the codec refuse it."""
+"""The most bytes read of a received frame: the Ethernet header and 1500 bytes.
+
+ARP needs 60. A longer neighbor solicitation can only carry unknown options; it is truncated, and
+then rejected as malformed.
+"""
 
 RECEIVE_BUFFER_BYTES: Final = 2 * 1024 * 1024
 """A packet socket's receive buffer: about 5,000 ARP requests, or 250 ms at 20,000/s.
 
-The kernel takes only what `net.core.rmem_max` allows; more costs memory only during a flood.
+The kernel caps the size at `net.core.rmem_max`. A large buffer uses memory only during a flood.
 """
 
 
 @unique
 class FrameKind(Enum):
-    """ARP or NDP. Each has its own socket: one for both would filter every packet of the node."""
+    """The protocol that a packet socket receives: ARP or NDP.
+
+    A socket for both would have to take all EtherTypes, and so filter every packet of the node.
+    """
 
     ARP = "ARP"
     ND = "ND"
@@ -143,7 +149,7 @@ class PacketSocket:
         return bool(self.sock.getsockname()[0])
 
     def statistics(self) -> PacketStatistics:
-        """Read the kernel's counters; where it has none, nothing has been counted."""
+        """Return how many frames the socket received and dropped; 0 if the kernel cannot tell."""
         try:
             raw = self.sock.getsockopt(SOL_PACKET, PACKET_STATISTICS, 8)
         except OSError:  # a sandbox's own kernel
@@ -159,11 +165,11 @@ class PacketSocket:
 
 
 def require_packet_sockets() -> None:
-    """Make sure that packet sockets may be opened.
+    """Check that this process can open packet sockets.
 
     Raises:
-        MissingCapabilityError: they may not.
-        PacketSocketError: the kernel has none, or no descriptor is left.
+        MissingCapabilityError: it lacks CAP_NET_RAW.
+        PacketSocketError: the kernel does not support them, or no file descriptor is left.
     """
     try:
         socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0).close()

@@ -1,4 +1,7 @@
-"""The nf_tables rules that pass packets of unknown connections to other nodes (a `Passing`)."""
+"""Writes nftables rules that forward packets to other nodes if conntrack lacks their connection.
+
+A `Passing` describes which Service addresses are forwarded to which nodes.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +52,7 @@ _FAMILIES: Final = {
 
 
 class _Means(NamedTuple):
-    """The optional nf_tables features that the rules may use on this kernel."""
+    """Which optional nftables features this kernel offers for forwarding packets to other nodes."""
 
     has_dup: bool
     """Whether the kernel has nftables' `dup` expression, which copies a packet to another host.
@@ -58,7 +61,7 @@ class _Means(NamedTuple):
     one rule for each destination node.
     """
     has_reset: bool
-    """Whether `reject` is allowed in prerouting, as it is from Linux 5.9 on."""
+    """Whether nftables can send a TCP reset (`reject`) in prerouting, as from Linux 5.9 on."""
 
 
 _MEANS: Final = tuple(_Means(dup, reset) for dup in (True, False) for reset in (True, False))
@@ -182,7 +185,10 @@ def _by_dup(
 def _by_tee(
     table: nft.Transaction, family: _Family, name: str, hops: Mapping[bytes, Hop]
 ) -> Iterator[bytes]:
-    """Add a set for each hop, and yield the expressions that copy a packet there with TEE."""
+    """Yield nftables expressions that copy packets to other nodes with iptables' TEE target.
+
+    For each next hop, add to `table` a set of the destination addresses that are sent there.
+    """
     targets: dict[Hop, dict[bytes, bytes]] = {}
     for ip, hop in hops.items():
         targets.setdefault(hop, {})[ip] = b""

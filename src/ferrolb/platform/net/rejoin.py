@@ -12,8 +12,11 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip import SocketAddress
 
 REJOIN_S: Final = 60.0
-"""Seconds between tries to join missing speakers, as in MetalLB. Dead members are not probed, so
-this is what ends a partition."""
+"""Seconds between attempts to contact speakers that are missing from the gossip, as in MetalLB.
+
+The gossip does not ping members that it considers dead, so only these attempts reunite the speakers
+after a network partition.
+"""
 
 
 class Rejoin:
@@ -55,7 +58,7 @@ class Rejoin:
                 continue
 
     def _round(self) -> None:
-        """Join, concurrently, all peers at whose IP address there is no live gossip member.
+        """Start a gossip join with every known speaker whose IP address has no live member.
 
         Ports are not compared, since only a Pod's IP address is known. A dead member is contacted
         only if `peers` still returns it; otherwise one whose Pod is gone would be retried for ever.

@@ -76,9 +76,10 @@ class Streams:
     def __init__(
         self, inputs: StreamInputs, *, local: SocketAddress, linger_s: float = LINGER_S
     ) -> None:
-        """Store the settings; connections are opened from the address `local`, any port.
+        """Create the manager of the gossip's TCP connections, with none open yet.
 
-        That is the address by which firewalls and the others' logs know this member.
+        Outgoing connections use the IP address of `local` as their source, with any port. Firewalls
+        and the other members' logs know this member by that address.
         """
         self._inputs = inputs
         self._local = local
@@ -94,7 +95,7 @@ class Streams:
         return len(self._connecting) + len(self._open) + len(self._lingering)
 
     async def listen(self, listener: socket.socket) -> None:
-        """Accept from a bound socket, which this object owns from now on."""
+        """Start accepting TCP connections on a bound socket, which `close` will close."""
         loop = asyncio.get_running_loop()
         self._server = await loop.create_server(
             lambda: _Connection(self, None), sock=listener, backlog=ACCEPTS_PER_WAKE_UP
@@ -108,7 +109,10 @@ class Streams:
             self._connecting[request.stream] = task
 
     def write(self, writes: Iterable[StreamWrite]) -> None:
-        """Write to gossip connections, closing those that ask for it; skip those that are gone."""
+        """Send each write's data on its TCP connection, then close that if `write.close` is set.
+
+        Data for a connection that is not open is dropped.
+        """
         for write in writes:
             transport = self._open.get(write.stream)
             if transport is not None:
@@ -133,7 +137,10 @@ class Streams:
         self._lingering.clear()
 
     async def move(self, listener: socket.socket, *, local: SocketAddress) -> None:
-        """Use another address from now on; the connections of the former one count as closed."""
+        """Switch to a new local address and listening socket.
+
+        All existing TCP connections are aborted, and reported to the gossip as closed.
+        """
         streams, self._local = [*self._connecting, *self._open], local
         self.close()
         for stream in streams:
@@ -152,7 +159,7 @@ class Streams:
         return stream
 
     def opened(self, stream: StreamId, transport: asyncio.Transport) -> None:
-        """Take a connection that has been opened, unless it is no longer needed."""
+        """Register and report an established outgoing connection; abort it if it was cancelled."""
         if self._connecting.pop(stream, None) is None:
             transport.abort()
             return
@@ -160,17 +167,17 @@ class Streams:
         self._inputs.on_opened(stream)
 
     def received(self, stream: StreamId, data: bytes) -> None:
-        """Pass received bytes to the gossip, unless it has closed the connection."""
+        """Pass received bytes to the gossip, unless our side has closed the TCP connection."""
         if stream in self._open:
             self._inputs.on_bytes(stream, data)
 
     def ended(self, stream: StreamId) -> None:
-        """Report a peer's FIN to the gossip, unless it has closed the connection already."""
+        """Report a peer's TCP FIN to the gossip, unless our side has closed the connection."""
         if stream in self._open:
             self._inputs.on_ended(stream)
 
     def lost(self, stream: StreamId | None, transport: asyncio.Transport) -> None:
-        """Forget a lost TCP connection, and tell the gossip unless it had closed it."""
+        """Forget a lost TCP connection, and report it to the gossip unless our side closed it."""
         timer = self._lingering.pop(transport, None)
         if timer is not None:
             timer.cancel()
@@ -204,7 +211,7 @@ class Streams:
 
 
 class _Connection(asyncio.Protocol):
-    """One TCP connection, which passes its data on with its stream's id."""
+    """The asyncio protocol of one gossip connection; it passes data and events to `Streams`."""
 
     def __init__(self, streams: Streams, stream: StreamId | None) -> None:
         self._streams = streams
@@ -245,7 +252,7 @@ class _Connection(asyncio.Protocol):
 
 
 def keep_alive(sock: socket.socket) -> None:
-    """Have the kernel send keepalives."""
+    """Enable TCP keepalives on a gossip connection's socket."""
     sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, IDLE_S)
     sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, PROBE_S)
@@ -253,11 +260,13 @@ def keep_alive(sock: socket.socket) -> None:
 
 
 def close_first_at_exit(sock: socket.socket) -> int | None:
-    """Return a second, high descriptor, to be closed with the socket; None if there is none.
+    """Duplicate a socket to a high descriptor, so that peers get its FIN sooner after a crash.
 
-    Linux releases the files of a dead process from the highest descriptor down, and each packet
-    socket takes an RCU grace period. Measured behind four of them, the FIN left after 64 ms
-    instead of 2 ms. Child processes do not inherit the descriptor: they would hold the FIN back.
+    Return the duplicate, which the caller must close along with the socket; None on failure.
+
+    Linux releases a dead process's files from the highest descriptor down, and each AF_PACKET
+    socket takes an RCU grace period. With four of those released first, the FIN left after 64 ms
+    instead of 2 ms. Child processes do not inherit the duplicate: they would hold the FIN back.
     """
     try:
         return fcntl.fcntl(sock.fileno(), fcntl.F_DUPFD_CLOEXEC, HIGH_DESCRIPTOR)

@@ -141,7 +141,7 @@ def make_server_pair(
 
 
 def make_self_signed(names: Iterable[str], *, now: datetime) -> KeyPair:
-    """Make a certificate that no authority vouches for: it encrypts, and proves nothing."""
+    """Make a self-signed certificate, which allows TLS but does not authenticate the server."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "ferrolb")])
     certificate = (
@@ -246,7 +246,7 @@ def _general_names(names: Iterable[str]) -> list[x509.GeneralName]:
 
 
 def _load_pair(directory: Path | None, certificate_file: str, key_file: str) -> KeyPair | None:
-    """Read a pair; None when it is absent or unreadable, so that it is recreated."""
+    """Read a certificate and its key; None if they are missing, malformed or do not match."""
     if directory is None:
         return None
     try:

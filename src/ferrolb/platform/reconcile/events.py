@@ -37,7 +37,7 @@ REFILL_S: Final = 300.0
 """Seconds until an object that has used up its `BURST` may get one more event."""
 
 REFRESH_FROM_S: Final = 900.0
-"""The least age at which the event of a lasting condition is written again."""
+"""The minimum age in seconds at which an Event is rewritten to keep it from expiring."""
 
 REFRESH_SPREAD_S: Final = 2100.0
 """The length of the period over which rewrites that keep Events from expiring are spread.
@@ -97,7 +97,10 @@ class EventKey(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EventWrite:
-    """One Event to write: created where `is_new`, else count and last time patched."""
+    """A pending write of a Kubernetes Event.
+
+    If `is_new`, the Event is created; otherwise its count and last timestamp are patched.
+    """
 
     key: EventKey
     subject: EventSubject
@@ -264,7 +267,7 @@ class EventAggregator:
         return True
 
     def release(self, key: Hashable) -> None:
-        """Stop refreshing the event that is held under `key`, if there is one."""
+        """Let the Kubernetes Event expire that `hold` has kept alive under `key`, if any."""
         self._holds.pop(key, None)
         self._fresh.discard(key)
         self._ripe.discard(key)

@@ -37,9 +37,9 @@ class Need:
     """An intended API write: wanted value, current value and cause, to recognize a repetition."""
 
     wanted: object
-    """The value that we want to write."""
+    """The value that this program wants to write to the Kubernetes object."""
     found: object
-    """The value that the object has now."""
+    """The value that the Kubernetes object has now in the fields that are to be written."""
     cause: object = None
     """The user's input from which the wanted value follows; a change of it skips the backoff."""
 
@@ -80,12 +80,12 @@ class Overwrites(Generic[K]):
         return max(0.0, last.at + PAUSES.delay_s(repeats, _whole) - now)
 
     def is_undone(self, key: K, need: Need, *, now: float) -> bool:
-        """Return whether another client has overwritten the last write."""
+        """Return whether another program has overwritten our last write to the object `key`."""
         last = self._last(key, now)
         return last is not None and _is_undone(last, need)
 
     def is_contested(self, key: K, need: Need, *, now: float) -> bool:
-        """Return whether the write would undo what another client does again and again."""
+        """Return whether another program keeps overwriting our writes to the object `key`."""
         last = self._last(key, now)
         return last is not None and last.repeats >= CONTESTED_AFTER and _is_undone(last, need)
 

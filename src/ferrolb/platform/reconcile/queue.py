@@ -1,4 +1,4 @@
-"""The work queue: which key is to be worked next, each at most once and by one worker a time."""
+"""The queue of object keys to reconcile; it has no duplicates, and gives a key to one worker."""
 
 from __future__ import annotations
 
@@ -26,9 +26,10 @@ FEW: Final = 16
 outage is assumed, and one key at a time probes the API for all."""
 
 PROBES: Final = Backoff(base_s=0.2, cap_s=2.0)
-"""Delays between the single retries that test whether an API outage is over.
+"""The backoff during an API outage, when one key at a time is retried to detect its end.
 
-Pending writes should be done 5 s after an outage. The cap of 2 s leaves 3 s for a thousand of them.
+The goal is to finish all pending API writes within 5 s after an outage. The cap of 2 s leaves 3 s,
+enough for a thousand writes.
 """
 
 HOLD_S: Final = 1.0
@@ -86,7 +87,7 @@ class Queue(Generic[K]):
 
     @property
     def running(self) -> int:
-        """How many keys are being worked."""
+        """How many keys workers are reconciling now."""
         return len(self._running)
 
     @property
@@ -190,9 +191,9 @@ class Queue(Generic[K]):
         return self._failures.get(key, 0)
 
     def next_deadline(self) -> float | None:
-        """Return when the first delayed or held key is due, None if there is none.
+        """Return when the next postponed key becomes due, or None if there is none.
 
-        Keys that wait for a worker have no deadline: `take` until it returns None.
+        Keys that are ready now are not considered, so first call `take` until it returns None.
         """
         due = earliest(self._delayed.next_due(), self._held_until)
         return earliest(due, self._probe_at) if self._waiting and not self._is_answered else due

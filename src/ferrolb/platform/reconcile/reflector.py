@@ -30,8 +30,10 @@ class State(Enum):
     PAGE = auto()
     """Request the next page of a list."""
     RELIST = auto()
-    """Request the whole list at once, at our version or a newer one: API servers serve that from
-    memory, while a first page would come from etcd."""
+    """List all objects in one request, at the last seen resourceVersion or a newer one.
+
+    API servers answer that from memory, while a paged list would be read from etcd.
+    """
     WATCH = auto()
 
 
@@ -58,8 +60,10 @@ class Input(Enum):
     STRIKE = auto()
     """A watch stayed silent for too long, or a watch or list failed; retry after a backoff."""
     STRUCK_OUT = auto()
-    """Too many watches in a row have failed: the server may not know our version, or cannot
-    watch."""
+    """Too many watches in a row have failed.
+
+    The API server may not know the resourceVersion that they start from, or cannot serve watches.
+    """
     CHECK_DUE = auto()
     """It is time to list again, to verify the cache after a lost connection."""
 
@@ -194,7 +198,7 @@ class Page(Generic[K]):
 
 @dataclass(frozen=True, slots=True)
 class ListComplete(Generic[K]):
-    """A list is complete; `vanished` are the known keys that it does not hold any more."""
+    """The result of a finished list request; `vanished` are cached objects' keys that it lacked."""
 
     resource_version: str
     vanished: frozenset[K] = field(default_factory=frozenset)
@@ -255,7 +259,7 @@ class ReflectorState(Generic[K]):
 
     @property
     def resource_version(self) -> str:
-        """The version up to which everything has been seen, empty before the first page."""
+        """The resourceVersion up to which all changes were received; empty before any list."""
         return self._version
 
     def next_deadline(self) -> float:
@@ -284,7 +288,10 @@ class ReflectorState(Generic[K]):
         return ListPage(self._token, self._is_paged)
 
     def on_page(self, page: Page[K], *, known: Iterable[K], now: float) -> ListComplete[K] | None:
-        """Record a list page; after the last, return which `known` keys have vanished."""
+        """Record one page of a list response; return None if more pages follow.
+
+        After the last page, return which of the cached objects' keys (`known`) were on no page.
+        """
         self._absent_since = None
         if self._state is not State.PAGE:
             # an inconsistent later page may be newer: what it missed comes again by the watch
@@ -348,7 +355,10 @@ class ReflectorState(Generic[K]):
         self._enter(Input.UNREACHABLE, now, at_least_s=at_least_s)
 
     def on_throttled(self, *, now: float, at_least_s: float = 0.0) -> None:
-        """429: the server is busy, or it is starting, or rebuilding its cache from etcd."""
+        """Note a 429 Too Many Requests from a list or watch, and back off.
+
+        The API server is busy, or starting, or rebuilding its cache from etcd.
+        """
         self._forgive(now)
         self._require_check()
         self._failing_since = None
@@ -376,7 +386,7 @@ class ReflectorState(Generic[K]):
         Args:
             now: monotonic seconds.
             is_reconnected: the connection of the last watch has gone, although no request failed.
-            spread_s: a check may wait this much longer, so that many programs do not list at once.
+            spread_s: the most extra delay of the relist, so that programs do not all list at once.
         """
         self._opened_at = now
         self._failing_since = None

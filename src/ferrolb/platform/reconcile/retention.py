@@ -68,7 +68,7 @@ class Retention(Generic[K, V]):
         return max(self._release_at, self._restoring_until)
 
     def on_deadline(self, *, now: float) -> None:
-        """Drop the deleted objects that were kept in effect, if their time is over."""
+        """Drop the objects kept in effect after their deletion, if `next_deadline` has passed."""
         deadline = self.next_deadline()
         if deadline is not None and now >= deadline:
             self._retained.clear()
@@ -92,7 +92,10 @@ class Retention(Generic[K, V]):
         self.on_deadline(now=now)
 
     def on_deleted(self, key: K, last: V | None, *, now: float) -> None:
-        """Remember a deleted object in case its CRD goes too; `last` is None if unreadable."""
+        """Remember a deleted object, to keep it in effect if its CRD turns out to be deleted too.
+
+        `last` is the object's last version, or None if that could not be read.
+        """
         if key not in self._existing:
             return
         self._existing.remove(key)
@@ -106,7 +109,10 @@ class Retention(Generic[K, V]):
                 self._retained[key] = last
 
     def on_undefined(self, *, now: float) -> None:
-        """Note that the CRD is missing (404), and keep the objects just deleted in effect."""
+        """Handle a 404, which means that the CRD was deleted.
+
+        Objects that were deleted just before are assumed to have gone with it, and stay in effect.
+        """
         self.is_lost = True
         if now - self._deleted_at <= CAUSE_S:
             self._retained.update(self._series)

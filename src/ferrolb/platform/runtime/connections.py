@@ -35,7 +35,10 @@ health probes.
 """
 
 _PATIENCE_S: Final = 10.0
-"""Seconds allowed for a TLS handshake; added to the keep-alive time, also for a request."""
+"""Seconds allowed for a TLS handshake.
+
+A connection is also closed if no response is sent on it for this long plus the keep-alive time.
+"""
 
 _KEEP_ALIVE_S: Final = 5
 _STOP_S: Final = 1

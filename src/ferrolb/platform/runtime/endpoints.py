@@ -48,7 +48,7 @@ class Health:
         self._is_started = False
 
     def wait_for(self, step: str) -> None:
-        """Name a step of the start that must be through before the program is ready."""
+        """Register a start-up step that must finish before the program is ready."""
         self._waiting_for[step] = None
 
     def done(self, step: str) -> None:
@@ -143,10 +143,10 @@ def serve_endpoints(
     steps: Iterable[str] = (),
     client: ApiClient | None = None,
 ) -> None:
-    """Listen for probes and scrapers, and answer them in tasks of `group`.
+    """Serve health probes and metrics, in tasks of `group`.
 
-    The program is ready when `health` has been notified that each of `steps` is done. `client`
-    is asked which clients may read metrics by HTTPS.
+    The program is ready when `health` has been notified that each of `steps` is done. With HTTPS,
+    `client` is used to ask the API server whether a scraper may read the metrics.
 
     Raises:
         StartupError: an address cannot be bound.

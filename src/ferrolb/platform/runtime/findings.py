@@ -20,7 +20,10 @@ BATCH_S: Final = 0.5
 """Seconds from a configuration change until it is checked for faults; changes come in bursts."""
 
 LASTING_S: Final = 5.0
-"""Seconds that a configuration fault must last to be reported, if another object can fix it."""
+"""Seconds that a possibly transient configuration fault must last before it is reported.
+
+An example is a reference to an object that the same `kubectl apply` has yet to create.
+"""
 
 
 async def report_lasting(

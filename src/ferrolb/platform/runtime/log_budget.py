@@ -43,9 +43,10 @@ class LogBudget:
         self._counts: dict[str, int] = {}
 
     def reserve_for(self, subject: str, *, now: float) -> float:
-        """Count a log record; return the fraction of the byte budget that it may not use.
+        """Count a log record about `subject`; return the fraction of the budget it must leave.
 
-        That is 0 unless `subject` flaps or is part of a bulk change.
+        The fraction is 0 unless the object `subject` has changed very often recently, or very many
+        objects have. This saves part of the log's byte budget for other records.
         """
         if now >= self._window_ends:
             self._window_ends, self._counts = now + _WINDOW_S, {}

@@ -40,7 +40,10 @@ class MetricsTls:
     """The certificate folder and TLS options for serving metrics by HTTPS."""
 
     folder: Path | None = None
-    """Holds `tls.crt` and `tls.key`; None, or until they are there: a self-signed certificate."""
+    """The folder with `tls.crt` and `tls.key`.
+
+    A self-signed certificate is used if this is None, or until the files exist.
+    """
     options: TlsOptions = field(default_factory=TlsOptions)
 
 

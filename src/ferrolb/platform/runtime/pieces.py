@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 PIECE: Final = 50
-"""So many items are processed before other tasks run: a few milliseconds of work."""
+"""How many items `in_pieces` yields before other tasks may run: a few milliseconds of work."""
 
 
 async def in_pieces(items: Iterable[T]) -> AsyncIterator[T]:

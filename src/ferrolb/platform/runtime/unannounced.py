@@ -1,8 +1,8 @@
 """Warns about Services whose address no node announces (C-25); the caller gives the reason.
 
-The warning must neither delay an address nor crowd out other events. So the check runs after
-changes have settled, a few Services at a time, and while no pass is waiting. If it were part of the
-pass over a Service, each change of a node would need a pass over all of them.
+The warning must neither delay the handling of addresses nor crowd out other Events. So the check
+runs after changes have settled, a few Services at a time, and while no Service waits to be
+reconciled. If it were part of reconciling, each change of a node would reconcile all Services.
 """
 
 from __future__ import annotations

@@ -32,7 +32,7 @@ LOG_LEVELS: Final[dict[str, int]] = {
 
 
 class LogLevelError(ValueError):
-    """The log level is none of `LOG_LEVELS`; end the program with the text."""
+    """The log level is not in `LOG_LEVELS`; the caller should print this error and exit."""
 
     def __init__(self, level: str) -> None:
         super().__init__(

@@ -31,8 +31,10 @@ MAX_WAITING_BYTES: Final = 256 * 1024
 first. The thread may hold as much again."""
 
 LAST_LINES_S: Final = 0.15
-"""Seconds that an exiting program waits for its last lines to be read. This is what remains of
-the two seconds promised for a shutdown."""
+"""Seconds that an exiting program waits for its queued stdout and stderr to be written.
+
+It is short because the whole shutdown must fit into two seconds.
+"""
 
 
 class PatientOutput(io.RawIOBase):
@@ -55,7 +57,7 @@ class PatientOutput(io.RawIOBase):
         self._is_idle = True
         self._is_cut = False  # only the beginning of a line was written last
         self.dropped = 0
-        """Lines that were dropped, since the start."""
+        """The total number of output lines that were dropped instead of written."""
         self.is_over = False
         """Further writes are discarded. At interpreter shutdown the writer thread stops,
         possibly while it holds the lock."""
@@ -149,7 +151,7 @@ class PatientOutput(io.RawIOBase):
         return lines, missing
 
     def _write_out(self, lines: bytes) -> bytes:
-        """Write, however long it takes; return what could not be written."""
+        """Write to the file descriptor, blocking if needed; return the bytes left by an error."""
         while lines:
             try:
                 count = os.write(self.name, lines)

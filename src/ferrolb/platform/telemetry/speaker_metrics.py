@@ -138,7 +138,8 @@ class SpeakerMetrics:
     def questions(self) -> Iterator[tuple[str, int, int]]:
         """Yield each announced address that got ARP or NDP requests, with request and reply counts.
 
-        Probes are left out: those of other speakers do not show that clients find the address.
+        Probes for duplicate addresses are not counted: other speakers send them, so they do not
+        show that clients can find the address.
         """
         for ip, cell in self._cells.items():
             if cell.requests > cell.probes and ip in self._uses:

@@ -78,12 +78,13 @@ class Listener(Protocol):
 
 @with_old_methods
 class Announcer:
-    """Answers ARP and NDP for this node's Service addresses, and announces them.
+    """Answers ARP and NDP for this node's Service addresses, and sends gratuitous frames for them.
 
-    `now` is monotonic seconds. Apart from probes and the listener's answers, no frame leaves for an
-    address that is not held, or through an interface that its advertisements exclude. Of several
-    interfaces on one segment only one answers: one that an advertisement names, else one in the
-    address's subnet, else the first.
+    It does so only on the interfaces that an address's L2Advertisements allow. The only other
+    frames are probes, and replies that the `Listener` requests on another node's behalf.
+
+    Of several interfaces on one segment only one answers: one that an advertisement names, else one
+    in the address's subnet, else the first. The methods' argument `now` is monotonic seconds.
     """
 
     def __init__(self, *, refresh_s: float, budget: ArpBudget | None = None) -> None:
@@ -125,7 +126,7 @@ class Announcer:
 
     @property
     def addresses(self) -> Mapping[IPAddress, int]:
-        """How many Services hold each address; a live view."""
+        """A live mapping from each address announced here to the number of Services that use it."""
         return self._holdings.counts
 
     def groups(self) -> Set[Group]:
@@ -143,15 +144,16 @@ class Announcer:
         self._listener = listener
 
     def mute(self, interfaces: Set[str], *, now: float) -> None:
-        """Replace the set of interfaces through which nothing is answered or announced."""
+        """Set the interfaces on which to send no ARP or NDP replies and no gratuitous frames."""
         self._muted = interfaces
         self._with_client -= {self._indexes.get(name) for name in interfaces}
         self._follow_all(now=now)
 
     def set_interfaces(self, interfaces: Mapping[int, Interface], *, now: float) -> None:
-        """Use these interfaces from now on, keyed by index; others are forgotten.
+        """Replace the interfaces on which ARP and NDP are answered; they are keyed by index.
 
-        An interface that is new, or has another MAC or link-local address, announces what is held.
+        If an interface is new, or its MAC or link-local address has changed, this node's Service
+        addresses are announced on it afresh.
         """
         before = self._twin_responders()
         for index in self._responders.keys() - interfaces:
@@ -172,7 +174,7 @@ class Announcer:
             self._follow_all(now=now)
 
     def prefer(self, indexes: Set[int], *, now: float) -> None:
-        """Prefer these interfaces where several are on one segment."""
+        """Set which interfaces preferably answer ARP and NDP if several are on the same segment."""
         if indexes != self._preferred:
             self._preferred = indexes
             self.set_interfaces(
@@ -181,20 +183,24 @@ class Announcer:
             )
 
     def seek_twins(self, wake: Callable[[], None]) -> None:
-        """Enable the test broadcasts that detect interfaces on one segment.
+        """Enable ARP test broadcasts, which detect which of this node's interfaces share a segment.
 
-        Call `greetings` after `wake`, and at the deadline of `twins`.
+        `wake` is called when broadcasts may be due. The caller must then send the frames that
+        `greetings` returns, and again at the next deadline of the detector `self.twins`.
         """
         self._wake_greeter = wake
 
     def allowed_on(self, pair: Twins) -> Iterator[IPAddress]:
-        """Return the held addresses that may be announced through both interfaces of a pair."""
+        """Return the addresses announced on a pair's first interface and allowed on its second.
+
+        The pair is two of this node's interfaces that share a segment.
+        """
         first, second = (self._responders.get(interface.index) for interface in pair)
         if first is not None and second is not None:
             yield from (ip for ip in first.addresses.values() if self._is_allowed(second, ip))
 
     def greetings(self, *, now: float) -> list[Gratuitous]:
-        """Return the due test broadcasts, which detect used interfaces on one segment."""
+        """Return the ARP test broadcasts to send now, to detect interfaces that share a segment."""
         before, responders = self.twins.groups, self._responders
         greeters = self.twins.greeters(
             {index for index, responder in responders.items() if self._is_used(responder)},
@@ -300,7 +306,10 @@ class Announcer:
         return outcome
 
     def take_back(self, ip: IPAddress, *, now: float) -> None:
-        """Another speaker took an address over and is about to withdraw it: wait, then announce."""
+        """Announce one of this node's addresses again, after a wait of `RETURN_S` seconds.
+
+        Call this when another speaker has taken the address over, and is about to withdraw it.
+        """
         if ip in self._holdings.counts and ip not in self._returning:
             self._returning[ip] = now + RETURN_S
             self.insist(ip, now=now + RETURN_S)
@@ -345,7 +354,10 @@ class Announcer:
         return [responder.question(ip) if is_held else responder.probe(ip, mac)]
 
     def probes_held(self, ip: IPAddress) -> list[Gratuitous]:
-        """Return frames that probe for other owners of an address; none where it is not held."""
+        """Return ARP or NDP requests that ask whether another host also has this address.
+
+        There is one for each interface on which this node announces the address.
+        """
         packed = ip.packed
         return [
             responder.question(ip)
@@ -354,9 +366,9 @@ class Announcer:
         ]
 
     def seek(self, rules: Mapping[IPAddress, InterfaceRule]) -> None:
-        """Set the addresses of other nodes that this node probes for.
+        """Set the addresses that this node does not announce, but whose owners it looks for.
 
-        A frame in which a host says that it has one of them is reported as `Found`.
+        For an ARP or NDP frame in which a host claims one of them, `on_frame` returns `Found`.
         """
         self._sought = {ip.packed: (ip, rule) for ip, rule in rules.items()}
 
@@ -455,7 +467,11 @@ class Announcer:
     def _on_dropped(
         self, responder: InterfaceResponder, frame: bytes, drop: Drop, *, is_stale: bool, now: float
     ) -> Outcome:
-        """Pass an unanswered frame to the listener, or to the detection of shared segments."""
+        """Handle an ARP or NDP frame that its interface's responder did not answer.
+
+        A frame that this node sent itself can reveal that two of its interfaces share a segment.
+        Other hosts' frames may go to the `Listener`, which can answer on another node's behalf.
+        """
         if drop is _OWN_FRAME and frame[6:12] in self._own_macs:
             self._on_own_frame(responder, frame, now)
         elif drop is _NOT_HERE and responder.interface.name in self._muted and not is_stale:
@@ -620,9 +636,10 @@ class Announcer:
                 yield twin
 
     def _rank(self, responder: InterfaceResponder, ip: IPAddress) -> tuple[bool, bool, int]:
-        """Return an interface's priority for an address among those on one segment; higher wins.
+        """Return an interface's priority for answering ARP or NDP for an address; higher wins.
 
-        `records.answering_ports` tells other nodes the same order.
+        It decides among interfaces on one segment. Other nodes predict the winner with
+        `records.answering_ports`, which must use the same order.
         """
         interface = responder.interface
         is_inside = any(ip in subnet for subnet in interface.subnets)
@@ -630,9 +647,10 @@ class Announcer:
         return self._holdings.is_named(ip, interface.name), is_inside, -place
 
     def _forget_overheard(self, responder: InterfaceResponder) -> None:
-        """Forget those requests on a lost interface that a preferred interface received too.
+        """Forget a removed interface's ARP and NDP requests if a higher-ranked one got them too.
 
-        Clients still reach these addresses, so the loss must not count as a failure for them.
+        Clients still reach the requested addresses through that other interface, so the removal
+        must not make these addresses count as unreachable.
         """
         for other in self._responders.values():
             if other is not responder and not is_virtual_router(other.interface.mac):

@@ -71,11 +71,11 @@ def encode_arp(packet: ArpPacket) -> bytes:
 
 
 def gratuitous_arp(mac: MacAddress, ip: bytes) -> tuple[bytes, bytes]:
-    """Return the two forms in which an address is announced: as a request and as a reply.
+    """Return two gratuitous ARP frames for an address: a request and a reply.
 
-    Every Linux honours the request at once. The reply bears the sender's MAC as its target too:
-    only so does Linux treat it as gratuitous, whatever the age of the entry it replaces. The
-    request leaves the target open, as RFC 5227 section 2.3 has it.
+    Every Linux version honours the request at once. Its target MAC is zero (RFC 5227 section 2.3).
+    The reply has the sender's MAC as its target too: only then does Linux treat it as gratuitous,
+    and update its ARP cache entry however recent that is.
     """
     return (
         encode_arp(ArpPacket(BROADCAST, mac, ARP_REQUEST, mac, ip, NO_MAC, ip)),

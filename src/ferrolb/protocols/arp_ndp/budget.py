@@ -17,8 +17,10 @@ speaker's ARP probe cannot be delayed.
 """
 
 FRAMES_PER_ADDRESS: Final = 6
-"""ARP frames per second and address, above `FEW` addresses: three probes, an announcement, and a
-little to spare."""
+"""The ARP rate limit, in frames per second and address, on a node with more than `FEW` addresses.
+
+It allows for three probes, a gratuitous request and reply, and one spare frame.
+"""
 
 WINDOW_S: Final = 1.05
 """The window of the rate limit: a little over a second, since frames' delays vary."""

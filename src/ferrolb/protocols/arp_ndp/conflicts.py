@@ -1,9 +1,9 @@
-"""Detects lasting address conflicts, as opposed to the brief claims during a handover.
+"""Detects other hosts that keep using an address which this node announces.
 
-A host that takes an address over, or has just lost it, claims it for some seconds too. So a claim
-counts once the same host has repeated it after `CONFIRM_S`, also in reply to a probe. A host that
-had the address all along says so only when probed, which is done once for each address that is new
-here.
+While an address moves between nodes, both claim it by ARP or NDP for some seconds. So a conflict is
+reported only if the same host claims the address again after `CONFIRM_S`, unasked or in reply to a
+probe. A host that had the address all along may stay silent until asked, so each newly announced
+address is probed once.
 """
 
 from __future__ import annotations
@@ -18,8 +18,10 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress
 
 CONFIRM_S: Final = ROUND_INTERVAL_S * ROUNDS
-"""Seconds for which a host must keep claiming an address to count as a conflict. The
-announcements of a handover have ended by then."""
+"""Seconds for which another host must keep claiming our address by ARP or NDP to be a conflict.
+
+By then, the gratuitous announcements sent when an address moves between nodes have ended.
+"""
 
 ANSWER_S: Final = 2.0
 """Seconds for a host to answer the probe that confirms an address conflict; it needs far less."""
@@ -28,7 +30,7 @@ ASK_S: Final = 30.0
 """Seconds between two probes of a host that is known to have one of our addresses."""
 
 GONE_S: Final = 3 * ASK_S + ANSWER_S
-"""Seconds without a claim after which a conflict has ended: three probes went unanswered."""
+"""Seconds of silence from the other host that end an address conflict: three ARP/NDP probes."""
 
 MAX_CLAIMANTS: Final = 256
 """Most addresses whose conflicts are tracked at once. Each costs a probe every `ASK_S` and an
@@ -46,7 +48,7 @@ class _Claimant:
 
 @dataclass(frozen=True, slots=True)
 class ConflictBegun:
-    """Another host has an address of ours, and keeps it."""
+    """The event that another host, at `mac`, keeps using an address that this node announces."""
 
     ip: IPAddress
     mac: MacAddress
@@ -68,7 +70,7 @@ class ConflictWatch:
         self._due: DueQueue[IPAddress] = DueQueue()
 
     def hold(self, ip: IPAddress, *, now: float) -> None:
-        """Start watching a newly announced address; it is probed after `CONFIRM_S`."""
+        """Watch a newly announced address for conflicts, with an ARP/NDP probe in `CONFIRM_S`."""
         if ip not in self._claimants:
             self._due.set(ip, now + CONFIRM_S)
 
@@ -78,7 +80,10 @@ class ConflictWatch:
         self._due.discard(ip)
 
     def on_claim(self, ip: IPAddress, mac: MacAddress, *, now: float) -> ConflictBegun | None:
-        """Record that another host claims our address; return a conflict after `CONFIRM_S`."""
+        """Record an ARP or NDP frame in which the host `mac` says that it has our address.
+
+        Return a conflict, only once, when that host repeats this at least `CONFIRM_S` later.
+        """
         claimant = self._claimants.get(ip)
         if claimant is None:
             if len(self._claimants) < MAX_CLAIMANTS:

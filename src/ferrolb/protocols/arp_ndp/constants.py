@@ -20,7 +20,7 @@ ARP_HEADER: Final = b"\x00\x01\x08\x00\x06\x04"
 ARP_REQUEST: Final = 1
 ARP_REPLY: Final = 2
 NO_ADDRESS: Final = bytes(4)
-"""The sender of an ARP probe (RFC 5227 section 1.1)."""
+"""0.0.0.0, the sender IP address of an ARP probe (RFC 5227 section 1.1)."""
 
 NEXT_HEADER_ICMPV6: Final = 58
 HOP_LIMIT: Final = 255

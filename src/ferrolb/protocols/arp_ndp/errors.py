@@ -1,4 +1,4 @@
-"""The error of frames that are malformed, or not of a kind that is read here."""
+"""The exception for received frames that are not valid, supported ARP or NDP messages."""
 
 from __future__ import annotations
 
@@ -14,6 +14,6 @@ class FrameError(WireError):
     """A received frame is invalid. Drop it unanswered, and count `reason`."""
 
     def __init__(self, reason: DropReason) -> None:
-        """Keep the reason, which is the whole message."""
+        """Create the error for a frame that is dropped for `reason`, which is also its message."""
         super().__init__(reason.value)
         self.reason = reason

@@ -1,6 +1,6 @@
 """Encodes and decodes Neighbor Solicitations and Advertisements (RFC 4861) in Ethernet frames.
 
-The addresses are those of the wire, packed, as in `arp`.
+IP and MAC addresses are passed as raw bytes, as they appear in the frame.
 """
 
 from __future__ import annotations

@@ -15,13 +15,13 @@ class DropReason(StrEnum):
     """Why a frame that came in was not answered; the values are labels of a metric."""
 
     UNKNOWN_INTERFACE = "unknownInterface"
-    """It came in through an interface that is not, or no longer, in use."""
+    """The frame arrived on an interface on which this node does not, or no longer, answer."""
     NO_RESPONDER = "noResponder"
-    """The interface is not meant to answer this protocol."""
+    """The frame's protocol, ARP or NDP, is not answered on the interface that received it."""
     ETHERTYPE = "etherType"
     """Neither ARP nor IPv6."""
     TRUNCATED = "truncated"
-    """It ends before a field that must be there."""
+    """The frame ends before a required field."""
     ARP_HEADER = "arpHeader"
     """Not ARP for IPv4 over Ethernet, or neither request nor reply."""
     IPV6_HEADER = "ipv6Header"
@@ -43,9 +43,9 @@ class DropReason(StrEnum):
     DUPLICATE_ADDRESS_PROBE = "duplicateAddressProbe"
     """A solicitation from `::` with a source address option, or not to the target's group."""
     SOLICITED_FLAG = "solicitedFlag"
-    """An advertisement to a group that claims to have been solicited."""
+    """A multicast Neighbor Advertisement with the Solicited flag, which requires unicast."""
     NO_SOURCE_LINK_LAYER = "noSourceLinkLayer"
-    """A multicast solicitation that does not say where to answer."""
+    """A multicast Neighbor Solicitation without the source link-layer address option."""
     OWN_FRAME = "ownFrame"
     """Sent by this node itself."""
     ETHERNET_DESTINATION = "ethernetDestination"
@@ -57,9 +57,9 @@ class DropReason(StrEnum):
     NOT_A_QUESTION = "notAQuestion"
     """An ARP reply or Neighbor Advertisement that is not about an address announced here."""
     STALE = "stale"
-    """The frame was queued while this process was paused, or another node had the address.
+    """The frame may be outdated, and another node may already have answered it.
 
-    Something else may have answered it.
+    It was queued while this process was paused, or while another node had the requested address.
     """
     REPEATED_CLAIM = "repeatedClaim"
     """Another host claims an address of ours, but such a claim has just been reported."""

@@ -109,7 +109,7 @@ class Reach:
             del self._requested[name]
 
     def inherit(self, failed: FailedInterface) -> None:
-        """Adopt a failure from before this speaker's restart, if the interface is still down."""
+        """Restore an interface failure recorded before this speaker restarted, if it persists."""
         if failed.name in self._down:
             self._inherited[failed.name] = failed.networks
             self._failed[failed.name] = failed
@@ -175,7 +175,10 @@ def _contains(networks: Iterable[IPNetwork], addresses: Collection[IPAddress]) -
 
 
 def segments_of(interface: Interface) -> list[str]:
-    """Return the names of the segments that an interface is attached to; at least one."""
+    """Return identifiers of the interface's network segments: a checksum of each of its subnets.
+
+    An interface without a subnet gets one identifier, the checksum of its name.
+    """
     return _segments(interface.name, interface.subnets)
 
 

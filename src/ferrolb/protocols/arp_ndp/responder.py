@@ -305,12 +305,18 @@ class InterfaceResponder:
 
 
 def is_client_solicitation(message: NdMessage, frame: bytes) -> bool:
-    """Return whether a solicitation is neither a speaker's probe nor one for duplicates."""
+    """Return whether a Neighbor Solicitation comes from a client that wants to reach an address.
+
+    It does not if a speaker sent it, or if it is for duplicate address detection.
+    """
     return message.source != UNSPECIFIED and frame[_FLOW_LABEL] != _OWN_FLOW
 
 
 def greeter_of(frame: bytes) -> int:
-    """Return the index of the interface that sent a `greeting` frame; 0 for any other frame."""
+    """Return the index of the interface that sent an ARP test broadcast; 0 for other frames.
+
+    `InterfaceResponder.greeting` builds these broadcasts, to find interfaces on the same segment.
+    """
     if frame[12:14] != ETHERTYPE_ARP or (packet := decode_arp(frame)).target_ip != DUMMY.packed:
         return 0
     return int.from_bytes(packet.target_mac)

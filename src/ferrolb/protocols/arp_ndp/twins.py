@@ -29,7 +29,7 @@ answers ARP and NDP.
 """
 
 ECHO_S: Final = 0.05
-"""Time for a broadcast to reach all cards on a segment."""
+"""Seconds allowed for a broadcast frame to reach all of this node's interfaces on one segment."""
 
 RECHECK_S: Final = 5.0
 """Least seconds between two frame-triggered tests of which interfaces share a segment.
@@ -134,9 +134,10 @@ class TwinWatch:
         return self._regroup()
 
     def on_own_frame(self, mac: bytes, receiver: int, *, now: float) -> bool:
-        """Handle this node's own frame on an interface; return whether to retest the segments.
+        """Handle a frame that this node sent from `mac` and received on the interface `receiver`.
 
-        It suggests that the sending and the receiving interface share one.
+        It suggests that the sending and the receiving interface are on one network segment. Return
+        whether a new test for shared segments is due.
         """
         twins = self.groups.get(receiver, (receiver,))
         return all(self._interfaces[index].mac != mac for index in twins) and self._request_check(

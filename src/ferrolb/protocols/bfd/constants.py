@@ -45,5 +45,5 @@ class Diagnostic(IntEnum):
 
     @classmethod
     def text_of(cls, code: int) -> str:
-        """Return the meaning of a code; a peer may send any of 32."""
+        """Return the name of a BFD diagnostic code; "unknown" for a reserved one."""
         return cls(code).name.lower().replace("_", " ") if code < len(cls) else "unknown"

@@ -47,7 +47,10 @@ class Echo:
         self.is_answered, self._unanswered = bool(self.interval_us), 0
 
     def has_lost(self, count: int) -> bool:
-        """Return whether so many packets in a row are missing on a path that worked."""
+        """Return whether the last `count` BFD echo packets are missing.
+
+        It is False until a first packet has come back.
+        """
         return self.is_answered and self._unanswered >= count
 
 

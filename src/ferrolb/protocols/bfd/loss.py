@@ -13,12 +13,14 @@ from typing import Final
 EXTRA_MULT: Final = 2
 
 _GAP: Final = 1.4
-"""A gap of more than so many intervals counts as a loss. Packets are 0.75 to 1 apart, so a lost
-one leaves a gap of at least 1.5."""
+"""A pause between BFD packets of more than this many receive intervals counts as a loss.
+
+Packets are 0.75 to 1 interval apart, so a lost one leaves a pause of at least 1.5.
+"""
 
 _GAPS: Final = 3
 _PACKETS: Final = 200
-"""`_GAPS` losses within `_PACKETS` packets make a path lossy; a single incident does not."""
+"""A path counts as lossy if `_GAPS` separate losses occur within this many received BFD packets."""
 
 
 class LossMeter:
@@ -31,7 +33,10 @@ class LossMeter:
         self._gaps: deque[int] = deque(maxlen=_GAPS)
 
     def on_packet(self, *, intervals: float) -> None:
-        """Count a packet that came so many intervals after the previous one."""
+        """Count a received BFD packet, and update `extra_mult` by whether the path is lossy.
+
+        `intervals` is the time since the previous packet, divided by the receive interval.
+        """
         self._packets += 1
         if intervals > _GAP:
             self._gaps.append(self._packets)

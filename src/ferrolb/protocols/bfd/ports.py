@@ -25,7 +25,7 @@ class PortHistory(Generic[PortT]):
 
     def __init__(self) -> None:
         self.frr_removed_at = -inf
-        """When MetalLB's FRR was removed from the node. It will not return for its ports."""
+        """When MetalLB's FRR was removed from the node, after which it needs no BFD port again."""
         self._held_at: dict[PortT, float] = {}
 
     def on_held(self, port: PortT, *, now: float) -> None:

@@ -1,4 +1,4 @@
-"""One session in asynchronous mode. Sections are those of RFC 5880."""
+"""The state machine of a BFD session in asynchronous mode. Section numbers refer to RFC 5880."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ MIN_SHORTENING: Final = 0.75
 """The part of the interval that must pass between two periodic packets (section 6.8.7)."""
 
 MAX_ADMIN_DOWN_S: Final = 3.0
-"""How long AdminDown is repeated at most; the next session with the peer waits for it."""
+"""The most seconds for which a BFD session that is shutting down keeps sending AdminDown.
+
+A new session with the same peer starts only afterwards.
+"""
 
 _UNKNOWN_PEER: Final = ControlPacket(
     state=State.DOWN,
@@ -85,12 +88,12 @@ class Session:
 
     @property
     def detect_mult(self) -> int:
-        """The multiplier that the peer is sent."""
+        """The Detect Mult in our BFD packets: the configured one, raised after packet loss."""
         return min(self.settings.detect_mult + self._loss.extra_mult, 255)
 
     @property
     def detection_time_us(self) -> int:
-        """How long the peer may be silent (section 6.8.4)."""
+        """How long the peer may be silent before the session goes down (RFC 5880 section 6.8.4)."""
         return (self.remote.detect_mult + self._loss.extra_mult) * self.rx_interval_us
 
     def may_switch(self, *, to_multihop: bool) -> bool:
@@ -103,7 +106,10 @@ class Session:
         return is_open and not (to_multihop and self.remote.my_discriminator)
 
     def configure(self, settings: Settings) -> None:
-        """Apply new settings. A session that is up stays up, and polls after the next packet."""
+        """Apply new BFD settings without taking the session down.
+
+        If it is up, the poll sequence for new intervals starts after the peer's next packet.
+        """
         self.settings = settings
         if self.state in (State.DOWN, State.INIT):
             self._advertise()
@@ -165,7 +171,11 @@ class Session:
             self._enter(State.DOWN, Diagnostic.ECHO_FUNCTION_FAILED, now=now)
 
     def packets_to_send(self, *, now: float, early: bool = False) -> list[ControlPacket]:
-        """Return the control packets that are due; with `early`, also one that is allowed now."""
+        """Return the BFD control packets that are due.
+
+        With `early`, the next periodic packet is due after the shortest interval that jitter
+        allows.
+        """
         packets = []
         if self._owes_final:
             self._owes_final = False

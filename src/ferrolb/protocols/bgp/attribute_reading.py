@@ -95,7 +95,7 @@ RFC 7606 section 7; RFC 6793 section 6 for AS4_*, RFC 8092 section 5 for large c
 
 @dataclass(slots=True)
 class AttributeReader:
-    """Reads the attributes of one UPDATE, and gathers what they say."""
+    """Decodes the path attributes of one UPDATE, and collects their values and errors."""
 
     terms: SessionTerms
     flaws: list[Flaw] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""Path attributes that are known here, and how they are written."""
+"""The supported BGP path attributes, and their encoding in UPDATE messages."""
 
 from __future__ import annotations
 

@@ -30,14 +30,17 @@ _FORWARDING: Final = 0x80
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GracefulRestart:
-    """RFC 4724 section 3. A router that sends it keeps the routes of a restarting peer."""
+    """The Graceful Restart capability (RFC 4724 section 3).
+
+    A router that sends it keeps the routes of a restarting peer.
+    """
 
     time_s: int
     has_restarted: bool = False
     has_notification: bool = False
-    """Routes also outlast a NOTIFICATION, except a hard reset (RFC 8538)."""
+    """Whether graceful restart also applies after a NOTIFICATION, except Hard Reset (RFC 8538)."""
     forwarding: frozenset[AddressFamily] = frozenset()
-    """Families that the sender forwards throughout its own restart."""
+    """The address families for which the capability's sender keeps forwarding while it restarts."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,7 +48,7 @@ class Capabilities:
     """The capabilities in one side's OPEN, without unsupported ones."""
 
     families: frozenset[AddressFamily] = frozenset()
-    """The supported address families among the Multiprotocol capabilities."""
+    """The address families that the Multiprotocol capabilities name, and that FerroLB supports."""
     has_other_families: bool = False
     four_octet_as: int | None = None
     has_route_refresh: bool = False
@@ -107,7 +110,7 @@ def decode_capabilities(values: list[tuple[int, bytes]]) -> Capabilities:
 
 
 def read_capabilities(reader: Reader) -> list[tuple[int, bytes]]:
-    """Read one optional parameter: codes and their values."""
+    """Return the code and value of each capability in one optional parameter of an OPEN."""
     values = []
     while reader.remaining:
         code, length = reader.u8(), reader.u8()

@@ -81,13 +81,13 @@ class Connection:
         self._answer_by: float | None = None
         """When to report that the peer does not answer; new connection attempts do not delay it."""
         self._is_plain = False
-        """Our OPEN had no capabilities."""
+        """Whether the OPEN that we sent on this connection had no capabilities."""
         self._up_since = 0.0
         self._peer_asn = 0
         self._reset(None)
 
     def accept(self, next_hops: Mapping[AddressFamily, IPAddress], *, now: float) -> ConnectionId:
-        """Take a connection that the peer has opened; there must be none yet."""
+        """Start BGP on a TCP connection that the peer has opened; `self.id` must be None."""
         connection_id = self._context.next_id()
         self._reset(connection_id)
         self.state = State.ACTIVE
@@ -280,7 +280,7 @@ class Connection:
         rival.step(Input.STOP, now=now, sent=collision)
 
     def _read_update(self, body: bytes) -> None:
-        """Count the routes, and drop them: this speaker uses none."""
+        """Decode an UPDATE only for the counters; the speaker never installs received routes."""
         if self.session is None:
             return
         counters = self._context.counters
@@ -315,7 +315,11 @@ class Connection:
                 pass
 
     def _choose_next_open(self, received: Notification | None) -> None:
-        """Leave out capabilities once if the peer knows none (RFC 5492 section 3)."""
+        """Decide whether our OPEN on the next connection omits the capabilities.
+
+        It does so for one attempt if the peer has rejected them as an unsupported parameter (RFC
+        5492 section 3), provided that we can send IPv4 routes with an IPv4 next hop.
+        """
         is_refused = received is not None and received.is_about(
             ErrorCode.OPEN, OpenError.UNSUPPORTED_PARAMETER
         )

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True, kw_only=True)
 class Context:
-    """One peer's settings, routes and events."""
+    """The state that a BGP peer's incoming and outgoing connections share, such as its routes."""
 
     settings: PeerSettings
     jitter: Callable[[], float]

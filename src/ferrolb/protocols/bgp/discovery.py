@@ -49,5 +49,5 @@ def other_end(addresses: Iterable[IPv4Interface | IPv6Interface]) -> IPv4Address
 
 
 def _source_option(mac: bytes) -> bytes:
-    """Return the source link-layer address; nothing on links other than Ethernet."""
+    """Encode NDP's source link-layer address option; empty on links other than Ethernet."""
     return b"\x01\x01" + mac if len(mac) == 6 else b""

@@ -1,4 +1,4 @@
-"""The error of a message that ends the session."""
+"""The exception for a BGP protocol error that ends the session."""
 
 from __future__ import annotations
 

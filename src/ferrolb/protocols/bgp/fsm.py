@@ -49,7 +49,7 @@ class Input(Enum):
 
 
 class Action(Enum):
-    """What a connection does on its way to the next state."""
+    """A side effect of a transition of the BGP state machine, such as sending an OPEN."""
 
     DIAL = auto()
     SEND_OPEN = auto()

@@ -52,8 +52,10 @@ class PeerSettings:
     keepalive_time_s: float | None = None
     """The interval between KEEPALIVEs; None for a third of the negotiated hold time."""
     connect_time_s: float = 10.0
-    """Most seconds between two attempts, and for each of them. Shorter finds a router sooner that
-    has come back; longer saves a packet."""
+    """The timeout of an attempt to connect to the router, and the longest pause between attempts.
+
+    A lower value reconnects sooner to a router that has come back, but sends more packets.
+    """
     is_graceful_restart: bool = False
     restart_time_s: int = RESTART_TIME_S
     is_over_ipv6: bool = False

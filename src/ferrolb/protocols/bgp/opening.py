@@ -18,7 +18,7 @@ from ferrolb.protocols.bgp.errors import BgpError
 from ferrolb.protocols.codec import Reader, TruncatedError, Writer
 
 _CAPABILITIES: Final = 2
-"""The only optional parameter in use (RFC 5492 section 4)."""
+"""The type code of an OPEN message's Capabilities parameter (RFC 5492 section 4)."""
 
 _EXTENDED: Final = 255
 _EXTENDED_TYPE: Final = b"\xff"
@@ -59,10 +59,10 @@ def encode_open(message: OpenMessage, *, is_plain: bool = False) -> bytes:
 
 
 def decode_open(body: bytes) -> OpenMessage:
-    """Read an OPEN, whose least length has been checked.
+    """Decode the body of a BGP OPEN message; the caller has checked its minimum length.
 
     Raises:
-        BgpError: it breaks RFC 4271 section 6.2 by itself, whichever peer is expected.
+        BgpError: it is invalid whatever the peer's configuration (RFC 4271 section 6.2).
     """
     reader = Reader(body)
     version, asn, hold_time_s = reader.u8(), reader.u16(), reader.u16()

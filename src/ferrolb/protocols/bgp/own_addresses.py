@@ -26,8 +26,9 @@ def rank_addresses(
 ) -> list[IPAddress]:
     """Return the possible next hops on a connection's interface, the best first and `local` last.
 
-    The Node's address is the best. Single hosts (/32, /128) are the worst, because floating
-    addresses usually have that form. Among equals the oldest wins, so a new address moves nothing.
+    An address in the Node's status is the best. Those with a /32 or /128 prefix are the worst,
+    because floating addresses usually have that form. Among equals `local` wins, and then the
+    oldest, so adding an address does not change the next hop.
 
     Args:
         local: own address of the connection. Only its subnet counts for its family, because the
@@ -49,11 +50,12 @@ def rank_addresses(
 
 
 def next_hops(local: IPAddress, beside: Iterable[IPAddress]) -> Mapping[AddressFamily, IPAddress]:
-    """Choose a next hop for each family that can have one.
+    """Choose the BGP next hop to advertise for each address family that can have one.
 
-    An IPv4 connection's address is the IPv4 next hop. That of an IPv6 connection may be replaced,
-    because the kernel also connects from temporary and floating IPv6 addresses. Without an IPv4
-    address, IPv4 packets go to the IPv6 one if the router knows how (RFC 8950).
+    A session over IPv4 uses its local address as the IPv4 next hop. A session over IPv6 prefers the
+    best address in `beside`, because the kernel may have connected from a temporary or floating
+    address. Without an IPv4 address, IPv4 routes get the IPv6 next hop, which the router must
+    support (RFC 8950).
 
     Args:
         local: own address of the connection.
@@ -70,10 +72,11 @@ def next_hops(local: IPAddress, beside: Iterable[IPAddress]) -> Mapping[AddressF
 def unnumbered_next_hops(
     local: IPAddress, beside: Iterable[IPAddress]
 ) -> Mapping[AddressFamily, IPAddress]:
-    """Like `next_hops`, for a router that is named by its interface.
+    """Choose each family's next hop for an unnumbered peer: one configured by interface name.
 
-    A link-local connection's address serves both families. On an IPv4 connection, the link-local
-    address is the IPv6 next hop if there is no global one, as in FRR.
+    A session over IPv6 uses its link-local address for both families. A session over IPv4 uses its
+    local address for IPv4. For IPv6 it uses the interface's global address or else its link-local
+    one, as FRR does.
     """
     if local.version == 6:
         return dict.fromkeys(AddressFamily, local)

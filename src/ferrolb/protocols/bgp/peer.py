@@ -57,7 +57,7 @@ class Peer:
 
     @property
     def lacks_restart(self) -> bool:
-        """Whether graceful restart is configured, and the established session does not have it."""
+        """Whether graceful restart is configured, but the established session runs without it."""
         return self._context.settings.is_graceful_restart and any(
             connection.state is State.ESTABLISHED
             and connection.session
@@ -88,7 +88,7 @@ class Peer:
         return self._take_events()
 
     def reset(self, subcode: Cease, *, now: float) -> list[Event]:
-        """End an established session as `stop` does, and connect again."""
+        """End an established BGP session with a Cease NOTIFICATION, and connect again."""
         for connection in (self._dialed, self._accepted):
             if connection.state is State.ESTABLISHED:
                 connection.stop(shutdown("", subcode), now=now)

@@ -27,7 +27,7 @@ def encode_prefix(network: IPNetwork) -> Prefix:
 
 
 def decode_prefix(prefix: Prefix, family: AddressFamily) -> IPNetwork:
-    """Return the network of a wire form."""
+    """Convert a prefix from its encoding in a BGP UPDATE to an IP network."""
     address = prefix[1:].ljust(family.bits // 8, b"\0")
     if family is AddressFamily.IPV4:
         return IPv4Network((address, prefix[0]))

@@ -30,7 +30,7 @@ class Update:
 
 
 def decode_update(body: bytes, terms: SessionTerms) -> Update:
-    """Read an UPDATE, whose least length has been checked.
+    """Decode an UPDATE's body; the caller has checked that it has the minimum length.
 
     Raises:
         BgpError: the session must end, as the routes cannot be read (RFC 7606 section 5).

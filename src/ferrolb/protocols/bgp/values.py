@@ -23,7 +23,10 @@ class Dial:
 
 @dataclass(frozen=True, slots=True)
 class Drop:
-    """Tells the caller to write `last` and close the connection, without reporting back."""
+    """Tells the socket layer to send the bytes `last` and close a connection to a BGP peer.
+
+    The state machine expects no `on_closed` call for that connection.
+    """
 
     connection: ConnectionId
     last: bytes = b""
@@ -48,7 +51,10 @@ class NextHopsChanged:
 
 @dataclass(frozen=True, slots=True)
 class Unanswered:
-    """The event that a peer has ignored connection attempts for another `ANSWER_S`; they go on."""
+    """The event that a BGP peer has not answered attempts to connect for `ANSWER_S` seconds.
+
+    The attempts continue, and the event repeats while the peer stays silent.
+    """
 
     is_connected: bool
     """The peer accepted the TCP connection before it went silent."""

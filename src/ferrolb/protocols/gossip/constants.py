@@ -32,33 +32,33 @@ class DropReason(StrEnum):
     EMPTY = "empty"
     UNKNOWN_TYPE = "unknown_type"
     MALFORMED = "malformed"
-    """Not what the message of that type looks like, or cut short."""
+    """The message is truncated, or does not have the format that its type requires."""
     BAD_CHECKSUM = "bad_checksum"
     LABEL = "label"
     """The message has a memberlist label, so it is for another cluster: this one uses none."""
     PLAINTEXT = "plaintext"
     """Not encrypted, though this cluster is."""
     UNDECRYPTABLE = "undecryptable"
-    """Encrypted with a key that is not ours, changed on the way, or encrypted where no key is."""
+    """The message was encrypted with an unknown key or altered in transit, or we have no key."""
     TOO_LARGE = "too_large"
-    """More bytes, messages or entries than the limits below allow."""
+    """The input has more bytes, messages or entries than this module's limits allow."""
     TOO_DEEP = "too_deep"
     """The message is nested in more compound, checksum or compression layers than allowed."""
     BAD_ADDRESS = "bad_address"
-    """An address at which no member can be reached."""
+    """The message gives a member an address at which it cannot be reached."""
     BAD_VERSION = "bad_version"
     """Protocol versions that are missing, contradict themselves, or exclude this member."""
     WRONG_NODE = "wrong_node"
     """A ping for another member."""
     UNKNOWN_NODE = "unknown_node"
-    """Suspicion or death of an unknown member."""
+    """The message declares a member suspect or dead that this member does not know."""
     ADDRESS_CONFLICT = "address_conflict"
-    """A second member with a name that is taken."""
+    """The message gives a known member's name with a different address."""
     MEMBERS_FULL = "members_full"
     RELAYS_FULL = "relays_full"
-    """More requests for indirect pings than are relayed."""
+    """A request to ping a member on another's behalf exceeded `RELAYS_MAX` or `RELAYS_PER_S`."""
     STREAMS_FULL = "streams_full"
-    """Connections refused, or cut because all of them together had sent too much."""
+    """A TCP connection was refused or closed: too many were open, or buffered too much in all."""
     STREAM_TIMEOUT = "stream_timeout"
     STREAM_CLOSED = "stream_closed"
     """Closed by the peer in the middle of a message."""
@@ -113,25 +113,34 @@ NESTING_MAX: Final = 4
 """Layers around a message in a datagram. Members make three: checksum, compression, compound."""
 
 MESSAGES_PER_DATAGRAM_MAX: Final = 2_048
-"""Messages in one datagram, all compounds together: a meaningful message takes 30 bytes."""
+"""The most gossip messages accepted in one datagram, including those in nested compound messages.
+
+That is ample, because a meaningful message takes 30 bytes.
+"""
 
 MEMBERS_MAX: Final = 5_000
-"""Members known, dead ones included: the size Kubernetes itself is built for. About 5 MB."""
+"""The most gossip members that are tracked, dead ones included; they take about 5 MB.
+
+This is the largest number of nodes that Kubernetes itself is built for.
+"""
 
 NAME_MAX_BYTES: Final = 253
 """The longest name of a Kubernetes node."""
 
 META_MAX_BYTES: Final = 512
-"""memberlist's own limit on metadata."""
+"""The size limit for the metadata that a member gossips about itself, as in memberlist."""
 
 MAP_ITEMS_MAX: Final = 32
-"""Fields of one message: the largest has eight; the rest is room for later versions."""
+"""The most fields accepted in one gossip message.
+
+The largest message has eight; the rest is room for later protocol versions.
+"""
 
 VALUE_DEPTH_MAX: Final = 4
 """Deepest nesting of a msgpack value in an unknown field, which is skipped."""
 
 USER_MESSAGE_MAX_BYTES: Final = 65_536
-"""Longest user message over TCP."""
+"""The size limit for application data (a memberlist "user message") received over TCP."""
 
 RELAYS_MAX: Final = 256
 """The most indirect pings that this member has pending on behalf of other members.

@@ -15,11 +15,11 @@ class GossipError(Exception):
 
 
 class SettingsError(GossipError):
-    """The tuning file cannot be used: report it, and do not start."""
+    """The gossip's configuration is invalid, or a member's metadata is too long."""
 
 
 class KeyringError(GossipError):
-    """The keys cannot be used: report it, and do not start."""
+    """The gossip's encryption keys are invalid; the program should report that and not start."""
 
 
 class MalformedError(WireError):

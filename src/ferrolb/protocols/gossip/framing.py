@@ -53,7 +53,7 @@ def with_checksum(content: bytes) -> bytes:
 
 
 def compressed(content: bytes) -> bytes:
-    """Return the content compressed, which may be longer than it is."""
+    """Wrap `content` in an LZW-compressed memberlist message, which may exceed the input's size."""
     algorithm = pack_raw(b"Algo") + pack_unsigned(_LZW)
     buffer = pack_raw(b"Buf") + pack_raw(deflate(content))
     return bytes([MessageType.COMPRESS]) + pack_map(algorithm, buffer)
@@ -63,7 +63,7 @@ def decompressed(reader: Reader, limit: int) -> bytes:
     """Decompress a message; the reader is positioned after its type byte.
 
     Raises:
-        WireError: it is none, or grows beyond the limit.
+        WireError: the message is malformed, or expands to more than `limit` bytes.
     """
     return finish(decompressing(reader, limit))
 

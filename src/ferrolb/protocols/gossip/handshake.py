@@ -1,7 +1,8 @@
-"""The hello, proofs and goodbye on a lifeline, the idle TCP connection that reveals a crash.
+"""The messages on a lifeline: an idle TCP connection between speakers whose end reveals a crash.
 
-The hello is a user message, which every member can read. Each proof is encrypted like the gossip
-and repeats a random challenge of the other side, so a recorded one is useless.
+The opener sends a hello as a memberlist user message, which every gossip member can read. Each side
+then proves its identity by repeating the other's random challenge, encrypted like the gossip, so a
+proof cannot be replayed. A goodbye precedes an intentional close.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.gossip.keyring import Keyring
 
 TOKEN_BYTES: Final = 16
-"""Length of a challenge, and of the random identity of a process."""
+"""The length of the handshake's random values: challenges, and the ID of a speaker's process."""
 
 GOODBYE: Final = b"\0"
 """The byte sent before closing a crash-detection connection, so that the FIN means no crash.

@@ -22,7 +22,7 @@ KEY_SIZES: Final = (16, 24, 32)
 NONCE_BYTES: Final = 12
 TAG_BYTES: Final = 16
 BLOCK_BYTES: Final = 16
-"""What the plain text of version 0 is padded to (PKCS #7)."""
+"""The block size to which memberlist's encryption version 0 pads plain text (PKCS #7)."""
 
 OVERHEAD_BYTES: Final = 1 + NONCE_BYTES + TAG_BYTES
 """Bytes that memberlist's encryption version 1 adds to a message: version, nonce and tag."""
@@ -88,10 +88,10 @@ class Keyring:
         return bytes([_UNPADDED]) + nonce + self._aeads[0].seal(nonce, data, aad)
 
     def open(self, data: bytes, aad: bytes) -> bytes:
-        """Decrypt with whichever key fits.
+        """Decrypt a gossip message, trying each key.
 
         Raises:
-            MalformedError: none does, or it is not sealed at all.
+            MalformedError: no key fits, or the message is not encrypted.
         """
         if len(data) < OVERHEAD_BYTES or data[0] not in (_PADDED, _UNPADDED):
             raise MalformedError(DropReason.PLAINTEXT, "not encrypted")

@@ -1,11 +1,12 @@
-"""Crash detection: neighbours on the ring keep an idle TCP connection, their lifeline.
+"""Detects crashed gossip members through idle TCP connections, called lifelines.
 
-When a process dies, its kernel closes the connection with a FIN. A running process always says
-goodbye first. So a FIN without goodbye is reported at once as a suspicion, which the member can
-refute like any other. Resets, time-outs and refusals mean nothing: firewalls cause them too.
+The members form a ring, sorted by the hashes of their names, and neighbours keep a lifeline. When a
+process dies, its kernel closes the connection with a FIN. A running process always sends a goodbye
+message first. So after a FIN without goodbye the member is at once suspected to be dead, which it
+can refute as usual. Resets, time-outs and refusals are ignored: firewalls cause them too.
 
-A lifeline is valid for one incarnation of the peer and is then replaced, so the late FIN of a
-process does not accuse its successor.
+A lifeline is replaced when the peer's incarnation number changes, so that a late FIN from an old
+process does not cast suspicion on the restarted one.
 """
 
 from __future__ import annotations
@@ -90,7 +91,10 @@ class _Line:
 
 @dataclass(frozen=True, slots=True)
 class _Attempt:
-    """The last connection to a member, and the incarnations of both sides at that time."""
+    """The last attempt to open a crash-detection connection to a member, kept for the backoff.
+
+    `incarnations` holds the gossip incarnation numbers that both members had at that time.
+    """
 
     incarnations: tuple[int, int]
     at: float

@@ -152,9 +152,9 @@ class Membership:
     def keep_lifelines(self, is_supported: Callable[[bytes], bool]) -> None:
         """Enable crash detection by idle TCP connections to a few members; call it before `start`.
 
-        Suspicions are then reported as events. When this member refutes a suspicion or leaves, it
-        tells all members at once. `is_supported` tells from another member's metadata whether it
-        keeps such connections too.
+        This also enables events about which members are suspected to be dead. And when this member
+        leaves, or refutes that it is dead, it tells all members directly. `is_supported` tells from
+        another member's metadata whether it keeps such connections too.
         """
         self._lifelines = Lifelines(
             self._context,
@@ -197,7 +197,7 @@ class Membership:
         return node.suspected_at - self._context.settings.probe_interval_s
 
     def start(self, *, now: float) -> None:
-        """Begin to probe and to gossip; once."""
+        """Start probing other members and gossiping with them; call this only once."""
         context, settings = self._context, self._context.settings
         self._roster.add_self(now=now)
         self._prober.start(now=now)
@@ -210,15 +210,15 @@ class Membership:
             context.set_timer(BEAT, now + context.random.random() * PING_S)
 
     def attend(self, names: Iterable[NodeName]) -> None:
-        """Set extra members, dead or alive, for the fast failure detection to ping.
+        """Set additional members to ping many times a second, even if they are considered dead.
 
-        This has no effect unless `watch` has enabled that detection.
+        This has no effect unless `watch` has enabled fast failure detection.
         """
         if self._detector is not None:
             self._detector.attended = tuple(names)
 
     def ping(self, name: NodeName, *, now: float) -> None:  # noqa: ARG002 - a released parameter
-        """Ping a known member once, dead or alive; its ack yields `MemberHeard`."""
+        """Ping a known member once, even a dead one; its reply causes a `MemberHeard` event."""
         if name != self._context.name and (node := self._roster.find(name)) is not None:
             self._pings.send(node)
 
@@ -231,7 +231,7 @@ class Membership:
         self._streams.join(peers, now=now)
 
     def leave(self, *, now: float) -> None:
-        """Tell the members that this one leaves, and stop probing; `LeaveDone` comes later."""
+        """Announce that this member leaves, and stop probing; a `LeaveDone` event follows later."""
         context = self._context
         if context.is_leaving:
             return
@@ -317,13 +317,13 @@ class Membership:
         return self._finish_call(now=now)
 
     def on_stream_ended(self, stream: StreamId, *, now: float) -> list[Event]:
-        """Take note of a FIN; do the `stream_writes` before closing the connection."""
+        """Handle a peer's TCP FIN; send what `stream_writes` returns before closing the socket."""
         if self._lifelines is not None:
             self._lifelines.on_ended(stream, now=now)
         return self.on_stream_closed(stream, now=now)
 
     def on_stream_closed(self, stream: StreamId, *, now: float) -> list[Event]:
-        """Take note that a connection is gone, by an error or in an unknown way."""
+        """Handle a TCP connection that has closed because of an error, or for an unknown reason."""
         if self._lifelines is not None:
             self._lifelines.on_failed(stream, now=now)
         self._streams.on_closed(stream, now=now)
@@ -477,7 +477,11 @@ class Membership:
         return context.take_events()
 
     def _report_suspects(self, *, now: float) -> None:
-        """Refute a suspicion of this member to all at once, and report changes of the suspects."""
+        """Emit an event if the set of members suspected to be dead has changed.
+
+        If this member has just refuted such a suspicion about itself, also send the refutation
+        directly to all members.
+        """
         context = self._context
         if context.has_denied and not context.is_leaving:
             self._urgent.tell(context.name, self._roster.denial, now=now)

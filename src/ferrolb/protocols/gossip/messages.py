@@ -57,7 +57,10 @@ class Ping:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IndirectPing:
-    """Asks a helper to ping `node` at `target` (port 0: the usual one) and to pass the ack on."""
+    """Asks another member to ping `node` at `target`, and to relay the ack to the sender.
+
+    Port 0 in `target` stands for the receiver's own gossip port.
+    """
 
     sequence: int
     node: str
@@ -109,7 +112,11 @@ class Alive:
     address: SocketAddress
     meta: bytes
     versions: bytes
-    """Six bytes: least, highest, current protocol version; the same of the delegate."""
+    """Six bytes: the member's lowest, highest and current version of two protocols.
+
+    The first is memberlist's own; the second is that of the application, which memberlist calls the
+    delegate.
+    """
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,6 +1,7 @@
-"""The part of msgpack's old specification that memberlist's messages need.
+"""Encodes and decodes the subset of msgpack that memberlist's messages need.
 
-What is sent has raw strings only; what comes in may also use the newer types.
+Encoding follows the old specification, which has one "raw" type for text and bytes. Decoding also
+accepts the newer types.
 """
 
 from __future__ import annotations
@@ -81,7 +82,7 @@ def read_map(reader: Reader) -> dict[bytes, Scalar]:
 
 
 def read_raw_size(reader: Reader, name: bytes) -> int:
-    """Read up to the content of the string in the field of that name; return the content's length.
+    """Advance `reader` to the content of a msgpack map's string field `name`; return its length.
 
     Raises:
         WireError: the field is not the last one of the map, or no string.

@@ -20,7 +20,7 @@ It is enough for several seconds of rapid retries.
 
 
 class Pings:
-    """The pings that await their ack."""
+    """Sends extra gossip pings to members, and matches incoming acks to them."""
 
     def __init__(self, context: Context) -> None:
         self._context = context

@@ -1,4 +1,7 @@
-"""Failure detection: one member at a time is pinged, then asked for through others and by TCP."""
+"""Detects failed gossip members by pinging one member at a time.
+
+One that does not answer is pinged again, indirectly through other members and by TCP.
+"""
 
 from __future__ import annotations
 

@@ -24,7 +24,7 @@ class _Relay:
 
 
 class Relays:
-    """Indirect pings under way, by the sequence number of the own ping."""
+    """Tracks the pings sent on behalf of other gossip members, by their sequence numbers."""
 
     def __init__(self, context: Context, roster: Roster) -> None:
         self._context = context
@@ -37,7 +37,10 @@ class Relays:
         return len(self._relays)
 
     def on_request(self, request: IndirectPing, source: SocketAddress, *, now: float) -> None:
-        """Ping a member on behalf of another that asked for an indirect ping, within the limits."""
+        """Ping a member on behalf of another that asked for an indirect ping.
+
+        The request is dropped beyond `RELAYS_PER_S` a second, or if `RELAYS_MAX` pings are pending.
+        """
         is_fast = len(self._begun) == RELAYS_PER_S and now - self._begun[0] < 1.0
         if is_fast or len(self._relays) >= RELAYS_MAX:
             self._context.drops[DropReason.RELAYS_FULL] += 1

@@ -52,16 +52,19 @@ class Node:
     suspected_at: float = 0.0
     suspicion: Suspicion | None = None
     place: bytes
-    """The member's position on the ring: the hash of its name."""
+    """The hash of the member's name, by which members are sorted to choose their neighbours."""
     has_answered: bool = False
-    """Whether it has ever answered a ping at this address; gossip alone can be forged."""
+    """Whether the member has ever answered a ping at its current address.
+
+    That proves that it exists, whereas gossip about a member can be forged.
+    """
     told_at: float = float("-inf")
     """When this member was last sent an ack with piggybacked gossip, to limit their rate."""
     _member: Member | None = None
 
     @property
     def version_max(self) -> int:
-        """The highest protocol version that it understands."""
+        """The highest memberlist protocol version that the member understands."""
         return protocol_versions(self.versions).highest
 
     def member(self) -> Member:
@@ -105,7 +108,7 @@ class Roster:
 
     @property
     def suspects(self) -> frozenset[NodeName]:
-        """Names of the members that have to refute a suspicion."""
+        """The names of the gossip members that are currently suspected to be dead."""
         return frozenset(self._suspects.values())
 
     @property
@@ -125,12 +128,12 @@ class Roster:
 
     @property
     def ring(self) -> Sequence[Node]:
-        """The nodes, sorted by their position on the ring."""
+        """The gossip members, sorted by the hashes of their names."""
         return self._ring
 
     @property
     def transmit_limit(self) -> int:
-        """How often a broadcast is sent at present."""
+        """How many times each gossip broadcast is sent, given the current number of members."""
         return transmit_limit(self._context.settings.retransmit_mult, len(self._nodes))
 
     def knows_address(self, address: SocketAddress) -> bool:

@@ -40,7 +40,10 @@ class GossipSettings:
     """Longest wait for the leave message to be sent, as in MetalLB."""
     handoff_queue_depth: int = 1024
     queue_check_interval_s: float = 30.0
-    """Unused, like `handoff_queue_depth`: it is read from the file, but nothing is queued."""
+    """memberlist's `QueueCheckInterval`, read from MetalLB's tuning file but without effect.
+
+    The same goes for `handoff_queue_depth`.
+    """
 
 
 LAN: Final = GossipSettings()

@@ -111,13 +111,19 @@ class Streams:
         self._adopt = adopt
 
     def open_raw(self, peer: SocketAddress) -> StreamId:
-        """Request a connection that the caller reads, limits and closes."""
+        """Queue the opening of a TCP connection to `peer`, and return its id.
+
+        This class does not track it: the caller must read it, enforce limits on it, and close it.
+        """
         self._last_id += 1
         self._requests.append(StreamRequest(StreamId(self._last_id), peer))
         return StreamId(self._last_id)
 
     def write_raw(self, write: StreamWrite) -> None:
-        """Write to a connection that the caller has opened or adopted."""
+        """Queue a write to a TCP connection that the caller manages itself.
+
+        The caller got the connection through `open_raw` or `offer_user_streams`.
+        """
         self._writes.append(write)
 
     def write_message(self, stream_id: StreamId, message: StreamMessage) -> None:
@@ -157,7 +163,7 @@ class Streams:
         return acked
 
     def on_turn(self, *, now: float) -> None:
-        """Do the next step of encoding, decoding or merging a long message."""
+        """Do the next step of encoding, decoding or merging a large gossip member list."""
         self._turns.on_turn(now=now)
 
     def on_accepted(self, source: SocketAddress, *, now: float) -> StreamId | None:
@@ -192,7 +198,7 @@ class Streams:
             self._turns.begin(self._read(stream_id, stream), now=now)
 
     def on_closed(self, stream_id: StreamId, *, now: float) -> None:
-        """Take note that the peer closed, or that the connection failed."""
+        """Forget a gossip TCP connection that the peer closed or that broke; its join fails."""
         stream = self._streams.get(stream_id)
         if stream is None:
             return
@@ -205,7 +211,7 @@ class Streams:
         self._fail_join(stream, JoinFailure.CLOSED, now=now)
 
     def on_timeout(self, stream_id: StreamId, *, now: float) -> None:
-        """Close a connection that has lived too long."""
+        """Close a gossip TCP connection whose time limit has passed; a join that used it fails."""
         stream = self._streams[stream_id]
         if stream.purpose is not _Purpose.PING:
             self._drop(DropReason.STREAM_TIMEOUT)

@@ -1,4 +1,7 @@
-"""How long a suspect has to defend itself: less, the more members suspect it independently."""
+"""The timeout after which a suspected gossip member is declared dead, unless it refutes that.
+
+The more members suspect it independently, the shorter the timeout.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,11 @@ def confirmations_expected(mult: int, member_count: int) -> int:
 
 
 def timeout_s(confirmations: int, expected: int, shortest_s: float, longest_s: float) -> float:
-    """Return the length of a suspicion, from its beginning, after that many confirmations."""
+    """Return the seconds from first suspecting a gossip member until it is declared dead.
+
+    They fall from `longest_s` to `shortest_s` as `confirmations`, the number of further members
+    that suspect it, rises to `expected`.
+    """
     if expected < 1:
         return shortest_s
     share = math.log(confirmations + 1) / math.log(expected + 1)
@@ -47,7 +54,10 @@ class Suspicion:
         return timeout_s(confirmations, self._expected, self._shortest_s, self._longest_s)
 
     def confirm(self, sender: str) -> bool:
-        """Count another member's confirmation; return whether it is new and still needed."""
+        """Record that `sender` also suspects the member of being dead; return whether it counts.
+
+        It does not if `sender` was counted before, or if the timeout is already at its minimum.
+        """
         if len(self._senders) > self._expected or sender in self._senders:
             return False
         self._senders.add(sender)

@@ -18,7 +18,10 @@ _TURN: Final = Timer(TimerKind.TURN)
 
 
 class Turns:
-    """Runs long tasks one step per timer tick, the oldest first; a first step runs at once."""
+    """Runs long gossip tasks, such as merging a member list, one step per timer tick.
+
+    A task's first step runs at once. Its other steps wait until all older tasks have finished.
+    """
 
     def __init__(self, context: Context) -> None:
         self._context = context

@@ -38,7 +38,7 @@ OWN_VERSIONS: Final = bytes(
 
 
 def protocol_versions(vsn: bytes) -> Versions:
-    """Return the versions of memberlist's protocol; all 0 if the field is malformed."""
+    """Return memberlist's protocol versions from a member's `Vsn` field; all 0 if malformed."""
     return Versions(*vsn[:3]) if len(vsn) == _VSN_BYTES else _NONE
 
 

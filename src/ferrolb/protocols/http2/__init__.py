@@ -1,9 +1,9 @@
 """The client's end of an HTTP/2 connection (RFC 9113), for requests with short bodies.
 
-Pure: bytes come in, events and bytes to send go out. The shell (`kube`) has the socket and the
-clock, and decides when to ping and what becomes of a request.
+It does no I/O: bytes come in, events and bytes to send go out. The caller, `platform.kube`, has the
+socket and the clock, and decides when to ping and how to handle each request's outcome.
 
-A request takes half the CPU time of one by HTTP/1.1.
+A request takes half as much CPU time as with HTTP/1.1.
 """
 
 from __future__ import annotations

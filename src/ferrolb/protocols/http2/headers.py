@@ -21,7 +21,10 @@ MAX_LIST_BYTES: Final = 65_536
 """The size limit for one response's decoded headers; HPACK can expand one byte to 4 kB."""
 
 NO_TABLE: Final = b"\x20"
-"""Sets the size of the dynamic table to 0, at the start of a block (section 6.3)."""
+"""The HPACK instruction that sets the dynamic table's size to 0 (RFC 7541 section 6.3).
+
+It belongs at the start of a header block.
+"""
 
 
 def encode_headers(headers: Iterable[Header]) -> bytes:

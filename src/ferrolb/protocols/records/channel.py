@@ -48,7 +48,7 @@ DATAGRAMS_PER_TICK: Final = 100
 TICK_S: Final = 0.01
 """Seconds between two batches of `DATAGRAMS_PER_TICK` datagrams to other speakers.
 
-So a message to a thousand speakers takes 0.1 s, and never holds the loop up for long.
+At this pace, sending to a thousand speakers takes 0.1 s, and never blocks the event loop for long.
 """
 
 

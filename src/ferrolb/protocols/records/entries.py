@@ -73,7 +73,7 @@ class Ask:
     ip: IPAddress
     term: int
     has_api: bool
-    """Whether the sender can reach the API server, so that its view is current."""
+    """Whether the sender can reach the API server, so that its cached objects are current."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,9 +103,10 @@ class Silent:
 
 @dataclass(frozen=True, slots=True)
 class Digest:
-    """Checksums of the sender's copy of address owners and node data, to find differences.
+    """Checksums of what the sending speaker knows about address owners and about nodes.
 
-    The receiver sends what differs, then `Complete`.
+    The receiver compares them with its own, and replies with the data whose checksums differ,
+    followed by a `Complete` message.
     """
 
     sums: tuple[int, ...]

@@ -51,7 +51,7 @@ Asking only one is not enough, since that one may be shutting down.
 UNUSED_S: Final = 60.0
 """Seconds to keep replicated data about an address or node that this speaker does not know.
 
-Its view of the Services and nodes may lag behind the author's.
+The speaker that sent the data may have learned of a new Service or node before this one.
 """
 
 RELEASED_S: Final = 2.0
@@ -61,9 +61,9 @@ It is short, so that a later Service with that address gets a newly elected node
 """
 
 MAX_UNUSED: Final = 65_536
-"""The most entries kept about addresses and nodes that only other speakers know; a few megabytes.
+"""The most replicated entries about addresses and nodes that this speaker has not seen itself.
 
-Entries about the Services and nodes that this speaker knows are not limited.
+They take a few megabytes. Entries about the Services and nodes that it knows are not limited.
 """
 
 MAX_FACTS_BYTES: Final = 64 * PART_BYTES
@@ -76,7 +76,7 @@ class FactsChanged:
 
     node: NodeName
     is_mark_alone: bool = False
-    """Whether nothing changed but the speaker's gossip metadata (`mark`) or its MAC addresses."""
+    """Whether only the speaker's gossip metadata (`mark`) or its node's MAC addresses changed."""
 
 
 class _Stored(NamedTuple):
@@ -118,9 +118,9 @@ class Replica:
         self.records: Final[dict[IPAddress, Record]] = {}
         self.facts: Final[dict[NodeName, Facts]] = {}
         self.is_complete = False
-        """Whether the initial copy of the address owners has arrived from other speakers."""
+        """Whether other speakers have told this one, since its start, who owns each address."""
         self.refused = 0
-        """The number of malformed datagrams, and of records dropped as the store was full."""
+        """The count of malformed messages from speakers, and entries dropped at `MAX_UNUSED`."""
         self._stored: dict[Key, _Stored] = {}
         self._used: set[Key] = {node}
         self._unused: dict[Key, float] = {}  # stored keys that are not used, the oldest first
@@ -164,15 +164,16 @@ class Replica:
             self._send_digest(name, now=now)
 
     def use(self, key: Key) -> None:
-        """Note that an address or node exists in the cluster, so its data must not expire."""
+        """Keep the replicated data about an address or node from expiring, as it is in use."""
         self._used.add(key)
         self._unused.pop(key, None)
         self._released.discard(key)
 
     def revive(self, ip: IPAddress, *, now: float) -> None:
-        """Keep an address's ownership record from expiring, because a Service has the address.
+        """Keep the record of an address's owner from expiring, because a Service has the address.
 
-        If it was about to expire, send it to the owning node, which may have dropped it already.
+        If the record was about to expire, send it to the owning node, which may have dropped its
+        copy.
         """
         if ip in self._released and (record := self.records[ip]).node != self._node:
             self.channel.send(record.node, (record,), now=now)
@@ -223,9 +224,9 @@ class Replica:
             self.channel.send(name, entries, now=now)
 
     def merge(self, record: Record, *, now: float) -> bool:
-        """Store an ownership record if it supersedes the known one; return whether it did.
+        """Store a record of which node owns an address, if it supersedes the known record.
 
-        It is not sent to other speakers.
+        Return whether it was stored. It is not sent to other speakers.
         """
         known = self.records.get(record.ip)
         if known is not None and self._order(known) <= self._order(record):
@@ -312,7 +313,8 @@ class Replica:
     def _check_complete(self) -> None:
         """Set `is_complete` once a speaker that has finished starting has sent all address owners.
 
-        A speaker that is still starting may know none. If all are, the first few must all reply.
+        A speaker that is still starting may know no owners. So if all speakers are still starting,
+        each of the first `FIRST_PEERS` must have replied.
         """
         trusted = [name for name in self._members if name in self._started]
         answers = [self._asked.get(name, False) for name in trusted or self._members[:FIRST_PEERS]]

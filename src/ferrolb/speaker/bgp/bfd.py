@@ -196,7 +196,8 @@ class Bfd:
     def _why_down(self, router: Router, path: BfdPath) -> str:
         """Return why BFD has stayed down during an established BGP session; else "".
 
-        Routers discard BFD packets silently (RFC 5880 section 6.8.6), so nobody else can tell.
+        Routers discard unacceptable BFD packets silently (RFC 5880 section 6.8.6), so this may be
+        the user's only hint at the cause.
         """
         if router.record.session is None or path not in self._down_since:
             return ""
@@ -220,7 +221,8 @@ def _path_of(router: Router) -> BfdPath:
 def _has_failed(report: BfdReport, router: Router) -> bool:
     """Return whether BFD has worked and then failed during the current BGP session.
 
-    Some routers drop BFD silently with a BGP session; that must not end the next one.
+    Some routers silently stop BFD when a BGP session ends. The resulting BFD time-out must not
+    reset the next BGP session.
     """
     record, after = router.record, report.failed_after
     return record.session is not None and after is not None and after > record.since

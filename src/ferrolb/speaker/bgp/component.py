@@ -1,4 +1,4 @@
-"""The BGP component: routes, the backend that sends them, and status objects."""
+"""The speaker's BGP part: chooses routes, sends them itself or by frr-k8s, and writes statuses."""
 
 from __future__ import annotations
 
@@ -39,8 +39,11 @@ if TYPE_CHECKING:
     from ferrolb.speaker.shared import Shared
 
 SESSIONS_S: Final = 5.0
-"""Longest wait of a starting speaker for its routers; it covers four attempts to connect. A dead
-router must not stop a rolling update."""
+"""The most seconds that a starting speaker waits for its BGP sessions before it becomes ready.
+
+That is enough for four attempts to connect. Without a limit, a dead router would stop a rolling
+update.
+"""
 
 
 class Bgp:
@@ -119,7 +122,10 @@ class Bgp:
         return self._routes.wanted()
 
     def set_sessions(self, sessions: Sessions) -> None:
-        """Set each node's working BGP sessions, learned by gossip, for choosing routes."""
+        """Store which BGP sessions work on each node, as the speakers report by gossip.
+
+        This node's routes can depend on whether other nodes reach the same routers.
+        """
         self._routes.set_sessions(sessions)
 
     def reconcile(self, key: ServiceKey, view: View | None) -> None:
@@ -151,15 +157,15 @@ class Bgp:
             await self._statuses.run(await self._shared.status_owner())
 
     def routers(self) -> Iterator[Router]:
-        """Return the routers that this speaker itself talks to."""
+        """Return the routers whose BGP sessions this speaker runs itself, not through frr-k8s."""
         return self._native.routers()
 
     def lacks_sessions(self) -> bool:
-        """Return whether one of the speaker's own sessions is not established."""
+        """Return whether any BGP session that the speaker runs itself, not frr-k8s, is down."""
         return self._native.lacks_sessions()
 
     async def wait_for_sessions(self) -> None:
-        """Return when all sessions are established, or after `SESSIONS_S`."""
+        """Wait until the speaker's own BGP sessions are established, at most `SESSIONS_S`."""
         with suppress(TimeoutError):
             async with asyncio.timeout(SESSIONS_S):
                 while self.lacks_sessions():
@@ -177,7 +183,7 @@ class Bgp:
         return status_lines(self._shared.node, remark, self.routers(), now=now, bfd=self.bfd)
 
     def links_changed(self) -> None:
-        """The node's interfaces or addresses have changed."""
+        """Tell the BGP backends that the node's interfaces or their addresses have changed."""
         self._frr.links_changed()
         self._native.set_links(self._links.links)
 

@@ -51,7 +51,7 @@ class BgpConfiguration:
         self._bfd_faults: Mapping[str, str] = {}
         self._without_restart: frozenset[str] = frozenset()
         self.node_labels: frozenset[str] = frozenset()
-        """The keys of the labels by which the configuration in force selects nodes."""
+        """The Node label keys in the node selectors of the current BGP configuration."""
         self.remark = ""
         """A note that `ferrolb bgp` prints; empty if there is none.
 
@@ -77,7 +77,11 @@ class BgpConfiguration:
         return config.errors
 
     def set_shortfalls(self, bfd: Mapping[str, str], without_restart: frozenset[str]) -> bool:
-        """Store why BGPPeers lack BFD, and which lack graceful restart; True if that changed."""
+        """Store which BGPPeers' settings are not in effect; return whether that has changed.
+
+        `bfd` maps a BGPPeer's name to why its BFD cannot run. `without_restart` names the BGPPeers
+        whose sessions lack the configured graceful restart.
+        """
         before = self._bfd_faults, self._without_restart
         self._bfd_faults, self._without_restart = bfd, without_restart
         return (bfd, without_restart) != before
@@ -87,7 +91,10 @@ class BgpConfiguration:
         return self._labels is not None and self._node_labels() != self._labels
 
     def condition(self) -> Condition | None:
-        """Return BGP's condition for the ConfigurationState, and log it if it is a new problem."""
+        """Return the ConfigurationState condition that says whether BGP works as configured.
+
+        Also update `remark`, and log the condition's message if it names a new problem.
+        """
         peers, left = self._peers, self._watches.frr_configurations
         extras = contents(self._watches.bgp_extras)
         advertisements = tuple(self._accepted.advertisements.values())
@@ -124,13 +131,17 @@ class BgpConfiguration:
         return contents(secrets)
 
     def _known_peers(self, peers: Sequence[Json]) -> Sequence[Json]:
-        """Return all BGPPeers, but before Secrets are listed only those without a password."""
+        """Return the BGPPeers, leaving out those whose `passwordSecret` cannot be looked up yet.
+
+        That is the case until the speaker has listed the Secrets, unless frr-k8s reads them
+        instead.
+        """
         if not self._options.reads_passwords or self._watches.secrets.synced.is_set():
             return peers
         return [peer for peer in peers if not names_password(peer)]
 
     def _own_peers(self, peers: Iterable[BgpPeer]) -> tuple[BgpPeer, ...]:
-        """Return the peers that this speaker itself connects to."""
+        """Return the peers that the speaker connects to: those that no FRRConfiguration covers."""
         served = frr_endpoints(contents(self._watches.frr_configurations))
         return tuple(peer for peer in peers if peer.endpoint not in served)
 

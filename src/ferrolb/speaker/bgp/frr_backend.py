@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 _KEPT: Final = "; until this is fixed, routers keep their old routes"
 _MAX_OMISSIONS: Final = 5
-"""At most so many omitted fields of BGPPeers are reported; there may be hundreds."""
+"""The most messages to report about BGPPeer fields that cannot be passed on to frr-k8s.
+
+There may be hundreds; the rest are only counted.
+"""
 
 _UNWRITTEN: Final = Obstacle("the route is not in the node's FRRConfiguration yet", is_pending=True)
 _ABSENT: Final = Obstacle("frr-k8s is not installed, or its resources may not be read")
@@ -80,7 +83,10 @@ class FrrBackend:
         self._frr.hasten()
 
     def set_config(self, config: BgpConfig) -> None:
-        """Use these peers, and the current labels of the Node."""
+        """Set the BGP configuration, and schedule an update of this node's FRRConfiguration.
+
+        Call this also when the Node's labels have changed.
+        """
         if config != self._config:
             self._config = config
             self.links_changed()
@@ -106,7 +112,11 @@ class FrrBackend:
             self._frr.reconsider()
 
     def obstacle(self, peer: BgpPeer, route: Route) -> Obstacle | None:
-        """Return why FRR does not announce a route. It keeps old routes after an error."""
+        """Return why FRR does not announce a route to a peer, or None if it does.
+
+        A route that FRR already has counts as announced despite a configuration error, because FRR
+        then keeps its old routes.
+        """
         is_written = str(route.prefix) in self._written.get(peer.endpoint, ())
         if is_written and all(state.has(route.prefix) for state in self._states.values()):
             return None

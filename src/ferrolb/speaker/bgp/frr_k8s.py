@@ -1,4 +1,4 @@
-"""BGP by frr-k8s: one FRRConfiguration says what this node announces; another program does it."""
+"""Writes this node's BGP peers and routes to an FRRConfiguration; frr-k8s runs the sessions."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ GATHER_S: Final = 0.1
 """Seconds from a change to the write of the FRRConfiguration, so that changes are batched."""
 
 PATIENCE_S: Final = 3.0
-"""The longest time that a write of the FRRConfiguration waits for Services to be decided."""
+"""The most seconds that a write of the FRRConfiguration waits for queued Services to reconcile."""
 
 SPACING_S: Final = 1.0
 """The minimum number of seconds between two writes of the FRRConfiguration.
@@ -136,7 +136,10 @@ class FrrK8s:
         self.touch()
 
     def set_merge_error(self, error: str) -> None:
-        """Use the error in FRRNodeState: where no webhook runs, conflicts show only there."""
+        """Store frr-k8s's error from merging this node's FRRConfigurations; reconcile if it is new.
+
+        It comes from the FRRNodeState. Without frr-k8s's webhook, conflicts show only there.
+        """
         if error != self._merge_error:
             self._merge_error = error
             self.touch()

@@ -224,7 +224,7 @@ class NativeBgp:
         )
 
     async def _listen(self) -> None:
-        """Take the connections that routers open, once the port is free."""
+        """Accept BGP connections from routers; keep retrying if the port cannot be bound."""
         log, said = get_logger(port=self._listen_port), ""
         while True:
             try:
@@ -251,7 +251,11 @@ class NativeBgp:
             )
 
     async def _leave(self) -> None:
-        """End all sessions. Where the routes go with them, move traffic away first (RFC 8326)."""
+        """End all BGP and BFD sessions, because the speaker is stopping.
+
+        Routers that will not keep our routes through a graceful restart are first asked to move
+        traffic away from this node (RFC 8326).
+        """
         end_at = clock.now() + LEAVE_S
         routers = list(self._routers.values())
         keeping = {router for router in routers if router.keeps_routes and self._will_return()}

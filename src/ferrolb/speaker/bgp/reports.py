@@ -20,7 +20,10 @@ _NOTHING: Final = Delivery()
 
 
 class RouteReports:
-    """Reports route changes in logs, metrics and events; `nodeAssigned` waits for a sent route."""
+    """Reports changes of this node's BGP routes in logs, metrics and Kubernetes events.
+
+    A Service gets its `nodeAssigned` event only once one of its routes has been sent to a router.
+    """
 
     def __init__(
         self,

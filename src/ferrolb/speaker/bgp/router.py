@@ -57,7 +57,7 @@ class Host:
     changed: Callable[[], None]
     """Called when a session comes up, goes down or carries other families."""
     decided: asyncio.Event | None = None
-    """Set while no Service waits to be decided, so that all routes are known."""
+    """Set while no Service waits to be reconciled, so that all routes to advertise are known."""
     record: Callable[[str, str, str], None] = lambda *_: None
     """Logs a session's change; takes the BGPPeer's name, the new state, and the cause."""
     moved: Callable[[], None] = lambda: None
@@ -163,7 +163,7 @@ class Router:
                     wait.cancel()
 
     def told(self) -> Iterator[Route]:
-        """Return the routes that the router knows, or is about to."""
+        """Return the routes that are advertised to the router, or are about to be."""
         return (route for route in self._routes() if route.prefix.version in self.versions)
 
     def set_route(self, prefix: IPNetwork, route: Route | None) -> None:
@@ -176,7 +176,10 @@ class Router:
         self._session.wake()
 
     def drain(self) -> int:
-        """Mark the routes with GRACEFUL_SHUTDOWN; return how many the router has from this node."""
+        """Mark this node's routes with GRACEFUL_SHUTDOWN, so that the router prefers others.
+
+        Return the number of routes that are advertised to the router.
+        """
         routes = self._session.peer.routes
         routes.set_draining(is_draining=True)
         self._session.wake()

@@ -44,7 +44,7 @@ class Backend(Protocol):
         """Announce exactly these routes for a Service, by name of the BGPPeer."""
 
     def obstacle(self, peer: BgpPeer, route: Route) -> Obstacle | None:
-        """Return why a router does not have one of these routes; None if it has."""
+        """Return why `route` has not reached the router `peer`; None if it has."""
 
     def working_sessions(self) -> frozenset[str]:
         """Return the `session_id` of each session through which a new route would be sent."""
@@ -95,7 +95,7 @@ class RouteAnnouncer:
         return True
 
     def set_sessions(self, sessions: Sessions) -> None:
-        """Decide routes by these working BGP sessions, which the speakers have gossiped."""
+        """Record which BGP sessions work on each node, and recheck the affected Services."""
         if sessions != self._sessions:
             self._sessions = sessions
             self._warnings.look_at([*self._reports.incomplete(), *self._without_peer])
@@ -103,7 +103,7 @@ class RouteAnnouncer:
                 self._shared.passes.add(key)
 
     def wanted(self) -> Iterator[ServiceKey]:
-        """Return the Services whose routes the backend has, whether or not a router has them."""
+        """Return the Services that this node tries to announce by BGP, successfully or not."""
         return iter(self._wanted)
 
     def refresh(self) -> None:

@@ -1,7 +1,8 @@
-"""Keeps TCP connections when addresses move: nftables passes packets to the node that has them.
+"""Keeps TCP connections open when a Service address moves to another node.
 
-The kernel's rules for an address stay as long as another node serves its connections. So they are
-in place before any move, and announcing does not wait for them.
+nftables rules forward each packet to the node that has its connection. The rules for an address
+exist whenever another node serves connections to it. So they are in place before the address moves
+here, and announcing it need not wait for them.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ RENEW_S: Final = LEASE_S / 5
 LOOK_S: Final = 2.0
 """Seconds between two counts of the open connections in conntrack.
 
-It is also the longest wait for a change before the nftables rules are recomputed anyway.
+The nftables rules are also recomputed at this interval, even if no change was signalled.
 """
 
 CHECK_S: Final = 1.0
@@ -144,7 +145,10 @@ class Connections:
         self.touch()
 
     async def start(self, view: View | None) -> None:
-        """Find an earlier speaker's connections and write nftables rules, before announcing."""
+        """Find connections that predate this speaker's start, and write the nftables rules.
+
+        Call this before announcing any address.
+        """
         async for key in in_pieces(list(self._shared.watches.services.keys())):
             self.reconcile(ServiceKey(*key), view)
         try:
@@ -285,10 +289,10 @@ class Connections:
         return await count_connections(addresses, own=self._own_addresses())
 
     async def _sweep(self, former: Iterable[IPAddress]) -> Counter[IPAddress]:
-        """Count the connections to former addresses, and delete the ended ones from conntrack.
+        """Count connections to addresses that have moved away; delete closed ones from conntrack.
 
-        A client may use their ports again through another node. This node would take the packets
-        of that connection for its own, and reset it instead of passing them on.
+        A client may reuse a closed connection's port for a new connection through another node.
+        With the old entry, this node would reset that connection instead of forwarding its packets.
         """
         return await count_connections(former, own=self._own_addresses(), forgets_ended=True)
 
@@ -302,9 +306,9 @@ class Connections:
             self._has_absent.clear()
 
     async def _probe(self, name: NodeName) -> None:
-        """Check whether a node lives, by an echo or a connection to the gossip's port.
+        """Check whether a node is alive, by ICMP echo or else by connecting to its gossip port.
 
-        Neither is enough: a firewall may drop echoes, and a hung speaker's backlog fills.
+        Neither alone is enough: a firewall may drop ICMP, and a hung speaker's TCP backlog fills.
         """
         address = None if self._members is None else self._members.address_of(name)
         with closing(Echoes()) as echoes:

@@ -99,7 +99,10 @@ class Facts:
         self._claims: Onsets[tuple[IPAddress, MacAddress], datetime] = Onsets()
 
     def conditions(self) -> list[Condition]:
-        """Return the ConfigurationState's `nodeFacts` condition; none before the first sample."""
+        """Return the ConfigurationState's `nodeFacts` condition, as a list.
+
+        The list is empty until the node's interfaces, BGP sessions and gossip have been sampled.
+        """
         facts = self._publication.facts
         return [] if facts is None else [facts_condition(facts)]
 

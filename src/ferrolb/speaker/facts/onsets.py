@@ -12,7 +12,7 @@ T = TypeVar("T")
 
 
 class Onsets(Generic[K, T]):
-    """Remembers since when each key has been present in every observation."""
+    """Given a series of sets of keys, remembers since when each key has been in all of them."""
 
     def __init__(self) -> None:
         self._since: dict[K, T] = {}

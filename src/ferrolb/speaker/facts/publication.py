@@ -25,7 +25,10 @@ class Publication:
         self._paid_until = float("-inf")
 
     def offer(self, facts: NodeFacts, *, now: float) -> bool:
-        """Adopt node observations if changed and the rate limit allows; return whether it did."""
+        """Make `facts` the report to publish about this node; return whether it was accepted.
+
+        It is refused if nothing relevant has changed, or if the rate limit is exhausted.
+        """
         if self.facts is not None and _essence(facts) == _essence(self.facts):
             return False
         if self._paid_until - now > (BURST - 1) * INTERVAL_S:

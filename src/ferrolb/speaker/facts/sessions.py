@@ -23,7 +23,7 @@ While any session is down, `SCAN_DOWN_S` applies instead.
 """
 
 SCAN_REST: Final = 200
-"""The pause after a search for other BGP programs, as a multiple of the time that it took."""
+"""The pause after a search for other BGP programs on the node, in multiples of its duration."""
 
 MAX_MESSAGE_CHARS: Final = 300
 """The longest published error text of a session; a router's own has up to 255 bytes (RFC 9003)."""

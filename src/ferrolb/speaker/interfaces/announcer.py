@@ -23,16 +23,17 @@ class AnnouncerHandle:
     catch_up: Callable[[], None]
     """Handles all queued frames, before the set of announced addresses changes."""
     changed: Callable[[], None]
-    """Sends the gratuitous frames that are due after a change of the announcer."""
+    """The callback that sends gratuitous ARP and NDP frames when the announced addresses change."""
 
     def announce(
         self, key: ServiceKey, addresses: tuple[IPAddress, ...], rule: InterfaceRule
     ) -> None:
         """Answer ARP and NDP for exactly these addresses of a Service.
 
-        The previous owner answers until it hears of this. So queued requests are handled first, and
-        the gratuitous frame goes out at once. Only a request that arrives in between gets two
-        answers; a busy machine makes that likelier.
+        The node that announced an address before keeps answering until it learns of the move. So
+        queued requests are handled before an address is added, and the gratuitous frame goes out at
+        once. Only a request that arrives in between is answered by both nodes; a busy machine makes
+        that likelier.
         """
         if not self.announcer.addresses.keys() >= set(addresses):
             self.catch_up()

@@ -1,4 +1,4 @@
-"""The interfaces component: links, packet sockets, and the announcer that answers through them."""
+"""Tracks the node's interfaces, and answers ARP and NDP on them through packet sockets."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ class Interfaces:
         return frozenset(interface_names(self.links, self._excluded))
 
     def ports(self) -> tuple[list[Port], dict[str, IPAddress]]:
-        """Return the usable interfaces as failover sees them, and their gateways by name."""
+        """Return a `Port` for each usable interface, and the default gateways by interface name."""
         twins, gateways = self.announcer.twins, default_gateways()
         links = [self.links[index] for index in twins.places]
         numbers = {
@@ -85,15 +85,15 @@ class Interfaces:
         )
 
     def macs(self) -> frozenset[MacAddress]:
-        """Return the MAC addresses with which this node may answer other nodes."""
+        """Return the MAC addresses that other nodes may see in this node's ARP and NDP replies."""
         return node_macs(self.links, self._excluded)
 
     def is_excluded(self, link: Link) -> bool:
-        """Return whether the exclusion file names a link."""
+        """Return whether the speaker's file of interfaces not to announce on matches this link."""
         return not interface_names({link.index: link}, self._excluded)
 
     async def run(self) -> None:
-        """Follow the links and answer frames, until cancelled."""
+        """Track the node's interfaces and answer ARP and NDP requests, until cancelled."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self.monitor.run(), name="links")
             group.create_task(self.frames.run(), name="frames")

@@ -84,7 +84,10 @@ class FrameObserver:
 
 
 async def report_frames(frames: FrameDriver, health: Health) -> None:
-    """Let readiness say which sockets are missing, as long as they are; until cancelled."""
+    """Report failed ARP and NDP sockets and multicast joins to the readiness probe.
+
+    Run until cancelled, and clear the report when they work again.
+    """
     while True:
         now = frames.health
         if now.is_ok:

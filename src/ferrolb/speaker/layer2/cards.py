@@ -1,4 +1,7 @@
-"""Runs `arp_ndp.TwinWatch`: of the node's cards on one segment, only one answers for an address."""
+"""Detects this node's interfaces that share a network segment, by running `arp_ndp.TwinWatch`.
+
+Only one interface of each such group answers ARP and NDP for an address.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +55,10 @@ class Cards:
         interfaces.announcer.seek_twins(self._wake)
 
     def rank(self) -> None:
-        """Prefer the card with the Node's address; to be called when Node or links change."""
+        """Prefer interfaces with one of the Node's addresses for answering ARP and NDP.
+
+        This matters where several share a segment. Call it when the Node or the interfaces change.
+        """
         interfaces = self._interfaces
         node = self._shared.watches.nodes.get(("", self._shared.node))
         own = frozenset(() if node is None else node.addresses)

@@ -101,7 +101,10 @@ class Layer2:
             users=self.services.users_of,
             twins_changed=speakers.failover.follow_ports,
         )
-        """Finds interfaces that share a segment; it must run before the first announcement."""
+        """The detector of this node's interfaces that are on the same Ethernet segment.
+
+        Start its `run` task before announcing any address.
+        """
         self.fitness: Final = FitnessReporter(shared, interfaces, speakers)
         self._leftovers = Leftovers(
             node=shared.node,
@@ -113,9 +116,9 @@ class Layer2:
     def _status_of(self, key: ServiceKey) -> InterfaceRule | None:
         """Return the interfaces for this node's ServiceL2Status; None if it should have none.
 
-        A node that has lost the election, and answers only until the winner does, never replaces
-        the winner's ServiceL2Status. It may never see the winner's ARP or NDP frames, and the two
-        nodes would then keep replacing each other's object.
+        A node that is handing a Service over still answers ARP and NDP until its successor does,
+        but never replaces the successor's ServiceL2Status. It may never see the successor's frames,
+        and the two nodes would then keep replacing each other's object.
         """
         if self.services.has_successor(key) and not self._statuses.is_reported_alone(key):
             return None
@@ -139,7 +142,7 @@ class Layer2:
         return shares
 
     async def run(self) -> None:
-        """Keep events and ServiceL2Status objects true, until cancelled."""
+        """Keep the layer 2 events and ServiceL2Status objects up to date, until cancelled."""
         shared = self._shared
         async with asyncio.TaskGroup() as group:
             group.create_task(self._conflicts.run(), name="conflicts")
@@ -158,7 +161,7 @@ class Layer2:
             await self._unannounced.run()
 
     def recall_owners(self) -> None:
-        """At the start, tell failover each address's owner as ServiceL2Status objects name it."""
+        """At startup, seed the failover state with the nodes that ServiceL2Status objects name."""
         watches, machine = self._shared.watches, self._speakers.failover.machine
         for status in watches.l2_statuses.values():
             obj = None if status.labels is None else watches.services.get(status.labels.key)
@@ -195,7 +198,10 @@ class Layer2:
         self._leftovers.set_view(view, own=frozenset(() if node is None else node.addresses))
 
     def set_foreign(self, speakers: frozenset[NodeName]) -> None:
-        """Record which nodes run MetalLB's speaker, which never warns of unannounced Services."""
+        """Record which nodes run MetalLB's speaker instead of FerroLB's.
+
+        The Warning event about an unannounced Service cannot be left to those nodes.
+        """
         self._unannounced.set_others(speakers)
 
     def on_stand_in(self, key: ServiceKey) -> None:

@@ -35,7 +35,10 @@ cache, each would cost a lookup in the kernel, which takes a millisecond.
 
 
 class Conflicts:
-    """Runs `ConflictWatch`: probes the segment, and reports a lasting conflict in an event."""
+    """Probes for other hosts that answer ARP or NDP for the addresses that this node announces.
+
+    A conflict that `ConflictWatch` confirms is reported in a Warning on the affected Services.
+    """
 
     def __init__(
         self,
@@ -75,7 +78,7 @@ class Conflicts:
         self._excused_until = 0.0
 
     def claimants(self) -> dict[IPAddress, MacAddress]:
-        """Return the other host of each current conflict."""
+        """Map each address announced here that another host also uses to that host's MAC."""
         return self._watch.confirmed()
 
     def touch(self) -> None:
@@ -84,7 +87,10 @@ class Conflicts:
         self._wakes.set()
 
     def on_claim(self, ip: IPAddress, mac: MacAddress, *, now: float) -> None:
-        """Another host has claimed an address that is announced here."""
+        """Handle an ARP or NDP frame in which the host `mac` says it has an address announced here.
+
+        A new conflict is reported, unless that host is another speaker's node.
+        """
         begun = self._watch.on_claim(ip, mac, now=now)
         if begun is not None:
             if self._is_excused(mac, now):

@@ -1,4 +1,7 @@
-"""Runs `announce.Reporter`: watches Node, service proxy and Pod network, and tells the gossip."""
+"""Tells the other speakers by gossip whether this node is ready to announce addresses.
+
+It checks the Node, the service proxy and the Pod network; `announce.Reporter` builds the report.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +59,10 @@ _WARNINGS: Final = (
 
 
 class FitnessReporter:
-    """Publishes the node's readiness in the gossip; without gossip it does nothing."""
+    """Tells the other speakers by gossip whether this node is ready to announce addresses.
+
+    It does nothing if gossip is disabled.
+    """
 
     def __init__(
         self,
@@ -81,7 +87,10 @@ class FitnessReporter:
         return None if self._speakers.members is None else self._reporter.awaited
 
     def set_view(self, view: View) -> None:
-        """Use this view, whose pools say which subnets matter, and publish the report again."""
+        """Store a new snapshot of the cluster, and gossip this node's readiness if it changed.
+
+        The snapshot's pools determine which of the node's subnets are relevant to that report.
+        """
         self._view = view
         self.publish()
 

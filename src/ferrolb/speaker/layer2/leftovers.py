@@ -30,10 +30,16 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import Interface
 
 PACE_S: Final = 1.0
-"""The least time between two checks of the node's addresses; kube-proxy adds them one by one."""
+"""The fewest seconds between two searches for Service addresses on this node's interfaces.
+
+kube-proxy in IPVS mode adds addresses one by one, and each would otherwise cause a search.
+"""
 
 LOOK_S: Final = 10.0
-"""The longest time between two checks: the kernel reports no change of `arp_ignore`."""
+"""The most seconds between two searches for Service addresses on this node's interfaces.
+
+Polling is needed, because the kernel does not report changes of the sysctl `arp_ignore`.
+"""
 
 MAX_REPORTED: Final = 16
 """The most Services that get an event because one interface has their addresses configured.
@@ -44,7 +50,11 @@ server.
 
 
 class Leftovers:
-    """Keeps an event on each Service whose address is configured on an interface of this node."""
+    """Warns when a Service's address is configured on an interface of this node.
+
+    The kernel then answers ARP or NDP for the address, whichever node announces it. A Warning event
+    that says so is repeated on the Service for as long as this lasts.
+    """
 
     def __init__(
         self,
@@ -74,21 +84,25 @@ class Leftovers:
         """Each Service address reported as configured on this node, with its interface."""
 
     def set_links(self, links: Mapping[int, Link], interfaces: Mapping[int, Interface]) -> None:
-        """Search these links for Service addresses; `interfaces` are those that answer clients."""
+        """Set this node's network interfaces, and schedule a search for Service addresses on them.
+
+        `links` are all of them; `interfaces` are those on which clients' ARP or NDP requests are
+        answered.
+        """
         self._links, self._interfaces = links, interfaces
         self._changed.set()
 
     def set_view(self, view: View, *, own: frozenset[str]) -> None:
         """Set the pools whose addresses to look for on this node's interfaces.
 
-        The Node's `own` addresses are ignored. A Service gets one of those only by requesting it,
-        and the controller reports that already.
+        `own` are the Node's own IPs, which are ignored. A Service gets a Node's IP only by
+        requesting it, and the controller already warns about that.
         """
         self._view, self._own = view, own
         self._changed.set()
 
     def on_service(self, _: Change[AnnouncedServiceObject]) -> None:
-        """Schedule a search for Service addresses on the node's links: a Service has changed."""
+        """Schedule a search for Service addresses on local interfaces, after a Service changed."""
         self._changed.set()
 
     async def run(self) -> None:

@@ -1,4 +1,4 @@
-"""The layer-2 pass over one Service: decides, updates the ARP and NDP responder, then reports."""
+"""Reconciles a Service on layer 2: elects its node, and updates ARP/NDP, metrics and events."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class ServiceAnnouncer:
         # Services that another node is elected for, and that are announced here until it does
         self._passing: set[ServiceKey] = set()
         self.view: View | None = None
-        """Everything a decision needs besides the Service; None until all of it is known."""
+        """The pools, advertisements, nodes and speakers for elections; None until all are known."""
         self._interface_names: Collection[str] = frozenset()
         self._usable_interfaces: frozenset[str] = frozenset()
 
@@ -92,7 +92,10 @@ class ServiceAnnouncer:
         self.view = view
 
     def set_interfaces(self, names: Collection[str], *, usable: frozenset[str]) -> bool:
-        """Record the node's interfaces, and which can send now; return whether `names` changed."""
+        """Record the node's interface `names`; return whether they have changed.
+
+        `usable` are the interfaces that can send frames now.
+        """
         before, self._interface_names = self._interface_names, names
         self._usable_interfaces = usable
         return names != before
@@ -120,7 +123,10 @@ class ServiceAnnouncer:
         return self._part_keys.get(key, (key,))
 
     def owned(self, key: ServiceKey) -> Announced | None:
-        """Return a Service's announcement from here, without addresses moving to another node."""
+        """Return the addresses and interfaces that this node announces for a Service, if any.
+
+        Addresses that are being handed over to another node are left out.
+        """
         return self._sum(
             part_key for part_key in self.part_keys(key) if part_key not in self._passing
         )
@@ -139,7 +145,10 @@ class ServiceAnnouncer:
     def users_of(
         self, ips: Collection[IPAddress]
     ) -> Iterator[tuple[IPAddress, ServiceKey, EventSubject]]:
-        """Yield address, key and event subject of each Service announced here with one of `ips`."""
+        """Yield the Services for which this node announces one of `ips`.
+
+        Each item has the address, the Service's key, and a reference to it for Kubernetes Events.
+        """
         for key, announced in self._announced.items():
             for ip in announced.addresses:
                 if ip in ips and (obj := self._services.get((key.namespace, key.name))) is not None:

@@ -1,8 +1,9 @@
-"""Warns about a Service that no node announces although the configuration allows it (C-25).
+"""Warns about a Service that no node announces although the configuration allows it.
 
-The controller reports what the configuration forbids, but it may not read EndpointSlices. All
-speakers know the rest, so only one reports it: the first FerroLB speaker in the gossip, by name. In
-a partition each side has such a reporter, and their reports merge into one event.
+See C-25 in docs/conformance.md. The controller reports causes in the configuration, but it may not
+read EndpointSlices. Every speaker sees the other causes, such as missing endpoints, so only one
+reports them: the first FerroLB speaker in the gossip, by name. In a partition each side has such a
+reporter, and their reports merge into one event.
 
 Before it reports that a node has no speaker, the reporter lists the speakers' Pods: a speaker on
 the other side of a partition still announces.

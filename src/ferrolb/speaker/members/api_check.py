@@ -1,4 +1,7 @@
-"""Finds out whether this speaker's view of the cluster is current, when speakers disagree."""
+"""Checks whether this speaker can reach the API server, and so has current cluster data.
+
+The check is needed when speakers disagree on which node should announce an address.
+"""
 
 from __future__ import annotations
 
@@ -12,12 +15,15 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import ApiClient
 
 ANSWER_S: Final = 3.0
-"""Time for the API to answer. Watches need half a minute to notice a silent server."""
+"""The timeout of the request that tests whether the API server is reachable.
+
+Watches are too slow for this test: they need half a minute to notice a silent server.
+"""
 
 PAUSE_S: Final = 6.0
-"""Seconds between two tries to reach the API server, and from a success until it is reported.
+"""Seconds between two tests of an unreachable API server, and the delay in reporting success.
 
-Watches reconnect within 5 s, so they have resumed by the time of the report.
+Watches reconnect within 5 s, so they have resumed when the server is reported as reachable.
 """
 
 

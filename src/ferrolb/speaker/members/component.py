@@ -160,7 +160,7 @@ class OtherSpeakers:
         return True
 
     def rejoin(self) -> None:
-        """Contact the speakers that are not members now."""
+        """Try to reconnect to the speakers that are missing from the gossip's member list."""
         if self.members is not None:
             self.members.rejoin()
 
@@ -184,7 +184,10 @@ class OtherSpeakers:
             self.members.publish_sessions(sessions)
 
     def is_any_at(self, nodes: Collection[NodeName]) -> bool:
-        """Return whether one of these nodes has or had a speaker; no other node is ever elected."""
+        """Return whether one of these nodes has or had a speaker; always True without gossip.
+
+        Only such a node can be elected to announce an address.
+        """
         return self.members is None or not self.members.known.isdisjoint(nodes)
 
     def is_node(self, mac: MacAddress) -> bool:
@@ -209,7 +212,10 @@ class OtherSpeakers:
     def decide(
         self, key: ServiceKey, service: Service | None, endpoints: Endpoints, view: View
     ) -> Announce | Withhold:
-        """Decide if this node announces a Service's address group; log it and time its failover."""
+        """Decide whether this node announces a Service's addresses on layer 2; log the decision.
+
+        If it completes a failover, record in the metrics how long the addresses were unanswered.
+        """
         decision = self.failover.decide(key, service, endpoints, view)
         seconds, held, now = None, self._announcer.addresses, self._shared.now()
         for seconds in self._outages.on_decision(key, decision, held=held, now=now):
@@ -304,8 +310,9 @@ class OtherSpeakers:
     def _on_suspected(self) -> None:
         """Handle the news that other speakers suspected this one of being dead.
 
-        If MetalLB's election alone decides the owners, recover as after a network partition:
-        speakers of FerroLB up to 0.5 take over a suspected node's addresses.
+        If announcing nodes are chosen only by MetalLB's hash order, without ownership records,
+        recover as after a network partition: speakers of FerroLB up to 0.5 take over a suspected
+        node's addresses.
         """
         if self._machine.is_plain:
             self.recovery.on_merged()

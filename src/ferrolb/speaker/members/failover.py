@@ -44,21 +44,28 @@ class FailoverCallbacks:
     """What failover asks of the rest of the speaker, and reports to it."""
 
     wake: Callable[[Collection[ServiceKey] | None], None]
-    """Queues these Services to be decided before the others; None queues all."""
+    """Queues these Services to have their announcement re-evaluated first; None queues all."""
     node_at: Callable[[MacAddress], NodeName | None]
     """Returns the node that has a MAC address, by the kernel's neighbour table; None if unknown."""
     stood_in: Callable[[ServiceKey], None]
-    """Called when this node's answering for a Service in an absent speaker's name changes."""
+    """Called when this node starts, changes or stops answering ARP or NDP for another node.
+
+    It answers while that node's speaker is absent. The argument is the Service concerned.
+    """
     withheld: Callable[[], None]
-    """Called when the addresses change that are withheld because a foreign host has them."""
+    """Called when the set of addresses withheld because outside hosts use them has changed."""
     silent: Callable[[NodeName, float], None]
-    """A node has been silent since this time, for longer than the failover time."""
+    """Called with a node that counts as dead, and the time at which it stopped answering."""
     claimed: Callable[[IPAddress], None]
-    """Another host has announced an address."""
+    """Called with an address that another host has claimed by an unrequested ARP or NDP frame."""
 
 
 class Failover:
-    """Connects the address-ownership machine to gossip and sockets. Call `act` after each input."""
+    """Connects `Ownership` to the gossip and to this node's sockets.
+
+    That state machine decides which node has each layer-2 address. After passing it any input, call
+    `act` to carry out the resulting actions.
+    """
 
     def __init__(
         self, shared: Shared, interfaces: Interfaces, members: Members | None, on: FailoverCallbacks
@@ -85,7 +92,10 @@ class Failover:
             self.machine.on_members({shared.node: Speaker(protocol=0)}, now=now())
         self.has_records: Final = asyncio.Event()
         self.stand_ins: Final[dict[ServiceKey, StandIn]] = {}
-        """The Services' address groups that this node answers for with an absent speaker's MAC."""
+        """The addresses for which this node answers ARP or NDP with another node's MAC address.
+
+        It does so while that node's speaker is absent. Each key is a Service, or a part of one.
+        """
         self._checks = NodeChecks(shared, members, self.machine, act=self.act) if members else None
         self._api = ApiCheck(shared.client, self._on_api)
         self._timer = Timer(self.act)
@@ -107,7 +117,11 @@ class Failover:
     def decide(
         self, key: ServiceKey, service: Service | None, endpoints: Endpoints, view: View
     ) -> Announce | Withhold:
-        """Return whether this node announces or withholds one address group of a Service."""
+        """Return the decision whether this node announces a Service's addresses on layer 2.
+
+        If a Service has several addresses per IP family, decide each part from `parts_of`
+        separately.
+        """
         hosts = self.machine.foreign_hosts.get(key)
         decision = self.machine.decide(key, service, endpoints, view, now=now())
         if hosts != self.machine.foreign_hosts.get(key):
@@ -122,7 +136,7 @@ class Failover:
         self.act_soon()
 
     def follow_ports(self) -> None:
-        """Give the ownership machine the node's current interfaces, MACs and gateways."""
+        """Pass this node's interfaces, MAC addresses and gateways to the failover state machine."""
         if (macs := self._interfaces.macs()) != self._macs:
             self._macs = macs
             self.machine.set_macs(macs)
@@ -166,7 +180,7 @@ class Failover:
             asyncio.get_running_loop().call_soon_threadsafe(self._act_as_scheduled)
 
     def act(self) -> None:
-        """Carry out the ownership machine's pending actions, such as probes, and set its timer."""
+        """Carry out the failover state machine's actions, such as ARP probes, and set its timer."""
         for action in self.machine.take_actions(now=now()):
             self._carry_out(action)
         if self._checks is not None:

@@ -1,4 +1,4 @@
-"""Asks other nodes whether they live, and whether those without a speaker are shutting down."""
+"""Pings other nodes, and checks whether those without a speaker are shutting down."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Renumbering:
-    """Tracks Nodes that have lost their speaker's gossip address, and what can replace it."""
+    """Tracks the new addresses of Nodes that no longer have the IP their speaker gossiped on."""
 
     def __init__(self) -> None:
         self._addresses: dict[NodeName, list[IPAddress]] = {}
@@ -39,7 +39,10 @@ class Renumbering:
         self._addresses.pop(name, None)
 
     def successors(self, name: NodeName, ip: IPAddress) -> list[IPAddress]:
-        """Return what may replace an address of a node, the best first; nothing if it is valid."""
+        """Return the Node's addresses that could replace its gossip address `ip`, the best first.
+
+        The list is empty unless the Node is known to have lost `ip`.
+        """
         current = self._addresses.get(name, [])
         return [] if ip in current else [other for other in current if other.version == ip.version]
 

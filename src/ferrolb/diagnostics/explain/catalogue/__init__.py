@@ -57,6 +57,9 @@ DECIDED: Final = {
     for entry in vars(table).values()
     if isinstance(entry, Entry) and entry.text == "{why}"
 }
-"""Maps reasons for refusing an address to findings whose text is the allocator's explanation."""
+"""The kinds of findings for a Service that was refused an address, by the refusal's reason code.
+
+It lists only those that print the allocator's explanation instead of a text of their own.
+"""
 
 __all__ = ["CATALOGUE", "DECIDED", "REPORTED", "Entry", "Finding", "Kind", "Path"]

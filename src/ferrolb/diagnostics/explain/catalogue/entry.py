@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 class Kind(StrEnum):
-    """A kind of object that a finding can be about; the value is the field that names them."""
+    """A kind of object that a diagnosed problem (`Finding`) can be about.
+
+    Each value is the name of the finding's template field that holds the names of such objects.
+    """
 
     SERVICE = "service"
     POOL = "pool"
@@ -40,7 +43,10 @@ Path: TypeAlias = "Mapping[Kind, Collection[str]]"
 
 @dataclass(frozen=True, slots=True)
 class ByHand:
-    """A step of a remedy: advice to edit the object in the field `ref`."""
+    """A step of a finding's remedy that tells the user to edit a Kubernetes object.
+
+    The finding's template field `ref` names the object, and `what` describes the change.
+    """
 
     what: str
 
@@ -94,7 +100,7 @@ class Entry:
     `ferrolb status` and `ferrolb preflight` then show it as unknown, and do not fail for it.
     """
     is_suspect: bool = field(kw_only=True, default=False)
-    """Whether the finding is a remark that becomes the likely cause if a `--connect` test fails."""
+    """Whether the finding is raised to a warning if `--connect` cannot reach the Service."""
     wants_logs: bool = field(kw_only=True, default=False)
     """Whether this finding has the controller's or speaker's log searched for its cause."""
 
@@ -107,7 +113,10 @@ class Entry:
         is_uncertain: bool | None = None,
         wants_logs: bool | None = None,
     ) -> Entry:
-        """Declare another finding with the same code and the same row in the manual."""
+        """Return a copy of this kind of finding with another message and other steps to fix it.
+
+        The copy keeps the code, so both share one row in docs/codes.md.
+        """
         return replace(
             self,
             text=text,
@@ -171,8 +180,9 @@ class Finding:
     def lies_on(self, path: Path) -> bool:
         """Return whether the finding affects a Service that depends on the objects in `path`.
 
-        For each kind of object that the finding concerns, `path` must contain one that the finding
-        names. If it names none of that kind, any object of the kind matches.
+        For example, a finding about pools and nodes does so if it names one of the pools and one of
+        the nodes in `path`. If it names no node, any node in `path` matches; likewise for the other
+        kinds.
         """
         return all(
             path.get(kind) and any(name in path[kind] for name in self.names(kind) or path[kind])
@@ -206,7 +216,7 @@ class Finding:
 
 
 def names_in(value: object) -> Iterator[str]:
-    """Yield the names of one object, or of a list or set of objects."""
+    """Yield the object names in a finding's template value, which may be a list or set."""
     if isinstance(value, list | set | frozenset):
         for item in value:
             yield from names_in(item)

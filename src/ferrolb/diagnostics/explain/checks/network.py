@@ -1,4 +1,4 @@
-"""Compares the pools with the nodes' addresses and interfaces. No finding is an error."""
+"""Checks the pools against the nodes' addresses and interfaces; findings are at most warnings."""
 
 from __future__ import annotations
 
@@ -289,8 +289,10 @@ def _overlap(prefixes: Iterable[IPNetwork], others: list[IPNetwork]) -> bool:
 
 
 POSSIBLE_RP_FILTER: Final = _of_each_node("possible rp_filter", _Node.possible_rp_filter)
-"""The check for an `rp_filter` that may or may not drop requests. Only `explain` shows it: most
-nodes with a spare card have no fault."""
+"""The check for interfaces without an IPv4 address, whose `rp_filter` may drop clients' requests.
+
+Only `ferrolb explain` shows it, because such an interface is usually just unused.
+"""
 
 NETWORK: Final = (
     Check("advertisements", _advertisements, _RULES, needs_installation=True),

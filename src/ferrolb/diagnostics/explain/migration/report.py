@@ -43,7 +43,10 @@ _CHECKS: Final = (
     (services.addresses, (POOL_KIND,)),
     (services.old_annotations, ()),
 )
-"""The checks for a switch from MetalLB, each with the kinds it needs to avoid false alarms."""
+"""The checks before a switch from MetalLB, each with the Kubernetes kinds that it needs.
+
+A check is skipped if one of its kinds could not be read, since it would raise false alarms.
+"""
 
 _WORKLOADS: Final = ("Deployment", "DaemonSet")
 _NEEDED: Final = (
@@ -55,7 +58,7 @@ _NEEDED: Final = (
     PEER_KIND,
     L2_ADVERTISEMENT_KIND,
 )
-"""The kinds that must be readable before a live cluster is declared ready for the switch."""
+"""The kinds that must be readable to declare a live cluster ready to switch from MetalLB."""
 
 
 def check_migration(migration: Migration, *, ignore: Collection[str], is_live: bool) -> Answer:

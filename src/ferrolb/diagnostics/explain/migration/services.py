@@ -116,7 +116,11 @@ def has_newer_selectors(snapshot: Snapshot) -> bool:
 
 
 def announcers(migration: Migration) -> Iterator[Finding]:
-    """Yield the addresses that move or fall silent when the last of MetalLB's speakers stops."""
+    """Yield findings for Services whose announcing node changes when no MetalLB speaker is left.
+
+    FerroLB's rules for L2Advertisement selectors apply from then on, and may elect another node or
+    none.
+    """
     snapshot = migration.snapshot
     if not has_newer_selectors(snapshot):
         return

@@ -102,7 +102,7 @@ def _grant(workload: Workload, rule: Rule) -> tuple[str, str]:
 
 
 def webhooks(migration: Migration) -> Iterator[Finding]:
-    """Yield webhooks that nothing answers now, or that FerroLB would not answer."""
+    """Yield findings for admission webhooks that are unreachable or that FerroLB does not serve."""
     if found := unreached_webhook(migration.decisions):
         yield found
     kind = "ValidatingWebhookConfiguration"

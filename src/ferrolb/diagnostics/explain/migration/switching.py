@@ -22,7 +22,7 @@ _OPERATOR: Final = "metallb-operator-controller-manager"
 
 
 def set_on(what: str, ref: ObjectRef, *words: str) -> str:
-    """Return `kubectl set WHAT` for one object."""
+    """Return a `kubectl set` command for one object; `what` is the subcommand, such as `image`."""
     where = ("-n", ref.namespace) if ref.namespace else ()
     return command("kubectl", "set", what, *where, f"{ref.kind.lower()}/{ref.name}", *words)
 
@@ -39,14 +39,14 @@ def change(workload: Workload, line: str) -> str:
 
 
 def to_one_replica(controller: Workload) -> str:
-    """Return the command that scales the controller down to one replica; "" if not needed."""
+    """Return the command that scales the controller to one replica; "" unless it has several."""
     replicas = object_at(controller.content, "spec").get("replicas")
     has_more = isinstance(replicas, int) and replicas > 1
     return kubectl.run("scale", controller.ref, "--replicas=1") if has_more else ""
 
 
 def all_at_once(speaker: Workload) -> str:
-    """Return the command after which a rollout replaces all speakers together."""
+    """Return the kubectl command that makes later rollouts replace all speaker Pods at once."""
     strategy: Json = {"rollingUpdate": {"maxUnavailable": "100%"}}
     return kubectl.patch_spec(speaker.ref, {"updateStrategy": strategy})
 

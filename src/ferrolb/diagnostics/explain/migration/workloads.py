@@ -67,7 +67,10 @@ def flags(migration: Migration) -> Iterator[Finding]:
 
 
 def _words(workload: Workload) -> list[str]:
-    """Return the command line, without the flags whose values only the kubelet knows."""
+    """Return a container's command line, with its `$(VARIABLE)` references expanded.
+
+    Flags that refer to a variable of unknown value are left out.
+    """
     container, variables = workload.container, workload.variables
     start, *rest = array_at(container, "command") or [f"/{workload.pod.component}"]
     words: list[str] = []

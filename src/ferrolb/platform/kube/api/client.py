@@ -56,7 +56,10 @@ USER_AGENT: Final = f"ferrolb/{__version__}"
 """What the server's audit log shows; up to the slash it is also the field manager's name."""
 
 MAX_WATCH_LINE_BYTES: Final = 32 * 1024 * 1024
-"""An event holds one object (etcd keeps at most 1.5 MB by default); beyond, the stream is junk."""
+"""The size limit for one watch event; a longer line means that the stream is corrupt.
+
+An event holds one object, which etcd limits to 1.5 MB by default.
+"""
 
 _JSON: Final = "application/json"
 
@@ -74,7 +77,10 @@ _CONNECTING: Final = 0.5
 """The fraction of an API request's time limit that opening the connection may take."""
 
 _MAX_RETRY_AFTER_S: Final = 60.0
-"""A request fails at once if the server asks for a longer wait; API servers ask for up to 32 s."""
+"""The longest `Retry-After` that is honoured; with a longer one the request fails at once.
+
+API servers ask for up to 32 s.
+"""
 
 _parsed_url: Final = lru_cache(maxsize=32)(httpx2.URL)
 """Parses URLs, with a cache: parsing is a tenth of a request's cost, and few paths recur."""

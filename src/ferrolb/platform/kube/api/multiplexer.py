@@ -22,8 +22,11 @@ ASK_AGAIN_S: Final = 600.0
 """How long HTTP/1.1 is used after a server has declined or violated HTTP/2."""
 
 _TRIES: Final = 3
-"""How many connections are tried for a request. A server that shuts down refuses requests or
-closes new connections, and so may the next one behind a balancer."""
+"""How many connections are tried for one API request.
+
+An API server that is shutting down refuses requests or closes new connections. Behind a load
+balancer, the next connection may reach such a server too.
+"""
 
 
 class Multiplexer(httpx2.AsyncBaseTransport):

@@ -1,4 +1,7 @@
-"""Reads a list once, page by page. A watch's lists are the reflector's, which also retries them."""
+"""Lists Kubernetes objects once, page by page.
+
+Watched resources are listed by the reflector instead, which also retries failed requests.
+"""
 
 from __future__ import annotations
 

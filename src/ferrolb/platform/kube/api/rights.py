@@ -75,7 +75,7 @@ class Rights:
         return [self._line(right) for right in self.missing]
 
     def on_refused(self, right: Right) -> None:
-        """Record a request that was refused for lack of this right."""
+        """Record and log an RBAC right as missing, after the API server has refused a request."""
         wanted = stands_for(self._program, right)
         if (
             is_spare(self._program, right)

@@ -1,8 +1,8 @@
-"""API objects as received: tolerant Structs that keep what decisions and status writes need.
+"""The msgspec Structs into which Kubernetes objects are decoded, with only the fields we use.
 
-Every field has a default, unknown fields are skipped, and null stands wherever an API server may
-send it for an absent list or map. Field names are the API's. Nothing here is judged: text that is
-no address, or an unknown policy, is text until `kube.convert` reads it.
+Every field has a default, unknown fields are skipped, and null is accepted wherever an API server
+may send it for an absent list or map. Field names are the API's. Values are not validated: IP
+addresses and policies stay strings until the module `convert` parses them.
 
 The Structs are kept out of the cyclic garbage collector (`gc=False`): decoded JSON has no cycles,
 and tens of thousands of long-lived objects would make each full collection slow.
@@ -122,10 +122,11 @@ class ServiceSpec(msgspec.Struct, frozen=True, gc=False):
 
 
 class LoadBalancerStatus(msgspec.Struct, frozen=True, gc=False):
-    """`status.loadBalancer`.
+    """A Service's `status.loadBalancer`.
 
-    Entries stay JSON objects: a merge patch replaces the whole list, so an entry that is kept has
-    to be sent back with every field it came with, those of later API versions included (C-27).
+    Ingress entries stay plain JSON because a merge patch replaces the whole list. An entry that is
+    kept must be sent back with all its fields, even those of later API versions (C-27 in
+    docs/conformance.md).
     """
 
     ingress: tuple[dict[str, Any], ...] | None = None

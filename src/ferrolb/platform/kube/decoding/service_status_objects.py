@@ -33,18 +33,21 @@ class PodOwner:
     uid: str
 
     def to_json(self) -> JsonObject:
-        """Return the owner reference; it names no controller."""
+        """Return the Pod as an item of `ownerReferences`, without the `controller` flag."""
         return {"apiVersion": "v1", "kind": "Pod", "name": self.name, "uid": self.uid}
 
 
 class ServiceStatusMeta(Identity, frozen=True, gc=False):
-    """Metadata of a ServiceL2Status."""
+    """Metadata of a ServiceL2Status or ServiceBGPStatus."""
 
     uid: str = ""
 
 
 class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
-    """The labels for node, Service and namespace, and our annotations. All labels are required."""
+    """The labels and FerroLB annotations of a ServiceL2Status or ServiceBGPStatus.
+
+    It is built only if the object has all three labels: node, Service name and Service namespace.
+    """
 
     node: str
     service: str

@@ -174,7 +174,7 @@ class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
 
     metadata: Identity
     service: str
-    """Label `kubernetes.io/service-name`; empty where absent, and then it belongs to nothing."""
+    """The name of the slice's Service, from the label `kubernetes.io/service-name`, or empty."""
     has_usable: bool
     nodes: tuple[str, ...]
     """Nodes with a usable endpoint, each once, sorted."""
@@ -400,8 +400,10 @@ class AnnouncedServiceObject(msgspec.Struct, frozen=True, gc=False):
     is_local: bool
     ingress: tuple[_IngressEntry, ...]
     created: datetime | None = None
-    """The creation time, kept only with a loadBalancerClass: it decides between Services that
-    another controller has given the same address."""
+    """The Service's creation time, kept only if it has a loadBalancerClass.
+
+    It is the tie-breaker between Services to which another controller has given the same address.
+    """
 
 
 class _Age(msgspec.Struct, frozen=True, gc=False):

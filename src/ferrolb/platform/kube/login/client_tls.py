@@ -44,7 +44,7 @@ class CertificateFiles:
         self._context = client_context(cluster, self._certificate)
 
     def context(self) -> ssl.SSLContext:
-        """Return the context for a new connection; it is another one after a renewal."""
+        """Return the TLS context for a new connection, rebuilt if the certificate was renewed."""
         now = self._clock()
         if now >= self._due:
             self._due = now + REREAD_S

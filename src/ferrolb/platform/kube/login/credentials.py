@@ -144,9 +144,9 @@ class PluginAuth(httpx2.Auth):
             yield request
 
     async def _renewed(self, old: Credentials | None) -> Credentials:
-        """Return newer credentials than `old`; the plugin runs unless another task ran it.
+        """Return credentials newer than `old`, running the credential plugin if there are none.
 
-        A request that gives up waiting does not end the plugin: the next one needs its answer.
+        Cancelling the caller does not stop the plugin, because the next request needs its result.
         """
         if self._credentials is not None and self._credentials is not old:
             return self._credentials

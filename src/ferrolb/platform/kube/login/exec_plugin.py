@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.login.kubeconfig import Cluster, ExecConfig
 
 RUN_S: Final = 60.0
-"""How long a plugin may take if no person is there: it may ask a provider far away."""
+"""The time limit for an unattended credential plugin, which may call a remote identity provider."""
 
 _GRACE_S: Final = 1.0
 """How long an interactive plugin may take to exit after Ctrl-C, so it can restore the terminal."""

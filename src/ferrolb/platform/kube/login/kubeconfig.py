@@ -1,7 +1,7 @@
-"""Reading kubeconfigs: one or several files become the login that the current context names.
+"""Reads kubeconfig files, to find the cluster and credentials of a context.
 
-Fields mean what they mean to client-go. What we do not honour is refused by its name; no error
-quotes a file, for it holds secrets.
+Fields have the same meaning as in client-go. An unsupported setting causes an error that names it.
+Errors never quote a file's content, because it holds secrets.
 """
 
 from __future__ import annotations
@@ -78,7 +78,7 @@ class ExecConfig(msgspec.Struct):
 
 
 class AuthProvider(msgspec.Struct):
-    """A way to log in that is built into kubectl; only `oidc` is left."""
+    """A kubeconfig user's `auth-provider`; as in current kubectl, only `oidc` is supported."""
 
     name: str = ""
     config: dict[str, str | None] | None = None
@@ -153,7 +153,7 @@ def read_kubeconfig(paths: Sequence[Path], *, context: str = "") -> Login:
 
 
 def read_provider_config(entry: UserEntry) -> dict[str, str]:
-    """Return the `auth-provider.config` that a user has now; raise `ConfigError` if unreadable."""
+    """Read a user's `auth-provider.config` anew from the kubeconfig, or raise `ConfigError`."""
     user, _ = _entry(_entries([(entry.file, _read(entry.file))]), "users", entry.name, User)
     config = (user.auth_provider or AuthProvider()).config or {}
     return {name: value for name, value in config.items() if value}

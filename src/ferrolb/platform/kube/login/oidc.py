@@ -130,7 +130,10 @@ class _Claims(msgspec.Struct):
 
 
 def _credentials(token: str) -> Credentials | None:
-    """Return a JWT with its expiry, or None if it is none. The API server checks its signature."""
+    """Return an ID token as credentials with an expiry time; None if it is not a readable JWT.
+
+    The signature is not verified here; the API server does that.
+    """
     try:
         _, payload, _ = token.split(".")
         claims = msgspec.json.decode(base64.urlsafe_b64decode(payload + "=="), type=_Claims)

@@ -20,7 +20,10 @@ _PORTS: Final = {"http": 80, "https": 443}
 
 
 def proxy_variable(server: str, environ: Mapping[str, str]) -> str:
-    """Return the variable with the proxy for `server`, empty if it is to be reached directly."""
+    """Return the name of the environment variable that sets the HTTP proxy for `server`.
+
+    Return "" if the server is to be reached directly.
+    """
     url = urlsplit(server)
     for name in (f"{url.scheme.upper()}_PROXY", f"{url.scheme}_proxy"):
         if environ.get(name):

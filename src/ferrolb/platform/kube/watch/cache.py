@@ -54,9 +54,9 @@ class Origin(Enum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Change(Generic[T]):
-    """One object came (`old` is None), changed, or went (`new` is None).
+    """A cached object was added (`old` is None), modified, or deleted (`new` is None).
 
-    When an object becomes unreadable, `old` and `new` are what was read last.
+    If the object can no longer be decoded, `old` and `new` are both its last decodable version.
     """
 
     key: ObjectKey
@@ -93,8 +93,10 @@ class Cache(Generic[T]):
         self.synced = asyncio.Event()
         """Set once the cache holds a complete list; cleared while a caller forces a new list."""
         self.is_checked = True
-        """False from a lost connection until the next complete list: the server may have been
-        restored from a backup, and hold something else."""
+        """Whether the cache can be trusted: false from a lost connection until the next full list.
+
+        The API server may have been restored from a backup meanwhile, and have different objects.
+        """
         self._check_handlers: list[Callable[[], None]] = []
         self.is_absent = False
         """The resource does not exist or may not be read, and is taken as empty."""
@@ -139,9 +141,9 @@ class Cache(Generic[T]):
         self._check_handlers.append(handler)
 
     def put_written(self, obj: T) -> bool:
-        """Store the response to a write of ours; return whether it changed the cache.
+        """Cache the object that the API returned for our write; return whether the cache changed.
 
-        Watch events that are older, or say the same, change nothing any more.
+        Later watch events for the same or an older version of the object are ignored.
         """
         key, version = key_of(obj), version_of(obj.metadata.resourceVersion)
         if self._is_stale(key, version):

@@ -30,7 +30,10 @@ class ConfigurationCaches:
 
     pools: Cache[RawObject] = field(default_factory=Cache)
     legacy_pools: Cache[RawObject] = field(default_factory=Cache)
-    """AddressPools; its resource may be absent or not allowed, and is then empty (C-17)."""
+    """MetalLB's legacy AddressPools; empty if their CRD is missing or RBAC forbids reading them.
+
+    See C-17 in docs/conformance.md.
+    """
     communities: Cache[RawObject] = field(default_factory=Cache)
     l2_advertisements: Cache[RawObject] = field(default_factory=Cache)
     bgp_advertisements: Cache[RawObject] = field(default_factory=Cache)

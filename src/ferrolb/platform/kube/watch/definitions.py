@@ -1,4 +1,4 @@
-"""Missing CustomResourceDefinitions: keep the objects that went with them, and report them."""
+"""Reports missing CRDs, and keeps cached copies of the objects that were deleted with them."""
 
 from __future__ import annotations
 
@@ -147,7 +147,7 @@ class Definition:
         self._apply()
 
     def on_replaced(self) -> None:
-        """Note that the CRD was deleted with its objects and reinstalled before start-up."""
+        """Note that the CRD was deleted and reinstalled before start-up, which lost its objects."""
         self._had_objects = True
         self._retention.on_undefined(now=clock.now())
         self._apply()

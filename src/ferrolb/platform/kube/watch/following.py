@@ -99,10 +99,10 @@ class FailureCounter:
         self._metrics = metrics
 
     def worked(self) -> None:
-        """Do nothing when the queue's handler has finished: reconcilers count their own runs."""
+        """Ignore that a work queue's handler has finished a run; only failures are counted here."""
 
     def failed(self, error: BaseException) -> None:
-        """Count a failure of the queue's handler in the metrics, unless it is a 409 Conflict."""
+        """Count an error of a work queue's handler in the metrics, unless it is a 409 Conflict."""
         if not isinstance(error, ConflictError):
             self._metrics.update_errors.inc()
 

@@ -39,7 +39,10 @@ class NodeIndex:
         cache.subscribe(self._follow)
 
     def nodes(self, labels: frozenset[str]) -> dict[NodeName, Node]:
-        """Return all Nodes by name, with only `labels` and the load balancer exclusion label."""
+        """Return all Nodes by name, and reset `changed`.
+
+        Each Node keeps only the labels whose keys are in `labels`, and `EXCLUDE_LABEL`.
+        """
         labels |= {EXCLUDE_LABEL}
         if labels != self._labels:
             self._labels = labels

@@ -19,7 +19,7 @@ DEFAULT_WORKERS: Final = 16
 """How many keys a work queue reconciles at once: enough writes to keep one API server busy."""
 
 DEFAULT_GRACE_S: Final = 1.0
-"""How long a work queue's running handlers may take at shutdown; a program has 2 s in all."""
+"""Seconds for a work queue's running handlers to finish; the whole shutdown may take only 2 s."""
 
 
 REFUSED_RETRY_S: Final = 10.0

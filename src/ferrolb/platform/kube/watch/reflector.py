@@ -95,16 +95,23 @@ class ReflectorOptions:
     """
     timing: ReflectorTiming = field(default_factory=ReflectorTiming)
     definition: Definition | None = None
-    """The tracker of the resource's CRD, if any: it handles deleted objects and a 404."""
+    """Tracks whether the resource's CRD is installed; None if that is not tracked.
+
+    It decides whether a 404 counts as an empty list, and when deleted objects leave the cache: they
+    may be retained if they vanished along with their CRD.
+    """
     checks_first: bool = False
     """Whether to list again at once after a lost connection, instead of resuming the watch first.
 
-    Set it if the program waits for that list, by `Cache.is_checked`. Resuming costs the API server
-    less, but leaves the cache wrong until the next list if the server was restored from a backup.
+    Set it if the program pauses its work until a new list has verified the cache, as shown by
+    `Cache.is_checked`. Resuming the watch costs the API server less, but leaves the cache wrong
+    until the next list if the server was restored from a backup.
     """
     check_spread_s: Callable[[], float] = lambda: 0.0
-    """Returns the time over which a cluster's programs spread their lists after a lost
-    connection."""
+    """Returns the seconds within which the resource is listed again after a lost connection.
+
+    Spreading the lists over this time keeps all speakers from asking the API server at once.
+    """
 
 
 class Following(Enum):
@@ -496,7 +503,10 @@ def _page(body: bytes) -> _List:
 
 
 def _head(raw: msgspec.Raw) -> tuple[ObjectKey | None, str]:
-    """Read key and version of any object; a bookmark has only the latter."""
+    """Return a raw object's namespace and name, and its resourceVersion.
+
+    The first is None for a watch bookmark. Unreadable metadata gives `(None, "")`.
+    """
     try:
         metadata = _HEAD.decode(raw).metadata
     except _DECODE_ERRORS:

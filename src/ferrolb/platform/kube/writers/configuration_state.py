@@ -1,9 +1,8 @@
-"""The ConfigurationState object of one program: whether its configuration is valid, and why not.
+"""Writes a program's ConfigurationState, which says whether its configuration is valid.
 
-A condition is applied by the reconciler that found it, under a field manager of its own; `result`
-and `errorSummary` follow from all conditions. What already stands is not written again, so a
-restart and a pass that changes nothing cost no write, and `lastTransitionTime` keeps the moment
-at which the status last changed (C-10).
+Each reconciler applies its status conditions under its own field manager; `result` and
+`errorSummary` follow from all conditions. An unchanged status is not written again, even after a
+restart, so `lastTransitionTime` remains the time of the last change (C-10 in docs/conformance.md).
 """
 
 from __future__ import annotations
@@ -53,7 +52,7 @@ class StateIdentity:
     name: str
     labels: Mapping[str, str]
     owner_name: str = ""
-    """The name of the Pod that owns the object, which is deleted with it; empty: no owner."""
+    """The name of the Pod that owns the ConfigurationState, for garbage collection, or empty."""
     owner_uid: str = ""
 
     @classmethod
@@ -204,7 +203,7 @@ class ConfigurationState:
         return parse_object(await self._client.get(path))
 
     async def _adopt(self, found: JsonObject) -> JsonObject:
-        """Make our Pod the ConfigurationState's owner, or it would go with the previous Pod."""
+        """Make our Pod own the ConfigurationState, so it is not deleted with the previous Pod."""
         metadata = found.get("metadata")
         owners = self._identity.owner_references()
         if not owners or not isinstance(metadata, dict):

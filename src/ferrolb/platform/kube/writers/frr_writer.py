@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 class FrrConfigurationWriter:
     """Creates a node's FRRConfiguration, or replaces its spec and keeps its other fields.
 
-    A replacement, since MetalLB's roles grant `update` and no `patch`, and since fields that an
-    earlier writer has set would outlive a patch.
+    It does not patch, because MetalLB's RBAC roles grant `update` but not `patch`, and because a
+    patch would leave spec fields that an earlier writer has set.
     """
 
     def __init__(self, client: ApiClient, *, namespace: str, metrics: ClientMetrics) -> None:

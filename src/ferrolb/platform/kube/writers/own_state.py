@@ -30,7 +30,10 @@ REPORT_RETRY_S: Final = 60.0
 
 
 class OwnPod:
-    """Looks up the program's Pod once. It owns the objects that the program creates."""
+    """Fetches, once, the Pod in which this program runs.
+
+    The objects that the program creates name this Pod in their `ownerReferences`.
+    """
 
     def __init__(self, client: ApiClient, *, namespace: str, name: str) -> None:
         self._client = client
@@ -105,10 +108,12 @@ class OwnState:
         self._state: ConfigurationState | None = None
 
     async def report(self, conditions: Iterable[Condition]) -> RequeueAfter | None:
-        """Write conditions to the ConfigurationState; return when to retry if that failed.
+        """Write conditions to the program's ConfigurationState.
+
+        Return None on success, or the delay for a retry if the CRD or an RBAC right is missing.
 
         Raises:
-            ApiError: the API failed; report again.
+            ApiError: the request failed for another reason; the caller should retry.
         """
         if self._state is None:
             owner = await self._pod.owner()

@@ -93,7 +93,7 @@ class _UnconfirmedWrite:
 
     total: int
     own: int
-    """The part of the event's count that this program has contributed."""
+    """How many occurrences in the Event's `count` come from this process, not earlier ones."""
     created_at: str = ""
     """The `firstTimestamp` that was sent, if the write was to create the Event.
 

@@ -1,4 +1,4 @@
-"""Events on the own Pod about rights that it lacks: `kubectl describe pod` says why it waits."""
+"""Reports missing RBAC permissions as events on this program's Pod, for `kubectl describe pod`."""
 
 from __future__ import annotations
 
@@ -22,7 +22,10 @@ _RETRY_S: Final = 10.0
 
 
 class RightEvents:
-    """Records an event for each missing right, and repeats it before it expires."""
+    """Records a warning event on this program's Pod for each RBAC permission that it lacks.
+
+    Each event is repeated before Kubernetes expires it.
+    """
 
     def __init__(
         self, rights: Rights, recorder: EventRecorder, *, pod: OwnPod, namespace: str
@@ -33,7 +36,7 @@ class RightEvents:
         self._namespace = namespace
 
     async def run(self) -> None:
-        """Report missing rights until cancelled; return early if the program has no Pod."""
+        """Report missing RBAC permissions until cancelled; return if the program has no Pod."""
         changed = asyncio.Event()
         self._rights.subscribe(changed.set)
         while not self._rights.missing:

@@ -88,10 +88,10 @@ class ServiceStatusWriter:
     async def patch_status(
         self, obj: ServiceStatusObject, status: ServiceStatusContent | BgpStatusContent
     ) -> ServiceStatusObject | None:
-        """Set the status; None if the object is gone.
+        """Patch the status of a ServiceL2Status or ServiceBGPStatus; None if the object is gone.
 
         Raises:
-            InvalidError: a field that cannot be changed has another value.
+            InvalidError: the patch would change an immutable field.
         """
         change: JsonObject = {"metadata": {"uid": obj.metadata.uid}, _STATUS: status.to_json()}
         return await self._write(self._client.patch(self._path(obj, _STATUS), change))

@@ -256,7 +256,10 @@ def service_patch(
 
 
 def _conditions(obj: ServiceObject, ours: AddressCondition | None) -> list[Json]:
-    """Return all conditions with ours replaced: a merge patch needs the full list."""
+    """Return the Service's conditions with `ADDRESS_ASSIGNED` set to `ours`, or removed if None.
+
+    The other conditions are included because a merge patch replaces the whole list.
+    """
     entries = [
         msgspec.to_builtins(condition)
         for condition in obj.conditions

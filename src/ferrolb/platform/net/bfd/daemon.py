@@ -1,7 +1,8 @@
 """The loop of the BFD process. It does without asyncio, which would double its CPU time.
 
 Waking up costs more than a packet does. So sessions send together, and read their peers' packets at
-the same wake-up. Detection times count from the kernel's time stamps, so that does not extend them.
+the same wake-up. Reading late does not extend BFD's detection times, because they count from the
+kernel's receive time stamps.
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ if TYPE_CHECKING:
 _MAX_WAIT_S: Final = 60.0
 
 _MAX_READ_DELAY_S: Final = 0.05
-"""With several sessions, a peer's Down or Poll is noticed at most so much later."""
+"""The longest delay in reading BFD packets, so that several sessions can share one wake-up.
+
+A peer's Down state or Poll bit is noticed at most this much later.
+"""
 
 
 class Daemon:

@@ -41,7 +41,11 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     valid_s: float
     """The BFD process exits if the speaker sends no further message within this time."""
     frr_removed_at: float | None = None
-    """Monotonic time at which MetalLB's FRR was removed from the node."""
+    """Monotonic time from which MetalLB's FRR containers count as removed from this node.
+
+    The BFD process then binds the BFD ports as soon as FRR closes them, instead of leaving them
+    free for a restart of FRR.
+    """
 
 
 class BfdCounters(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -78,7 +82,7 @@ class BfdStatus(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
     echo_interval_ms: int = 0
     counters: BfdCounters = BfdCounters()
     remark: str = ""
-    """Why the session is not up, or differs from its profile."""
+    """Why the BFD session is not up, or does not run as its BFDProfile specifies."""
 
     @property
     def is_up(self) -> bool:
@@ -87,12 +91,15 @@ class BfdStatus(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 
 
 class BfdReport(msgspec.Struct, frozen=True, kw_only=True):
-    """One session's state; the BFD process sends all after each order and change of state."""
+    """The state of one BFD session, as the BFD child process reports it to the speaker.
+
+    All sessions are reported after each message from the speaker, and when one changes state.
+    """
 
     path: BfdPath
     status: BfdStatus
     failed_after: float | None = None
-    """Monotonic time at which the peer was last heard before the latest failure."""
+    """Monotonic time of the peer's last packet before the BFD session's latest failure."""
     peer_lost_echo_at: float | None = None
     """Monotonic time at which the peer last ended the session for lack of its echo packets."""
     fault: str = ""

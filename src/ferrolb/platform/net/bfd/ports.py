@@ -1,4 +1,4 @@
-"""Binds BFD's well-known ports without taking them from a daemon that is restarting."""
+"""Binds BFD's UDP ports, unless another BFD daemon, such as FRR's, needs them to restart."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Port(NamedTuple):
 
 
 class Ports:
-    """Opens listeners, and remembers which ports other programs have held."""
+    """Opens BFD's listening UDP sockets, and remembers which ports other programs have used."""
 
     def __init__(self) -> None:
         self.history: PortHistory[Port] = PortHistory()

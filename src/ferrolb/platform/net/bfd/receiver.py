@@ -23,8 +23,11 @@ Handler: TypeAlias = "Callable[[bytes, int, float], None]"
 """Takes a UDP payload, its TTL, and when it arrived."""
 
 MAX_ROUNDS: Final = 512
-"""Packets read from a socket in one turn: more than its buffer holds, yet a flood cannot keep the
-process from sending."""
+"""The most packets that one call of `Receiver.read` takes from a socket.
+
+It is more than a socket's buffer holds. Without a limit, a flood of packets could keep the process
+from sending its own BFD packets.
+"""
 
 MAX_PACKET_BYTES: Final = 256
 """The receive size for a BFD packet, whose length field has one byte."""

@@ -38,7 +38,10 @@ class Route:
     local: IPAddress
     device: str
     device_index: int
-    """The index of `device`. If it is created again under its name, new sockets are needed."""
+    """The interface index of `device`, or 0 without one.
+
+    It changes when the interface is recreated under the same name, which requires new sockets.
+    """
     interface_index: int
     is_multihop: bool
 
@@ -49,7 +52,7 @@ class Route:
 
 
 def find_route(path: BfdPath) -> Route:
-    """Look up the kernel's route and local address for a peer, as for BGP. Nothing is sent."""
+    """Look up the kernel's route and source address for a BFD peer, without sending it a packet."""
     peer = ip_address(path.address)
     with _opening(peer, path.device) as udp, udp:
         udp.bind((path.source_address, 0))
@@ -107,14 +110,21 @@ def open_sender(route: Route, *, ttl: int = TTL) -> socket.socket:
 
 
 def open_echo_sender(route: Route) -> socket.socket:
-    """Open a socket that hands whole IP packets to the neighbour that `sendto` names."""
+    """Open a raw socket for sending BFD echo packets, including their IP header.
+
+    The address given to `sendto` selects the next hop, whatever the header's destination is.
+    """
     with _opening(route.local, route.device, is_raw=True) as raw:
         raw.bind((str(route.local), 0))
         return raw
 
 
 def open_echo_listener(route: Route, discriminator: int) -> socket.socket:
-    """Receive a session's own echo packets, below IPv4's check that drops local sources."""
+    """Open a socket that receives a BFD session's echo packets when the peer loops them back.
+
+    It is a packet socket, because the IPv4 stack drops incoming packets with a local source
+    address.
+    """
     is_ipv4 = route.local.version == 4
     ttl, protocol, udp = (8, 9, 20) if is_ipv4 else (7, 6, 40)
     lines: list[bpf.Line] = []

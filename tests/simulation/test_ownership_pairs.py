@@ -28,6 +28,10 @@ def test_one_event_on_the_owner(event, network):
 
 
 RARE = {
+    "a node does not count its own silence against another": Case(
+        Setup(annotation="spread", network=Network.ISOLATED, seed=670808),
+        ((0.0, "long silence", 0), (2.9, "short silence", 1)),
+    ),
     "both sides of a failed gossip choose one successor": Case(
         Setup(annotation="spread", network=Network.ISOLATED, seed=726196),
         ((0.0, "gossip fails", 0), (0.9, "long silence", 1)),

@@ -17,6 +17,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.needs import Question, Takeover, Target
+from ferrolb.decisions.failover.watch import Health
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -58,6 +59,8 @@ class _Checks:
     since: float
     witnessed_at: float | None = None
     counts_echoes: bool = False
+    was_cut_off: bool = False
+    """Whether all hosts that could prove this node's connection have failed to reply."""
 
 
 class Takeovers:
@@ -133,17 +136,23 @@ class Takeovers:
 
         It is over once a host has replied, or the time limit has passed.
         """
-        since = self._checks[owner].since
+        checks = self._checks[owner]
+        since = checks.since
         hosts = ((port.name, self._links.witness(port.name)) for port in ports)
         questions = [Question(name, host, since) for name, host in hosts if host is not None]
         if any(self._prober[question].answer for question in questions):
             self._on_witness(owner, run.now)
             return True
-        self._checks[owner].counts_echoes |= others is not None or not questions
-        run.needs += (*questions, *map(Target, islice(others or (), WITNESSES)))
+        checks.counts_echoes |= others is not None or not questions
+        targets = [*map(Target, islice(others or (), WITNESSES))]
+        run.needs += (*questions, *targets)
+        failed = [not self._prober[question].is_pending for question in questions]
+        failed += (self._watch.health(target) is not Health.ANSWERING for target in targets)
+        checks.was_cut_off |= bool(failed) and all(failed)
         has_gateway = any(port.name in self._links.gateways for port in ports)
         return run.has_come(since + (CUT_OFF_S if has_gateway else WITNESS_S))
 
     def _on_witness(self, owner: NodeName, now: float) -> None:
-        self._checks[owner].witnessed_at = now
-        self._watch.recount(owner, now=now)
+        checks = self._checks[owner]
+        self._watch.recount(owner, was_cut_off=checks.was_cut_off, now=now)
+        checks.witnessed_at, checks.was_cut_off = now, False

@@ -150,14 +150,16 @@ class Watch:
         if target in self._watched:
             self._believe(target, now)
 
-    def recount(self, node: NodeName, *, now: float) -> None:
+    def recount(self, node: NodeName, *, was_cut_off: bool, now: float) -> None:
         """Lower a node's count of missed echoes to `DOUBT_MISSES`, so that it is tested again.
 
-        The earlier echoes may have been lost because this node was itself cut off.
+        The earlier echoes may have been lost because this node was itself cut off. If it is known
+        to have been, the failover time begins again too.
         """
         for target, watched in self._watched.items():
             if target.node == node and watched.misses > DOUBT_MISSES:
                 watched.misses = DOUBT_MISSES
+                watched.since = now if was_cut_off else watched.since
                 self._set_health(target, min(watched.health, Health.FAILING))
                 self._due.set(target, now + RETRY_S)
 

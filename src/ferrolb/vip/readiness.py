@@ -25,7 +25,10 @@ _LENGTH: Final = re.compile(rb"\r\ncontent-length: *(\d{1,4})\r\n", re.IGNORECAS
 
 
 async def follow_readiness(options: VipOptions, report: Callable[[str], None]) -> None:
-    """Report why the server is not ready after each check, or "", until cancelled."""
+    """Poll the local API server's `/readyz` until cancelled.
+
+    After each check, `report` gets the reason why the server is not ready, or "" if it is.
+    """
     while True:
         report(await _next_problem(options, report))
         await asyncio.sleep(CHECK_S)

@@ -37,7 +37,7 @@ _NAME: Final = "metallb-webhook"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Identity:
-    """The certificate, key and authorities, all in PEM."""
+    """The webhooks' TLS certificate, their CA certificates and the private keys, in PEM."""
 
     authorities: bytes
     """The CA certificates that the API server is to trust, the newest first."""

@@ -70,7 +70,7 @@ class Echo:
     address: IPAddress | None
     """The echo's destination. None: the speaker's gossip address, or else that of its Node."""
     with_ping: bool
-    """Whether to send a gossip ping too, because the node has never answered an echo."""
+    """Whether to test the node's gossip port too, because it has never answered an ICMP echo."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +85,7 @@ class Probe:
     A unicast probe keeps a switch from answering in the host's place.
     """
     is_ordinary: bool = False
-    """Ask as a client would, with this node's own address: not every router answers a probe."""
+    """Whether to use this node's IP as sender; some routers ignore probes without a sender IP."""
 
 
 @dataclass(frozen=True, slots=True)

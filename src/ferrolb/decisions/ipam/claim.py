@@ -44,11 +44,11 @@ class Claim:
     """The IP family of the Service's cluster IPs."""
     policy: IPFamilyPolicy = IPFamilyPolicy.SINGLE_STACK
     primary: Family = Family.IPV4
-    """The family preferred where only one can be had."""
+    """The IP family that a dual-stack Service prefers if no pool can provide both."""
     terms: Terms = field(default_factory=Terms)
     load_balancer_class: str = ""
     takes_several: bool = False
-    """It may hold more than one address of a family."""
+    """Whether the Service may have more than one address per IP family."""
 
     @property
     def versions(self) -> tuple[int, ...]:

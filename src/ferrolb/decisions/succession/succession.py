@@ -90,7 +90,7 @@ class Succession:
 
     @property
     def has_taken(self) -> bool:
-        """Whether anything is announced here in place of a better speaker."""
+        """Whether this node announces any address in place of the node elected for it."""
         return bool(self._taken)
 
     def seekers_of(self, ip: IPAddress) -> Collection[ServiceKey]:
@@ -337,5 +337,5 @@ class Succession:
 
 
 def _missing(decision: Announce, held: Collection[IPAddress]) -> tuple[IPAddress, ...]:
-    """Return the decision's addresses that are not held yet, without duplicates."""
+    """Return the addresses to announce that are not in `held`, without duplicates."""
     return tuple(dict.fromkeys(ip for ip in decision.addresses if ip not in held))

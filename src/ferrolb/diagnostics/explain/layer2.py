@@ -220,7 +220,7 @@ class Layer2:
         )
 
     def _unheard(self, facts: NodeFacts, ip: IPAddress, rule: InterfaceRule) -> Finding | None:
-        """Return why the node does not answer for the address, if its interfaces show it."""
+        """Return a finding if a node's interfaces explain why it answers no ARP or NDP for `ip`."""
         asked = facts.questions_for(ip)
         if "interfaces" in facts.truncated:
             return None

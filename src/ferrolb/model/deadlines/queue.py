@@ -43,12 +43,12 @@ class DueQueue(Generic[K]):
         self._current.pop(key, None)
 
     def due(self, key: K) -> float | None:
-        """Return when the key is due; None: it is not there."""
+        """Return when the key is due, or None if it is not in the queue."""
         current = self._current.get(key)
         return None if current is None else current[0]
 
     def next_due(self) -> float | None:
-        """Return the earliest time; None: there is no key."""
+        """Return the earliest deadline, or None if the queue is empty."""
         heap = self._heap
         while heap:
             due, rank, sequence, key = heap[0]
@@ -58,7 +58,7 @@ class DueQueue(Generic[K]):
         return None
 
     def pop(self, now: float) -> tuple[K, float] | None:
-        """Take out the first key that is due, with its time; None: there is none yet."""
+        """Remove and return the earliest due key and its deadline; None if no key is due."""
         due = self.next_due()
         if due is None or due > now:
             return None

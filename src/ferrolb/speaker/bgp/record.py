@@ -66,7 +66,7 @@ class SessionRecord:
     """The state and last failure of one router's session; times are the event loop's."""
 
     since: float
-    """When the session came up; else since when there is none."""
+    """When the BGP session was established or, if it is down, since when it has been down."""
     session: Session | None = None
     error: str = ""
     """The text of the last failure; it stays after the session has recovered."""
@@ -88,7 +88,7 @@ class SessionRecord:
         self.session = session
 
     def failed(self, error: str, cause: FailureCause, *, now: float) -> None:
-        """Take note of why a session has ended, or could not begin; `error` says it in full."""
+        """Record why a BGP session ended or could not be established; `error` is the full text."""
         if cause.is_from_router:
             self._said = cause
         elif self._said:
@@ -99,7 +99,7 @@ class SessionRecord:
         self.cause, self.error, self.error_at = cause, error, now
 
     def down(self, *, now: float) -> None:
-        """Take note that there is no session any more, for the cause that `failed` was given."""
+        """Record that the BGP session is down; call `failed` first to record the cause."""
         if self.session is not None:
             self.since, self.session = now, None
             self._losses.append((now, self.cause.text if self.cause else ""))
@@ -161,7 +161,7 @@ def has_reason(failure: Failure) -> bool:
 
 
 def describe_failure(failure: Failure, *, asn: int) -> FailureCause:
-    """Return the cause of a failure; `asn` is the AS number that the router was shown."""
+    """Classify and describe a BGP session's failure; `asn` is our AS as sent to the router."""
     kind, router_asn = SessionFailure.OTHER, 0
     match failure:
         case Unanswered(is_connected=False):

@@ -54,7 +54,7 @@ class Discovery:
         self._waiting: set[str] = set()
 
     def address(self, interface: str) -> IPv6Address | None:
-        """Return the link-local address of the router, if it is known."""
+        """Return the link-local address of the BGP router on an interface; None if unknown."""
         return self._addresses.get(interface)
 
     def addresses(self, interface: str) -> tuple[IPAddress, ...]:
@@ -75,7 +75,7 @@ class Discovery:
         return cause and f"interface {quote_short(interface)} {cause}"
 
     def follow(self, links: Mapping[str, Link | None], group: asyncio.TaskGroup) -> None:
-        """Search for routers on exactly these interfaces; None is one that does not exist."""
+        """Search for BGP routers on exactly these interfaces; a missing one maps to None."""
         before, self._links = self._links, links
         for name in list(self._tasks):
             if _identity(links.get(name)) != _identity(before[name]):
@@ -144,5 +144,5 @@ def _obstacle(link: Link | None) -> str:
 
 
 def _identity(link: Link | None) -> object:
-    """Return the properties whose change ends the session on a link."""
+    """Return the properties of an interface whose change ends its unnumbered BGP session."""
     return link and (link.index, link.incarnation, link.has_carrier, link.link_local, link.mac)

@@ -108,7 +108,7 @@ QUICK_REJOIN_S: Final = 5.0
 nodes may answer for at most so long."""
 
 MAX_DEAD: Final = 5_000
-"""Names remembered of members that died: a stranger can claim any number where there is no key."""
+"""The most dead gossip members remembered; without encryption, any host can invent members."""
 
 _NONCE_BYTES: Final = 12
 
@@ -132,15 +132,15 @@ class MemberCallbacks:
     changed: Callable[[], None]
     """Members came, went or changed. Called once for many: one exchange can bring thousands."""
     merged: Callable[[], None]
-    """A member that counted as dead is back: both may have announced the same addresses."""
+    """Called when a speaker believed dead is back; it may have announced our addresses too."""
     revived: Callable[[], None]
-    """This node counted as dead: others may have announced its addresses."""
+    """Called after other speakers declared this one dead; they may have taken its addresses."""
     heard: Callable[[NodeName], None]
     """A member has answered `ping`."""
     crashed: Callable[[NodeName], None]
-    """A member's process has ended; `changed` follows."""
+    """Called when another speaker's process has crashed; `changed` is called afterwards."""
     left: Callable[[NodeName], None]
-    """A member has said goodbye; `changed` follows."""
+    """Called when a speaker leaves the gossip on purpose; `changed` is called afterwards."""
     received: Callable[[bytes], None]
     """Another speaker has sent these bytes with `send`."""
     described: Callable[[bytes], None]
@@ -397,7 +397,7 @@ class Members:
         return self._failed_at.get(name) or self._membership.silent_since(name)
 
     def address_of(self, name: NodeName) -> SocketAddress | None:
-        """Return where a member gossips, or a former one did."""
+        """Return the gossip IP and port of a current or former member; None if unknown."""
         member = self._find(name) or self._former.get(name)
         return None if member is None else member.address
 
@@ -422,7 +422,7 @@ class Members:
         self._driver.wake()
 
     def send(self, name: NodeName, data: bytes) -> None:
-        """Send a datagram to a member or a former one; to any other it is lost."""
+        """Send a datagram to a current or former gossip member; drop it if `name` is unknown."""
         if (address := self.address_of(name)) is not None:
             self._membership.send_user(address, data)
             self._driver.wake()
@@ -517,15 +517,15 @@ class Members:
                 yield from (SocketAddress(ip, peer.port) for ip in ips)
 
     def rejoin(self) -> None:
-        """Contact the peers that are not members now."""
+        """Trigger an immediate attempt to contact the speakers missing from the gossip."""
         self._rejoin.poke()
 
     async def leave(self) -> None:
-        """Announce the departure, and wait a second at most until it has been sent."""
+        """Gossip that this speaker is leaving; wait up to a second for that to be sent."""
         await self._driver.leave()
 
     async def _wait_for_others(self) -> None:
-        """Wait for the first peer; a speaker that is alone does not wait."""
+        """Wait up to `JOIN_PATIENCE_S` to join the other speakers' gossip, if there are any."""
         if self._peers:
             try:
                 async with asyncio.timeout(JOIN_PATIENCE_S):

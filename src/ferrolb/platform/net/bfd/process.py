@@ -41,7 +41,7 @@ class BfdProcess:
         self._channel: socket.socket | None = None
 
     def set_sessions(self, sessions: Mapping[BfdPath, BfdProfile]) -> None:
-        """Have exactly these sessions; the others end with AdminDown."""
+        """Make the BFD process run exactly these sessions, and end others with AdminDown."""
         self._order = msgspec.structs.replace(self._order, sessions=list(sessions.items()))
         self._send()
 

@@ -140,9 +140,11 @@ class Census:
         return self._explained_nodes.get(key) or tuple(sorted(set(self._reported_nodes(key))))
 
     def _explanations(self) -> Iterator[tuple[Service, Diagnosis | None]]:
-        """Yield each of `suspects` with its diagnosis; with None after `MAX_EXPLAINED` of them.
+        """Yield each Service that may have a fault, with its diagnosis.
 
-        In a cluster with more Services than that, those without endpoints reuse one diagnosis.
+        After `MAX_EXPLAINED` diagnoses, the rest come with None. In a cluster with more Services
+        than that, the first diagnosis "no endpoint" is repeated for all Services without
+        endpoints, which do not count towards the limit.
         """
         budget, idle = MAX_EXPLAINED, None
         for service in self.suspects():

@@ -174,7 +174,7 @@ def _other_bgp_program(decisions: Decisions) -> Iterator[Finding]:
 
 
 def _daemons(decisions: Decisions) -> Iterator[tuple[str, Json, Json]]:
-    """Yield name, Pod spec and container for the DaemonSets of other products."""
+    """Yield (DaemonSet's name, Pod spec, container) for all containers but the speakers'."""
     for obj in decisions.snapshot.objects.get("DaemonSet", ()):
         template = object_at(obj, "spec", "template")
         own = read_program_pod(template, is_running=False)

@@ -151,7 +151,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: observer
-        image: localhost/ferrolb:0.5.0
+        image: localhost/ferrolb:0.6.0
         command:
         - /controller
         args:
@@ -243,7 +243,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: observer
-        image: localhost/ferrolb:0.5.0
+        image: localhost/ferrolb:0.6.0
         command:
         - /speaker
         args:

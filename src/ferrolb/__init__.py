@@ -8,4 +8,4 @@ from ferrolb._moved import MovedFinder
 
 sys.meta_path.insert(0, MovedFinder())
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import re
 import ssl
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
+
+import h11
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -18,10 +20,10 @@ CHECK_S: Final = 0.5
 SERVER_NAME: Final = "kubernetes.default.svc"
 """Every API server's certificate has this name; kubeadm's lacks 127.0.0.1."""
 
-_REQUEST: Final = (
-    f"GET /readyz HTTP/1.1\r\nHost: {SERVER_NAME}\r\nUser-Agent: ferrolb-vip\r\n\r\n".encode()
+_REQUEST: Final = h11.Request(
+    method="GET", target="/readyz", headers=[("Host", SERVER_NAME), ("User-Agent", "ferrolb-vip")]
 )
-_LENGTH: Final = re.compile(rb"\r\ncontent-length: *(\d{1,4})\r\n", re.IGNORECASE)
+_READ_BYTES: Final = 16_384
 
 
 async def follow_readiness(options: VipOptions, report: Callable[[str], None]) -> None:
@@ -56,35 +58,47 @@ async def _next_problem(options: VipOptions, report: Callable[[str], None]) -> s
         )
     except TimeoutError:
         return f"the API server has not answered within {options.api_timeout_s:g} s"
-    except (OSError, EOFError, asyncio.LimitOverrunError):
+    except (OSError, h11.RemoteProtocolError):
         host, port = options.api_server
         return f"no API server answers at {host}, port {port}: start it, or set --api-server"
-    if status in {"401", "403"}:
+    if status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
         return (
             f"the API server refuses the check with status {status}: unless it is starting, "
             "give --client-cert and --client-key, or allow anonymous requests to /readyz"
         )
-    return "" if status == "200" else f"the API server's /readyz has status {status}: see its log"
+    is_ready = status == HTTPStatus.OK
+    return "" if is_ready else f"the API server's /readyz has status {status}: see its log"
 
 
 async def _ask_while_ready(
     options: VipOptions, context: ssl.SSLContext, report: Callable[[str], None]
-) -> str:
+) -> int:
     """Poll `/readyz` on one connection while it answers 200; return the last HTTP status."""
     async with asyncio.timeout(options.api_timeout_s):
         reader, writer = await asyncio.open_connection(
             *options.api_server, ssl=context, server_hostname=SERVER_NAME
         )
+    connection = h11.Connection(h11.CLIENT)
     try:
         while True:
             async with asyncio.timeout(options.api_timeout_s):
-                writer.write(_REQUEST)
-                head = await reader.readuntil(b"\r\n\r\n")
-                status, length = head[9:12].decode("latin-1"), _LENGTH.search(head)
-                if status != "200" or length is None or b"\nconnection: close" in head.lower():
-                    return status
-                await reader.readexactly(int(length[1]))
+                writer.write(connection.send(_REQUEST) + connection.send(h11.EndOfMessage()))
+                status = await _read_status(connection, reader)
+            if status != HTTPStatus.OK or connection.their_state is not h11.DONE:
+                return status
+            connection.start_next_cycle()
             report("")
             await asyncio.sleep(CHECK_S)
     finally:
         writer.transport.abort()
+
+
+async def _read_status(connection: h11.Connection, reader: asyncio.StreamReader) -> int:
+    """Read one HTTP response to its end, discard the body, and return the status code."""
+    status = 0
+    while not isinstance(event := connection.next_event(), h11.EndOfMessage):
+        if event is h11.NEED_DATA:
+            connection.receive_data(await reader.read(_READ_BYTES))
+        elif isinstance(event, h11.Response):
+            status = event.status_code
+    return status

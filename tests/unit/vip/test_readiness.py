@@ -12,11 +12,18 @@ from ferrolb.vip.readiness import SERVER_NAME, follow_readiness
 AUTHORITY = signed("cluster", is_authority=True)
 
 
-async def first_report(folder, *, status=200, name=SERVER_NAME, signer=AUTHORITY, ca="ca.crt"):
+def response(status=200, rest=b"Content-Length: 2\r\n\r\nok"):
+    return b"HTTP/1.1 %d X\r\n%s" % (status, rest)
+
+
+async def reports_of(folder, responses=(b"",), *, name=SERVER_NAME, signer=AUTHORITY, ca="ca.crt"):
+    """Return as many reports as there are responses; each connection gets those in order."""
+
     async def answer(reader, writer):
         with closing(writer), suppress(OSError, EOFError):
-            await reader.readuntil(b"\r\n\r\n")
-            writer.write(b"HTTP/1.1 %d X\r\nContent-Length: 2\r\n\r\nok" % status)
+            for data in responses:
+                await reader.readuntil(b"\r\n\r\n")
+                writer.write(data)
         writer.transport.abort()
 
     (folder / "ca.crt").write_bytes(pem(AUTHORITY[0]))
@@ -29,25 +36,38 @@ async def first_report(folder, *, status=200, name=SERVER_NAME, signer=AUTHORITY
             client_cert=None,
         )
         task = asyncio.create_task(follow_readiness(options, reports.put_nowait))
-        report = await reports.get()
+        seen = [await reports.get() for _ in responses]
         task.cancel()
-    return report
+    return seen
 
 
-def test_a_ready_server_has_no_problem(tmp_path):
-    assert asyncio.run(first_report(tmp_path)) == ""
+@pytest.mark.parametrize(
+    ("rest", "is_reused"),
+    [
+        (b"Content-Length: 2\r\n\r\nok", True),
+        (b"Transfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n", True),
+        (b"Connection: close\r\nContent-Length: 2\r\n\r\nok", False),
+    ],
+)
+def test_a_ready_server_is_asked_again_on_the_same_connection(tmp_path, rest, is_reused):
+    first, second = asyncio.run(reports_of(tmp_path, [response(200, rest), response(503)]))
+    assert first == ""
+    assert second == ("the API server's /readyz has status 503: see its log" if is_reused else "")
 
 
 @pytest.mark.parametrize(
     ("case", "words"),
     [
-        ({"status": 500}, "has status 500"),
-        ({"status": 401}, "give --client-cert"),
-        ({"status": 403}, "give --client-cert"),
+        ({"responses": [response(500)]}, "has status 500"),
+        ({"responses": [response(401)]}, "give --client-cert"),
+        ({"responses": [response(403)]}, "give --client-cert"),
+        ({"responses": [b""]}, "no API server answers"),
+        ({"responses": [response()[:-1]]}, "no API server answers"),
+        ({"responses": [b"not HTTP 200\r\n\r\n"]}, "no API server answers"),
         ({"name": "other.example"}, "is not trusted"),
         ({"signer": signed("other", is_authority=True)}, "is not trusted"),
         ({"ca": "none"}, "cannot load --ca-file"),
     ],
 )
 def test_a_problem_is_named(tmp_path, case, words):
-    assert words in asyncio.run(first_report(tmp_path, **case))
+    assert words in asyncio.run(reports_of(tmp_path, **case))[0]

@@ -32,15 +32,19 @@ def drain(stage: Stage, how: str, samples: int) -> JsonObject:
     gaps_ms: list[float] = []
     overlaps_ms: list[float] = []
     requests = Requests()
+    claim = None
     for _ in range(samples):
+        if claim is not None:
+            # else the last successor would leave while the owner is still returning
+            stage.owner(IPV4, but=claim.node)
         owner = stage.steady_owner()
         stage.judge.resume(interval_s=ASK_S)
         begin = time.monotonic()
         with requests.go_on(stage.lab):
             _leave(stage, how, owner)
-            is_taken = stage.first_claim(begin, but=owner) is not None
+            claim = stage.first_claim(begin, but=owner)
             time.sleep(SETTLE_S)
-        if is_taken:
+        if claim is not None:
             spans = stage.witness.timeline(begin).get(IPV4, ())
             gaps_ms.append(1000 * max((to - since for since, to in silences(spans)), default=0.0))
             questions = max((span.questions for span in doubles(spans)), default=0)

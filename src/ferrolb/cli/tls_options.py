@@ -132,4 +132,13 @@ def _curve(numbers: list[str]) -> str:
     for number in numbers:
         if number not in CURVES:
             raise click.ClickException(f"--tls-curve-preferences: {number!r} is not known")
-    return next((CURVES[number] for number in numbers if CURVES[number]), "")
+    return next((CURVES[number] for number in numbers if _can_select(CURVES[number])), "")
+
+
+def _can_select(curve: str) -> bool:
+    """Return whether this Python can limit TLS to a curve; Debian 12's cannot for X25519."""
+    try:
+        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).set_ecdh_curve(curve)
+    except (ValueError, ssl.SSLError):
+        return False
+    return True

@@ -91,8 +91,8 @@ OPERATORS = (
             TlsOptions(min_version=ssl.TLSVersion.TLSv1_3),
         ),
         (
-            ["--tls-curve-preferences=4588, 29,23"],
-            TlsOptions(min_version=ssl.TLSVersion.TLSv1_3, curve="X25519"),
+            ["--tls-curve-preferences=4588, 24,23"],
+            TlsOptions(min_version=ssl.TLSVersion.TLSv1_3, curve="secp384r1"),
         ),
     ],
 )
@@ -100,6 +100,12 @@ def test_tls_is_as_the_flags_say(arguments, wanted, read):
     _, tls = read(controller, ["--metrics-cert-dir=/certificates", *arguments])
     assert tls.folder == Path("/certificates")
     assert tls.options == wanted
+
+
+@pytest.mark.parametrize(("numbers", "otherwise"), [("29,23", "prime256v1"), ("29", "")])
+def test_x25519_is_passed_over_if_python_cannot_select_it(numbers, otherwise, read):
+    _, tls = read(controller, ["--metrics-cert-dir=/c", f"--tls-curve-preferences={numbers}"])
+    assert tls.options.curve in {"X25519", otherwise}
 
 
 @pytest.mark.parametrize(

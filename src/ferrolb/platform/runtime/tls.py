@@ -32,7 +32,8 @@ def new_server_context(options: TlsOptions | None = None) -> ssl.SSLContext:
     """Return a server TLS context, which still needs a certificate from `show_certificate`.
 
     Raises:
-        ValueError: OpenSSL has none of the ciphers, or not the curve; `ssl.SSLError` is one.
+        ssl.SSLError: OpenSSL has none of the ciphers, or cannot select the curve.
+        ValueError: the curve's name is unknown.
     """
     wanted = options or TlsOptions()
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

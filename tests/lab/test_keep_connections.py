@@ -162,6 +162,13 @@ class Cluster(RoutedCluster):
         rules = self.on(node, "nft", "list", "table", "ip", "ferrolb")
         return {one.name for one in self.lab.status().nodes if f": {one.ipv4}" in rules}
 
+    def hops(self, node, ips):
+        """Return the nodes to which a node's rules pass packets for an IPv4 and an IPv6 address."""
+        rules = self.on(node, "nft", "list", "ruleset")
+        four, six = (re.findall(rf"{re.escape(ip)} [^,:}}]*: ([\w.:]+)", rules) for ip in ips)
+        nodes = self.lab.status().nodes
+        return {other.name for other in nodes if other.ipv4 in four and other.ipv6 in six}
+
     def serves(self, node, ips):
         """Return whether the service proxy of a node has rules for these addresses."""
         rules = self.on(node, "nft", "list", "ruleset")
@@ -314,6 +321,11 @@ def test_connections_survive_when_a_router_spreads_them_anew(cluster):
     wait_ways(3)
     for node in NODES:  # a real kube-proxy may lag behind the routes
         wait_until("the proxy serves", lambda n=node: cluster.serves(n, ROUTED))
+    chain = {"n1": {"n2"}, "n2": {"n1", "n3"}, "n3": {"n1"}}
+    wait_until(
+        "the nodes have heard of the new carriers",
+        lambda: {node: cluster.hops(node, ROUTED) for node in NODES} == chain,
+    )
     with ExitStack() as stack:
         stack.enter_context(cluster.unbroken(ROUTED, 30))
         with cluster.maintenance("n2"):

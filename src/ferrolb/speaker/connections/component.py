@@ -8,6 +8,7 @@ here, and announcing it need not wait for them.
 from __future__ import annotations
 
 import asyncio
+import time
 from contextlib import closing, suppress
 from typing import TYPE_CHECKING, Final
 
@@ -167,12 +168,14 @@ class Connections:
             group.create_task(self._probe_absent(), name="probe serving nodes")
             while True:
                 await self._wait_for_work()
-                began = self._shared.now()
+                # Not elapsed time: a write mostly waits for the kernel, and during the pause this
+                # node's rules and its offer to other nodes can be out of date.
+                began = time.process_time()
                 try:
                     await self._update()
                 except (OSError, NetlinkError) as error:
                     self._warn("the rules that keep connections cannot be written", str(error))
-                await asyncio.sleep(min(MAX_REST_S, REST_TIMES * (self._shared.now() - began)))
+                await asyncio.sleep(min(MAX_REST_S, REST_TIMES * (time.process_time() - began)))
 
     async def _wait_for_work(self) -> None:
         for _ in range(round(LOOK_S / CHECK_S)):

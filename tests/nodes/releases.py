@@ -17,6 +17,7 @@ RELEASES = {
     "0.3.0": r"HEAD^{/^Release 0\.3\.0}",
     "0.4.0": r"HEAD^{/^Release 0\.4\.0}",
     "0.5.0": r"HEAD^{/^Release 0\.5\.0}",
+    "0.6.0": r"HEAD^{/^Release 0\.6\.0}",
 }
 """The revision of each. A clone may lack the tags."""
 

@@ -115,6 +115,20 @@ if IS_LONG:
         assert {name: some for name, some in gaps.items() if max(some) > limits[name]} == {}
 
     @pytest.mark.alone
+    def test_the_address_stays_at_rest(lab):
+        """Also prints what `vip` uses meanwhile, for the manual."""
+        start_all(lab)
+        lab.wait_ready(*NODES)
+        (owner,), rest_s = lab.holders(), 30
+        before_s = {node: lab.world.usage(lab.programs["vip", node])[0] for node in NODES}
+        time.sleep(rest_s)
+        for node in NODES:
+            cpu_s, rss_mib = lab.world.usage(lab.programs["vip", node])
+            share = (cpu_s - before_s[node]) / rest_s
+            sys.stdout.write(f"{node} at rest: {share:.2%} of a core, {rss_mib:.0f} MiB\n")
+        assert lab.holders() == [owner]
+
+    @pytest.mark.alone
     def test_the_address_stays_while_etcd_is_stopped_for_a_minute(lab):
         start_all(lab)
         lab.wait_ready(*NODES)

@@ -97,9 +97,9 @@ SECTIONS: Final = {
                 "ms",
                 max_ratio=0.8,
                 reason="Questions are answered between any two steps of the speaker's tasks. "
-                "In a profile with 600 Services, five steps took over 3 ms of CPU time; "
-                "the longest took 14 ms, with a garbage collection. The rest is waiting "
-                "for a core.",
+                "In a profile at this size, the longest step took 14 ms of CPU time, and garbage "
+                "collections up to 13 ms. Steps lasted up to 58 ms, because the speaker "
+                "had to wait for a core.",
             ),
             Row("control_ms", "control: longest delay of an idle process", "ms", is_control=True),
             Row("rss_mb", "memory", "MB"),
@@ -109,20 +109,19 @@ SECTIONS: Final = {
                 "CPU for moving them",
                 "s",
                 max_ratio=0.8,
-                reason="The cost is spread. In a profile with 600 Services, 29 % went into "
-                "passes: each Service is decided again when the members or its owner's "
-                "record change. Four writes for each address, with their watch events, "
-                "took a third, and frames an eighth.",
+                reason="In a profile at this size, the API took 53 % of the new owner's CPU time: "
+                "four writes for each address, with their watch events. Passes over "
+                "Services took 19 %, frames 8 % and gossip 6 %.",
             ),
             Row(
                 "start_s",
                 "all speakers start, until the last address",
                 "s",
                 max_ratio=0.8,
-                reason="In a profile with 600 Services, loading Python code took 35 % of the "
-                "CPU time until the last frame, and passes 37 %; writes came later. A "
-                "speaker decides each Service about four times: before it may take "
-                "addresses, after that, and as other speakers report.",
+                reason="In a profile at this size, the three speakers used 9.5 s of CPU time until "
+                "the last frame, on two cores. Loading Python code took 18 %, and passes "
+                "50 %: a speaker decides each Service before it may take addresses, after "
+                "that, and as other speakers report. The API took only 5 %.",
             ),
             Row("start_cpu_s", "CPU for that", "s"),
             Row("start_writes", "writes for that"),
@@ -154,8 +153,9 @@ SECTIONS: Final = {
                 "CPU for 8 sessions",
                 "%",
                 max_value=1.5,
-                reason="The sessions share their wake-ups. What remains is encoding, decoding "
-                "and a system call for each of about 360 packets a second.",
+                reason="The sessions share their wake-ups, but each packet costs a system call. "
+                "In a profile, receiving took 48 % of the CPU time, and sending with its "
+                "timers 45 %.",
             ),
             Row("private_mb", "private memory of the BFD process", "MB"),
             Row("frr_ms", "a node dies, until FRR uses the others", "ms"),
@@ -186,6 +186,8 @@ SECTIONS: Final = {
                 "kB",
                 max_ratio=2,
                 reason="The speaker [lists everything again](api-client.md#when-the-api-is-away). "
+                "In a profile of its responses, the compressed lists of EndpointSlices were 67 % "
+                "of the traffic, those of Nodes 24 %, and all other lists 4 %. "
                 "No response tells whether the server was restored from a "
                 "backup, and after a restore a resumed watch can miss changes for good.",
             ),

@@ -16,8 +16,8 @@ from ferrolb.platform.pki import make_authority, make_server_pair
 OPERATOR = "install-operator-kubernetes.yaml"
 """What the operator's own installation brings: definitions, roles, and the webhooks' Deployment."""
 
-OFTEN = ("metallb-v0.16.1-native.yaml", "metallb-v0.13.12-native.yaml", "operator/native.yaml")
-"""The newest, the oldest and the operator's: those that every run tries."""
+OFTEN = ("metallb-v0.16.1-native.yaml", "operator/native.yaml")
+"""The newest and the operator's: those that every run tries."""
 
 EXTERNAL = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "frr-k8s-system"}}
 """Where the operator expects an frr-k8s that it does not install."""

@@ -1,6 +1,6 @@
 """MetalLB's manifests, and its operator, run with our images, and traffic gets through.
 
-`make test-nodes` tries three manifests, `make test-manifests` all; `ARGS='-k 0.16.1-frr'` chooses.
+`make test-nodes` tries two manifests, `make test-manifests` all; `ARGS='-k 0.16.1-frr'` chooses.
 """
 
 import importlib.resources

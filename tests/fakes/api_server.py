@@ -15,6 +15,8 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
+from ferrolb.platform.timeouts import timeout
+
 Json = dict[str, Any]
 
 
@@ -168,7 +170,7 @@ class FakeApi:
 
     async def until(self, is_reached: Callable[[], object], timeout_s: float = 5.0) -> None:
         """Wait until a condition holds; it is looked at on each request and each ring of `bell`."""
-        async with asyncio.timeout(timeout_s):
+        async with timeout(timeout_s):
             while not is_reached():
                 self.bell.clear()
                 await self.bell.wait()

@@ -14,6 +14,7 @@ import h2.events
 import h2.settings
 import httpx2
 from hyperframe.frame import GoAwayFrame
+from tests.support.tls import abort
 
 MOST = 2**31 - 1
 
@@ -84,14 +85,14 @@ class Http2Front:
             pass
         finally:
             self._tasks.discard(task)
-            writer.transport.abort()
+            abort(writer)
 
     async def _pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         far = await asyncio.open_connection("127.0.0.1", self.target, ssl=self.target_tls)
         try:
             await asyncio.gather(_copy(reader, far[1]), _copy(far[0], writer))
         finally:
-            far[1].transport.abort()
+            abort(far[1])
 
 
 class Connection:

@@ -8,6 +8,8 @@ import asyncio
 import ssl
 from contextlib import suppress
 
+from tests.support.tls import abort
+
 
 class FakeProxy:
     """Use `async with FakeProxy(port) as proxy`; `port` is that of the server behind it."""
@@ -53,7 +55,7 @@ class FakeProxy:
         finally:
             self._tasks.discard(task)
             for end in (writer, onward):
-                end.transport.abort()
+                abort(end)
 
     async def _speak_http(
         self,

@@ -11,6 +11,7 @@ from ferrolb.cli.asking import Asking
 from ferrolb.diagnostics.collect import PLANNED, Query, SurveyError, find_kind
 from ferrolb.model import array_at, text_at
 from ferrolb.platform.kube import NODES, SERVICES
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -77,7 +78,7 @@ def _asking(context: click.Context) -> Asking:
 
 def _read(context: click.Context, resource: Resource, namespace: str) -> list[JsonObject]:
     async def read() -> list[JsonObject]:
-        async with asyncio.timeout(_PATIENCE_S), _asking(context).open() as survey:
+        async with timeout(_PATIENCE_S), _asking(context).open() as survey:
             return await survey.read_objects(resource, Query(namespace=namespace))
 
     try:

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Final
 
 import h11
 
+from ferrolb.platform.timeouts import timeout
+
 if TYPE_CHECKING:
     from collections.abc import Callable
 
@@ -74,14 +76,14 @@ async def _ask_while_ready(
     options: VipOptions, context: ssl.SSLContext, report: Callable[[str], None]
 ) -> int:
     """Poll `/readyz` on one connection while it answers 200; return the last HTTP status."""
-    async with asyncio.timeout(options.api_timeout_s):
+    async with timeout(options.api_timeout_s):
         reader, writer = await asyncio.open_connection(
             *options.api_server, ssl=context, server_hostname=SERVER_NAME
         )
     connection = h11.Connection(h11.CLIENT)
     try:
         while True:
-            async with asyncio.timeout(options.api_timeout_s):
+            async with timeout(options.api_timeout_s):
                 writer.write(connection.send(_REQUEST) + connection.send(h11.EndOfMessage()))
                 status = await _read_status(connection, reader)
             if status != HTTPStatus.OK or connection.their_state is not h11.DONE:

@@ -31,6 +31,8 @@ import pytest
 from tests.fakes import forking_devserver
 from tests.support.repetitions import IS_LONG
 
+from ferrolb.platform.timeouts import timeout
+
 pytestmark = pytest.mark.anyio
 
 WRITERS: Final = 4
@@ -129,7 +131,7 @@ class Server:
 
     async def _line(self) -> list[str]:
         assert self._process.stdout is not None
-        async with asyncio.timeout(DEADLINE_S):
+        async with timeout(DEADLINE_S):
             return (await self._process.stdout.readline()).decode().split()
 
 

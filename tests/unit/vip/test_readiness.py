@@ -5,7 +5,7 @@ from contextlib import closing, suppress
 from types import SimpleNamespace
 
 import pytest
-from tests.support.tls import pem, serving, signed
+from tests.support.tls import abort, pem, serving, signed
 
 from ferrolb.vip.readiness import SERVER_NAME, follow_readiness
 
@@ -24,7 +24,7 @@ async def reports_of(folder, responses=(b"",), *, name=SERVER_NAME, signer=AUTHO
             for data in responses:
                 await reader.readuntil(b"\r\n\r\n")
                 writer.write(data)
-        writer.transport.abort()
+        abort(writer)
 
     (folder / "ca.crt").write_bytes(pem(AUTHORITY[0]))
     context, reports = serving(signed(name, authority=signer), folder), asyncio.Queue()

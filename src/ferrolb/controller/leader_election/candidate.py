@@ -22,6 +22,7 @@ from ferrolb.platform.kube import (
     NotFoundError,
 )
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -138,7 +139,7 @@ class Candidate:
             self._wake.clear()
             wait_s, began_at = retry_s, clock.now()
             try:
-                async with asyncio.timeout(self._election.deadline_s):
+                async with timeout(self._election.deadline_s):
                     await self._step()
             except (ApiError, TimeoutError) as error:
                 if isinstance(error, _REFUSALS) and not self.joined.is_set():
@@ -152,7 +153,7 @@ class Candidate:
             self._on_step()
             self._stepped.set()
             with suppress(TimeoutError):
-                async with asyncio.timeout(max(0.0, wait_s)):
+                async with timeout(max(0.0, wait_s)):
                     await self._wake.wait()
 
     async def _step(self) -> None:
@@ -233,7 +234,7 @@ class Candidate:
         if term is not None:
             term.end()
         try:
-            async with asyncio.timeout(RELEASE_S):
+            async with timeout(RELEASE_S):
                 if self.joined.is_set() and not self._is_known and self.error is None:
                     await self._read()  # the cancelled request may have acquired it
                 while record := election.release(None if term is None else term.in_flight()):

@@ -24,6 +24,7 @@ from ferrolb.decisions.admission import (
     objects_needed,
     read_review,
 )
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -110,7 +111,7 @@ class WebhookApp:
         """Read the body into `chunks`; return an HTTP error if it is too large, late or cut off."""
         size = 0
         try:
-            async with asyncio.timeout(BODY_S):
+            async with timeout(BODY_S):
                 while True:
                     message = await receive()
                     if message["type"] != "http.request":
@@ -161,7 +162,7 @@ class WebhookApp:
         validates stored objects again.
         """
         try:
-            async with asyncio.timeout(self._validation_s):
+            async with timeout(self._validation_s):
                 await self._turn.acquire()
                 self._validating = asyncio.create_task(asyncio.to_thread(work))
                 self._validating.add_done_callback(lambda _: self._turn.release())

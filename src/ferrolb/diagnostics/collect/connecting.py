@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.diagnostics.explain import Connection
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -72,7 +73,7 @@ async def _connect(ip: IPAddress, port: int) -> Connection:
     loop = asyncio.get_running_loop()
     began, failure = loop.time(), ""
     try:
-        async with asyncio.timeout(_TIMEOUT_S):
+        async with timeout(_TIMEOUT_S):
             transport, _ = await loop.create_connection(asyncio.Protocol, str(ip), port)
         transport.close()
     except OSError as error:

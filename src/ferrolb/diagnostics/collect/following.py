@@ -13,6 +13,7 @@ from ferrolb.diagnostics.collect.source import SurveyError
 from ferrolb.diagnostics.report import Answer, Severity
 from ferrolb.platform.kube import half_to_full
 from ferrolb.platform.reconcile import Backoff
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable
@@ -76,7 +77,7 @@ async def _wait_for_change(source: LiveSource, took_s: float) -> None:
     The pauses grow with the work, so that a large cluster does not keep a core busy.
     """
     with suppress(TimeoutError):
-        async with asyncio.timeout(_AGE_S * max(took_s, 1)):
+        async with timeout(_AGE_S * max(took_s, 1)):
             await source.changed.wait()
     await asyncio.sleep(max(_SETTLE_S, took_s))
 

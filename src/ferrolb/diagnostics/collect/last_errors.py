@@ -10,6 +10,7 @@ import msgspec
 
 from ferrolb.diagnostics.collect.pod_logs import log_lines
 from ferrolb.platform.kube import ApiClient, ApiError
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -48,7 +49,7 @@ async def read_last_errors(client: ApiClient, pods: Iterable[ProgramPod]) -> dic
                         found[pod.name] = error
 
     with suppress(TimeoutError):
-        async with asyncio.timeout(_PATIENCE_S):
+        async with timeout(_PATIENCE_S):
             await asyncio.gather(*map(read, pods))
     return found
 

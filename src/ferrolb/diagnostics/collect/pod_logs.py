@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 from ferrolb.diagnostics.history import Log
 from ferrolb.diagnostics.report import name_some
 from ferrolb.platform.kube import PODS, ApiError, ForbiddenError, UnendedLineError
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Mapping
@@ -66,7 +67,7 @@ async def read_pod_logs(survey: Survey, client: ApiClient) -> tuple[list[Log], l
             failures[pod.name] = failure
 
     try:
-        async with asyncio.timeout(_TOTAL_S):
+        async with timeout(_TOTAL_S):
             await asyncio.gather(*map(read, pods))
     except TimeoutError:
         pass  # `failures` names the unfinished logs
@@ -91,7 +92,7 @@ async def read_log(client: ApiClient, pod: ProgramPod, log: Lines, **params: str
     """Pass on each line of a container's log; return why not all could be read, or ""."""
     try:
         async with (
-            asyncio.timeout(_SILENCE_S) as waiting,
+            timeout(_SILENCE_S) as waiting,
             aclosing(log_lines(client, pod, params, silence_s=_SILENCE_S)) as lines,
         ):
             async for line in lines:

@@ -25,6 +25,7 @@ from ferrolb.diagnostics.ui.rendering import render
 from ferrolb.diagnostics.ui.search import MAX_RESULTS, search
 from ferrolb.diagnostics.ui.views import VIEWS
 from ferrolb.platform.runtime import serve_http
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     import socket
@@ -126,7 +127,7 @@ class Server:
         while not self._ended.is_set():
             yield f"data: {self._version}\n\n"
             with suppress(TimeoutError):
-                async with asyncio.timeout(_TICK_S):
+                async with timeout(_TICK_S):
                     await self._ended.wait()
 
 

@@ -14,6 +14,7 @@ from typing_extensions import override
 from ferrolb.platform import clock
 from ferrolb.platform.net.address import socket_address
 from ferrolb.platform.net.bgp_socket import BgpSocketError, destination_of, open_bgp_socket
+from ferrolb.platform.timeouts import timeout_at
 from ferrolb.protocols.bgp import (
     Cease,
     Dial,
@@ -185,7 +186,7 @@ class BgpSession:
         """Wait for the session's next event or timer; always yield to other tasks."""
         await asyncio.sleep(0)
         with suppress(TimeoutError):
-            async with asyncio.timeout_at(self.peer.next_deadline()):
+            async with timeout_at(self.peer.next_deadline()):
                 await self._woken.wait()
         self._woken.clear()
 

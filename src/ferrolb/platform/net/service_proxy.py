@@ -11,6 +11,8 @@ import re
 from contextlib import aclosing, closing
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.platform.timeouts import timeout
+
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Set
 
@@ -54,7 +56,7 @@ async def is_proxy_healthy(
     unless neither the Node (`of_node`) nor the proxy has that version.
     """
     try:
-        async with asyncio.timeout(ANSWER_S):
+        async with timeout(ANSWER_S):
             async with aclosing(_get(host, HEALTH_PORT, "/healthz")) as answer:
                 if not _IS_OK.match(await anext(answer, b"")):
                     return False
@@ -96,7 +98,7 @@ async def _connect(
     host: str, port: int
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter] | None:
     try:
-        async with asyncio.timeout(TIMEOUT_S):
+        async with timeout(TIMEOUT_S):
             return await asyncio.open_connection(host, port)
     except OSError:
         return None

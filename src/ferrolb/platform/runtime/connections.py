@@ -20,6 +20,7 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import Server
 
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     import socket
@@ -225,6 +226,6 @@ class _Connections:
         while answered != connection.answered:
             answered = connection.answered
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(self._patience_s):
+                async with timeout(self._patience_s):
                     await connection.closed.wait()
                 return

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ferrolb.decisions.config import ConfigError, ConfigRemark
 from ferrolb.platform import clock
+from ferrolb.platform.timeouts import timeout_at
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -42,7 +43,7 @@ async def report_lasting(
         report([finding for finding in found if due[_key(finding)] <= now])
         deadline = min((at for at in due.values() if at > now), default=None)
         with suppress(TimeoutError):
-            async with asyncio.timeout_at(deadline):
+            async with timeout_at(deadline):
                 await changed.wait()
 
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.platform import clock
 from ferrolb.platform.kube import ApiError, ForbiddenError, may_get, review_token
 from ferrolb.platform.runtime.pages import Page
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from starlette.types import ASGIApp, Receive, Scope, Send
@@ -84,7 +85,7 @@ class ScrapersOnly:
             if verdict is not None and now < verdict.since + lasting_s:
                 return verdict.refusal
         try:
-            async with asyncio.timeout(_PATIENCE_S), self._questions:
+            async with timeout(_PATIENCE_S), self._questions:
                 refusal = await self._ask(token)
         except ForbiddenError as error:
             missing = "" if error.right is None else f": {error.right.verb} {error.right.resource}"

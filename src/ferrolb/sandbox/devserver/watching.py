@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 import msgspec
 
+from ferrolb.platform.timeouts import timeout_at
 from ferrolb.sandbox.devserver.responses.errors import gone
 from ferrolb.sandbox.devserver.store import Change, ExpiredError, ResourceId, Store, project
 
@@ -193,7 +194,7 @@ async def stream(hub: Hub, request: WatchRequest) -> AsyncGenerator[bytes, None]
 
 async def _wait(event: asyncio.Event, deadline: float) -> None:
     with contextlib.suppress(TimeoutError):
-        async with asyncio.timeout_at(deadline):
+        async with timeout_at(deadline):
             await event.wait()
 
 

@@ -9,6 +9,7 @@ import signal
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ferrolb.platform.runtime import StartupError
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Coroutine, Mapping, Sequence
@@ -121,7 +122,7 @@ async def _end(member: asyncio.subprocess.Process) -> None:
     with contextlib.suppress(ProcessLookupError):
         member.send_signal(signal.SIGTERM)
     try:
-        async with asyncio.timeout(STOP_S):
+        async with timeout(STOP_S):
             await member.wait()
     except TimeoutError:
         with contextlib.suppress(ProcessLookupError):

@@ -13,6 +13,7 @@ from ferrolb.model import array_at, object_at
 from ferrolb.model.crds import JsonObject, load_crds
 from ferrolb.platform.kube import USER_AGENT, Access, new_lane
 from ferrolb.platform.runtime import StartupError
+from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox import START_S
 
 if TYPE_CHECKING:
@@ -136,7 +137,7 @@ async def starting(endpoint: Endpoint, *, within_s: float = START_S) -> AsyncIte
     ) as http:
         steps = Steps(http)
         try:
-            async with asyncio.timeout(within_s):
+            async with timeout(within_s):
                 yield steps
         except TimeoutError as error:
             text = f"not ready within {within_s:.0f} s; the last answer: {steps.last_failure}"

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.runtime import StartupError
+from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.envtest import janitor
 
 if TYPE_CHECKING:
@@ -78,7 +79,7 @@ async def _watched_over(
         os.close(register)
         if process is not None:
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(JANITOR_S):
+                async with timeout(JANITOR_S):
                     await process.wait()
 
 

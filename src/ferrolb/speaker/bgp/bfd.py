@@ -11,6 +11,7 @@ import msgspec
 
 from ferrolb.platform.net import MAX_BFD_SESSIONS, BfdPath, BfdProcess, BfdStatus
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.bgp import Cease
 
 if TYPE_CHECKING:
@@ -118,7 +119,7 @@ class Bfd:
         while any(report.status.state != "AdminDown" for report in self._reports.values()):
             await self._next_reports()
         with suppress(TimeoutError):
-            async with asyncio.timeout(ADMIN_DOWN_S):
+            async with timeout(ADMIN_DOWN_S):
                 while self._reports:
                     await self._next_reports()
 

@@ -41,6 +41,7 @@ from ferrolb.platform.net import (
 )
 from ferrolb.platform.runtime import in_pieces
 from ferrolb.platform.telemetry import follow_carried, get_logger
+from ferrolb.platform.timeouts import timeout
 from ferrolb.speaker.connections.obstacles import NO_GOSSIP, ProxyCheck, refusal
 
 if TYPE_CHECKING:
@@ -180,7 +181,7 @@ class Connections:
     async def _wait_for_work(self) -> None:
         for _ in range(round(LOOK_S / CHECK_S)):
             with suppress(TimeoutError):
-                async with asyncio.timeout(CHECK_S):
+                async with timeout(CHECK_S):
                     await self._is_due.wait()
             with suppress(OSError, NetlinkError):  # the next write reports it
                 if not self._rules.are_intact():

@@ -12,6 +12,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import same_subnet
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable
@@ -81,7 +82,7 @@ class Cards:
                 self._report()
                 wait_s = REPORT_S if twins.pairs else inf
             with suppress(TimeoutError):
-                async with asyncio.timeout(wait_s if wait_s < inf else None):
+                async with timeout(wait_s if wait_s < inf else None):
                     await self._wakes.wait()
 
     def _wake(self) -> None:

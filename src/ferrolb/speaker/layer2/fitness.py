@@ -27,6 +27,7 @@ from ferrolb.platform.net import (
     is_proxy_healthy,
 )
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.platform.timeouts import timeout
 from ferrolb.speaker.layer2.pod_network import sample_endpoints, way_to
 from ferrolb.speaker.maintenance import node_subject
 
@@ -118,7 +119,7 @@ class FitnessReporter:
             is_first = members.fitness.starting == members.names
             await self._look()
             with suppress(TimeoutError):
-                async with asyncio.timeout(TOGETHER_S):
+                async with timeout(TOGETHER_S):
                     while is_first and members.fitness.starting - {self._shared.node}:
                         self._members_changed.clear()
                         await self._members_changed.wait()
@@ -133,7 +134,7 @@ class FitnessReporter:
             if self._reporter.awaited is None:
                 # a speaker that returns needs a current answer about the proxy here
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(RESTING_S):
+                    async with timeout(RESTING_S):
                         await self._members_changed.wait()
             began, is_at_rest = self._shared.now(), not self._members_changed.is_set()
             self._members_changed.clear()

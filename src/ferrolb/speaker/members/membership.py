@@ -44,6 +44,7 @@ from ferrolb.platform.net import (
 from ferrolb.platform.reconcile import Backoff
 from ferrolb.platform.runtime import StartupError
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.gossip import (
     KEY_BYTES,
     LAN,
@@ -528,7 +529,7 @@ class Members:
         """Wait up to `JOIN_PATIENCE_S` to join the other speakers' gossip, if there are any."""
         if self._peers:
             try:
-                async with asyncio.timeout(JOIN_PATIENCE_S):
+                async with timeout(JOIN_PATIENCE_S):
                     await self.joined.wait()
             except TimeoutError:
                 self._log.warning("no other speaker has answered, going on", peers=len(self._peers))

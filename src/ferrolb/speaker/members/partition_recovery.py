@@ -9,6 +9,7 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.platform.timeouts import timeout
 from ferrolb.speaker.life import Input
 
 if TYPE_CHECKING:
@@ -77,7 +78,7 @@ class PartitionRecovery:
             await self._decided.wait()
             self._reassert()
             with suppress(TimeoutError):
-                async with asyncio.timeout(SETTLED_S):
+                async with timeout(SETTLED_S):
                     await self._has_met.wait()
                 continue
             await name_successors()

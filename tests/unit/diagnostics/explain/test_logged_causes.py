@@ -11,6 +11,7 @@ from tests.unit.diagnostics.explain.test_checks import OURS, pod, waiting
 
 from ferrolb.diagnostics.collect import Explainer, FileSource, Survey
 from ferrolb.model import ServiceKey
+from ferrolb.platform.timeouts import timeout
 
 pytestmark = pytest.mark.rule("ASK-1")
 
@@ -74,7 +75,7 @@ def test_the_last_error_replaces_a_guess(tmp_path, objects, lines, verdict):
     async def ask():
         survey = Survey(FileSource(tmp_path))
         survey.client = Logs(lines)
-        async with asyncio.timeout(2):
+        async with timeout(2):
             return await Explainer(survey).service(ServiceKey("default", "web"))
 
     assert verdict in run_virtual(ask()).verdict

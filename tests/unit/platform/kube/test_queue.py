@@ -14,6 +14,7 @@ from ferrolb.platform.kube import (
     TooManyRequestsError,
     UnreachableError,
 )
+from ferrolb.platform.timeouts import timeout
 
 pytestmark = pytest.mark.anyio
 
@@ -50,7 +51,7 @@ class Passes:
             self.bell.set()
 
     async def until(self, is_reached):
-        async with asyncio.timeout(5):
+        async with timeout(5):
             while not is_reached():
                 self.bell.clear()
                 await self.bell.wait()

@@ -41,6 +41,7 @@ from ferrolb.platform.kube.errors import (
 )
 from ferrolb.platform.kube.login.access import AUTH_ERRORS, Access, load_access
 from ferrolb.platform.kube.login.credentials import TIME_LIMITS, PluginAuth
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
@@ -394,7 +395,7 @@ class ApiClient:
     async def _send(self, request: httpx2.Request, *, timeout_s: float = 0.0) -> bytes:
         timeout_s = timeout_s or self._settings.request_timeout_s
         try:
-            async with asyncio.timeout(timeout_s) as limit:
+            async with timeout(timeout_s) as limit:
                 request.extensions[TIME_LIMITS] = [limit]
                 response = await self._open(request, timeout_s)
                 try:
@@ -431,7 +432,7 @@ class ApiClient:
         """Send the request and wait for the response's headers."""
         address_request(request, self._access)
         try:
-            async with asyncio.timeout(timeout_s) as limit:
+            async with timeout(timeout_s) as limit:
                 request.extensions.setdefault(TIME_LIMITS, []).append(limit)
                 response = await self._http.send(request, stream=True)
         except TimeoutError as error:

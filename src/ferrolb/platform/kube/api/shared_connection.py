@@ -14,6 +14,7 @@ import httpx2
 from typing_extensions import override
 
 from ferrolb.platform import clock
+from ferrolb.platform.timeouts import timeout
 from ferrolb.protocols.codec import WireError
 from ferrolb.protocols.http2 import Answer, ClientConnection, Data, End, Event, Header, Reset
 
@@ -266,7 +267,7 @@ class _Body(httpx2.AsyncByteStream):
     async def _wait(self) -> None:
         self._bell.clear()
         try:
-            async with asyncio.timeout(self._silence_s):
+            async with timeout(self._silence_s):
                 await self._bell.wait()
         except TimeoutError as error:
             raise httpx2.ReadTimeout("silent") from error

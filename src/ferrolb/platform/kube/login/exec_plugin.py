@@ -18,6 +18,7 @@ from typing_extensions import override
 from ferrolb.platform.kube.errors import ConfigError, CredentialsError
 from ferrolb.platform.kube.login.client_tls import Certificate, authority_pem
 from ferrolb.platform.kube.login.kubeconfig import EXEC_GROUP
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -138,7 +139,7 @@ class ExecPlugin:
             CredentialsError: it cannot be run, fails, or answers nothing of use.
         """
         try:
-            async with asyncio.timeout(None if self._is_attended else RUN_S):
+            async with timeout(None if self._is_attended else RUN_S):
                 output = await self._output()
         except TimeoutError:
             raise self._error(f"has not answered in {RUN_S:g} s") from None

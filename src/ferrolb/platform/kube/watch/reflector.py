@@ -46,6 +46,7 @@ from ferrolb.platform.reconcile import (
     Watch,
 )
 from ferrolb.platform.telemetry import Logger, get_logger
+from ferrolb.platform.timeouts import timeout_at
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -367,7 +368,7 @@ class Reflector(Generic[T]):
         self._cache.set_checked(is_checked=self._state.is_checked)
         self._on_answer()
         with suppress(TimeoutError):
-            async with asyncio.timeout_at(self._state.check_deadline()):
+            async with timeout_at(self._state.check_deadline()):
                 async for line in lines:
                     self._take_event(line)
                     self._enter(Following.WATCHING)

@@ -30,6 +30,7 @@ from ferrolb.platform.kube.errors import (
 from ferrolb.platform.kube.resource import EVENTS
 from ferrolb.platform.reconcile import Admission, EventAggregator, EventLimits, Recorder
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterator
@@ -187,7 +188,7 @@ class EventRecorder(Recorder):
 
     async def _flush(self) -> None:
         with suppress(TimeoutError):
-            async with asyncio.timeout(self._settings.flush_s), asyncio.TaskGroup() as group:
+            async with timeout(self._settings.flush_s), asyncio.TaskGroup() as group:
                 for _ in range(self._settings.senders):
                     group.create_task(self._send_waiting())
         for _ in range(self._machine.pending):
@@ -198,7 +199,7 @@ class EventRecorder(Recorder):
             self._has_hold.clear()
             deadline = self._machine.next_deadline()
             with suppress(TimeoutError):
-                async with asyncio.timeout(
+                async with timeout(
                     None if deadline is None else max(0.0, deadline - self._clock())
                 ):
                     await self._has_hold.wait()
@@ -219,7 +220,7 @@ class EventRecorder(Recorder):
         """Delay an Event's write while the program has more urgent work, up to `patience_s`."""
         if self._turn is not None and not self._turn.is_set():
             with suppress(TimeoutError):
-                async with asyncio.timeout(self._settings.patience_s):
+                async with timeout(self._settings.patience_s):
                     await self._turn.wait()
 
     async def _send_waiting(self) -> None:
@@ -263,7 +264,7 @@ class EventRecorder(Recorder):
             except ApiError as error:
                 await asyncio.sleep(min(error.retry_after_s, delays_s[-1]))
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(delay_s - error.retry_after_s):
+                    async with timeout(delay_s - error.retry_after_s):
                         await self._is_back.wait()
         return await self._create_or_patch(write)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
@@ -114,7 +115,8 @@ class Exchange:
 
     async def cut(self) -> None:
         """Close the connection as it is; return when it is closed."""
-        self.request.scope["state"][CONNECTION].abort()
+        with suppress(AttributeError):  # Python 3.11.2, if the client has closed it already
+            self.request.scope["state"][CONNECTION].abort()
         while (await self.request.receive())["type"] != "http.disconnect":
             pass
 

@@ -16,6 +16,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.errors import LabError
 
 if TYPE_CHECKING:
@@ -78,14 +79,14 @@ _Stream = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 async def _ask(stream: _Stream, requests: int = 1, *, answer_s: float = ANSWER_S) -> None:
     reader, writer = stream
-    async with asyncio.timeout(answer_s):
+    async with timeout(answer_s):
         writer.write(requests * _REQUEST)
         for _ in range(requests):
             await reader.readuntil(_END_OF_ANSWER)
 
 
 async def _open(address: str, turn: asyncio.Semaphore) -> _Stream:
-    async with turn, asyncio.timeout(ANSWER_S):
+    async with turn, timeout(ANSWER_S):
         stream = await asyncio.open_connection(address, 80)
         await _ask(stream)
     return stream

@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.network.topology import (
     SWITCH,
@@ -125,7 +126,7 @@ async def run(argv: Sequence[str], *, stdin: str = "", timeout_s: float = 30.0) 
         stderr=asyncio.subprocess.PIPE,
     )
     try:
-        async with asyncio.timeout(timeout_s):
+        async with timeout(timeout_s):
             stdout, stderr = await process.communicate(stdin.encode())
     except TimeoutError as error:
         raise LabError(f"{' '.join(argv)} did not end in {timeout_s:g} s") from error

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
+from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.network.namespaces import inside
 
 RELAY_HOST: Final = "127.0.0.1"
@@ -91,7 +92,7 @@ class ApiRelay:
 
     async def _relay(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
-            async with asyncio.timeout(_CONNECT_S):
+            async with timeout(_CONNECT_S):
                 back, forth = await asyncio.open_connection(
                     self._upstream.host, self._upstream.port
                 )

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from typing_extensions import override
 
+from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.network.namespaces import inside
 
 if TYPE_CHECKING:
@@ -111,7 +112,7 @@ class Backend:
         body, connection = self.answer(writer.get_extra_info("peername")), "keep-alive"
         try:
             while connection == "keep-alive" and self._servers:
-                async with asyncio.timeout(_REQUEST_S):
+                async with timeout(_REQUEST_S):
                     request = await reader.readuntil(_SEPARATOR)
                     connection = "keep-alive" if b"keep-alive" in request else "close"
                     head = (

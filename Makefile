@@ -14,7 +14,6 @@ ARCH ?=
 PYTHON ?= python3
 OLDEST := 1.34.3
 SITE_VENV := build/site-venv
-BENCH_VENV := build/bench-venv
 PYTHONS ?= 3.11 3.15
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
 IN_VENV = PATH="$(CURDIR)/$(BIN):$$PATH"
@@ -22,7 +21,7 @@ IN_VENV = PATH="$(CURDIR)/$(BIN):$$PATH"
 # The folders of tests, by what they need.
 QUICK := tests/unit tests/conformance tests/e2e
 SIMULATIONS := tests/simulation tests/property
-LABS := tests/lab tests/interop tests/roles tests/integration tests/deploy
+LABS := tests/lab tests/interop tests/integration tests/deploy
 TOOLS := tests/tools tests/contract tests/image
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
@@ -68,7 +67,7 @@ test-tools: $(STAMP) ## the tests of dev server, lab, demo, image build, benchma
 	@$(call run_tests,$(TOOLS))
 
 coverage: check ## test, test-simulation, test-lab and test-tools, slower, and which branches of the code no test has been to
-	@$(IN_VENV) scripts/coverage.sh $(QUICK) tests/smoke $(SIMULATIONS) $(LABS) $(TOOLS)
+	@$(IN_VENV) scripts/coverage.sh $(QUICK) tests/smoke $(SIMULATIONS) $(LABS) tests/roles $(TOOLS)
 
 test-ui: $(STAMP) ## the web page in Chromium, which it installs; writes build/screenshots
 	scripts/setup.sh $(VENV) browser
@@ -99,7 +98,7 @@ cluster: can-run-nodes envtest-build $(IMAGE) ## a Kubernetes cluster on this ma
 	@$(IN_VENV) scripts/cluster.sh $(IMAGE)
 
 test-nodes: can-run-nodes envtest-build $(IMAGE) ## FerroLB as Pods on real nodes, with traffic (as root)
-	@$(IN_VENV) FERROLB_TEST_NODES=1 FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs tests/nodes $(ARGS)
+	@$(IN_VENV) FERROLB_TEST_NODES=1 FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs --durations=5 tests/nodes $(ARGS)
 
 test-manifests: can-run-nodes envtest-build $(IMAGE) ## MetalLB's manifests with our images, on real nodes (as root, long)
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs \
@@ -161,13 +160,8 @@ build/mutmut/.set-up: requirements/mutate.txt | $(STAMP)
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
 	@touch $@
 
-bench: $(BENCH_VENV)/.set-up ## measure beside MetalLB, and write docs/benchmarks.md; resumes if restarted
-	@PATH="$(CURDIR)/$(BENCH_VENV)/bin:$$PATH" python -m bench $(ARGS)
-
-# With Debian's Python, which the image ships: other builds can be much slower.
-$(BENCH_VENV)/.set-up: pyproject.toml requirements/dev.txt scripts/setup.sh
-	PYTHON=/usr/bin/python3 scripts/setup.sh $(BENCH_VENV)
-	@touch $@
+bench: $(STAMP) ## measure beside MetalLB, and write docs/benchmarks.md; resumes if restarted
+	@$(IN_VENV) $(BIN)/python -m bench $(ARGS)
 
 bench-failover: $(STAMP) ## measure failovers for three hours, into docs/long-runs.md; resumes if restarted
 	@$(IN_VENV) $(BIN)/python -m bench.failover $(ARGS)

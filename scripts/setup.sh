@@ -37,7 +37,11 @@ if [ "${2:-}" = emulator ]; then
   exit
 fi
 
-python=${PYTHON:-python3}
+# The system's Python comes first. On Debian it is the one that the image ships, and builds without
+# its optimisations, such as pyenv's, need a third more CPU time.
+python=/usr/bin/python3
+"$python" -c 'import ensurepip, sys; sys.exit(not (3, 11) <= sys.version_info < (3, 15))' 2>/dev/null || python=python3
+python=${PYTHON:-$python}
 command -v "$python" >/dev/null || need_packages python3 python3-venv
 "$python" -c 'import ensurepip, venv' 2>/dev/null || need_packages python3-venv
 if ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then

@@ -14,7 +14,6 @@ import h2.events
 import h2.settings
 import httpx2
 from hyperframe.frame import GoAwayFrame
-from tests.support.tls import abort
 
 MOST = 2**31 - 1
 
@@ -85,14 +84,14 @@ class Http2Front:
             pass
         finally:
             self._tasks.discard(task)
-            abort(writer)
+            writer.transport.abort()
 
     async def _pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         far = await asyncio.open_connection("127.0.0.1", self.target, ssl=self.target_tls)
         try:
             await asyncio.gather(_copy(reader, far[1]), _copy(far[0], writer))
         finally:
-            abort(far[1])
+            far[1].transport.abort()
 
 
 class Connection:
@@ -227,4 +226,5 @@ async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> N
     while data := await reader.read(65_536):
         writer.write(data)
         await writer.drain()
-    writer.close()
+    if not writer.is_closing():  # after a second close of TLS, `abort` fails in Python 3.11.2
+        writer.close()

@@ -9,10 +9,7 @@ from itertools import permutations
 import pytest
 from tests.support import vip_client
 from tests.support.repetitions import IS_LONG
-from tests.support.vip_lab import FERROLB, NODES, VIP, VIP6, vip_lab
-
-PATIENT = ("--api-timeout=30s", "--restart-grace=600")
-"""With these, no delay of a busy machine is a reason to move."""
+from tests.support.vip_lab import FERROLB, NODES, PATIENT, VIP, VIP6, vip_lab
 
 
 @pytest.fixture
@@ -78,7 +75,7 @@ def longest_gap(lab, gaps):
     assert client.stdout.readline() == "connected\n"
     (owner,) = lab.holders()
     yield owner
-    time.sleep(4)
+    time.sleep(6)
     gaps.append(round(float(client.communicate()[0]), 3))
 
 
@@ -95,7 +92,7 @@ if IS_LONG:
     @pytest.mark.alone
     def test_what_each_fault_costs_with_the_default_settings(lab):
         start_all(lab)
-        limits = {"death": 0.6, "killed": 3.0, "hung": 3.0, "shutdown": 0.1, "restart": 0.1}
+        limits = {"death": 0.6, "killed": 1.5, "hung": 5.0, "shutdown": 0.1, "restart": 0.1}
         gaps = {name: [] for name in limits}
         for _ in range(3):
             with longest_gap(lab, gaps["death"]) as owner:

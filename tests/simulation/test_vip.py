@@ -36,7 +36,9 @@ def test_the_owner_announces_again_when_a_restarted_node_lets_go():
     ("effect", "least_s", "most_s"),
     [
         ("down", 0.3, 0.5),
-        ("no_endpoint", 1.0, 1.6),
+        ("killed", 0.0, 0.6),
+        ("no_endpoint", 2.0, 3.1),
+        ("hung", 3.0, 3.8),
         ("stopped", LIFETIME_S, LIFETIME_S + 2.5),
         ("paused", LIFETIME_S, LIFETIME_S + 5.0),
     ],
@@ -48,19 +50,52 @@ def test_the_address_moves_in_time_and_does_not_return(nodes, effect, least_s, m
     assert (len(world.moves), len(world.holders), world.doubles) == (1, 1, [])
 
 
-@pytest.mark.parametrize(("effect", "seconds"), [("no_api", 60.0), ("stopped", 5.0)])
+@pytest.mark.parametrize(
+    ("effect", "seconds"), [("no_api", 60.0), ("hung", 30.0), ("slow", 60.0), ("stopped", 5.0)]
+)
 @pytest.mark.parametrize("seed", range(4))
-def test_it_stays_when_etcd_stops_or_all_programs_restart(effect, seconds, seed):
+def test_it_stays_when_all_servers_fail_or_all_programs_restart(effect, seconds, seed):
     world, first = started(seed=seed)
-    world.strike(first, "no_endpoint", 3.0)
+    world.strike(first, "killed", 3.0)
     world.run(6.0)
     (owner,) = world.holders
     for node in world.nodes.values():
-        is_late = effect == "stopped" and node is owner
-        world.strike(node, effect, seconds + seed * is_late)
+        # the owner is the first to notice, and the last to recover
+        wait_s = 0.0 if node is owner or effect == "stopped" else world.random.random()
+        more_s = (seed if effect == "stopped" else 1.0) if node is owner else 0.0
+        world.after(wait_s, world.strike, node, effect, seconds + more_s)
     for _ in range(int(seconds + 20) * 10):
         world.run(0.1)
         assert world.holders == [owner]
+
+
+@pytest.mark.parametrize("others", ["ready", "slow", "no_endpoint"])
+@pytest.mark.parametrize("later_s", [0.0, 0.9])
+def test_a_shutdown_is_a_handover_even_if_the_other_servers_have_just_faltered(others, later_s):
+    world, owner = started()
+    for node in world.nodes.values():
+        if node is not owner and others != "ready":
+            world.strike(node, others, 1.2)
+    world.run(1.0)
+    world.restart_speaker(owner, 60.0)
+    world.after(later_s, world.strike, owner, "killed")
+    assert time_to_move(world, VIP, within_s=30.0) < later_s + 0.2
+    assert world.doubles == []
+
+
+def test_the_lifetime_decides_if_the_server_ends_much_later():
+    world, owner = started()
+    world.restart_speaker(owner, 60.0)
+    world.after(3.0, world.strike, owner, "killed")
+    assert LIFETIME_S + 1 < time_to_move(world, VIP, within_s=30.0) < LIFETIME_S + 4
+    assert world.doubles == []
+
+
+def test_a_hung_server_loses_it_to_a_slow_one_in_the_end():
+    world, owner = started()
+    for node in world.nodes.values():
+        world.strike(node, "hung" if node is owner else "slow")
+    assert 10.0 < time_to_move(world, VIP, within_s=60.0) < 60.0
 
 
 @pytest.mark.parametrize("apart_s", [0.0, 0.05, 1.0, 2.05, 5.0])
@@ -102,5 +137,5 @@ def test_with_bgp_each_ready_node_has_it_and_the_last_one_keeps_it():
     for number, node in enumerate(nodes):
         assert {*world.holders} == {*nodes[number:]}
         world.strike(node, "no_endpoint")
-        world.run(2.0)
+        world.run(3.5)
     assert world.holders == nodes[-1:]

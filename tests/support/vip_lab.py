@@ -6,10 +6,12 @@ one etcd, by a Unix socket.
 
 import json
 import os
+import select
 import signal
 import sys
 from contextlib import contextmanager
 
+from tests.support import vip_server, vip_watch
 from tests.support.cluster import wait_until
 from tests.support.netns import new_world
 from tests.support.tls import key_pem, pem, signed
@@ -23,6 +25,26 @@ VIP, VIP6, CLIENT = "10.99.0.100", "fd00:99::100", "10.99.0.1"
 NODES = {"n1": "10.99.0.11", "n2": "10.99.0.12", "n3": "10.99.0.13"}
 PATIENCE_S = 180.0
 FERROLB = (sys.executable, "-m", "ferrolb")
+PATIENT = ("--api-timeout=30s", "--restart-grace=600")
+"""With these, no delay of a busy machine is a reason to move."""
+
+
+class Watch:
+    """A connection of `vip_watch`."""
+
+    def __init__(self, program):
+        self._program = program
+        assert self.read() == "ok"
+
+    def read(self):
+        """Wait for the next answer (`ok`), or for the connection's end (`ended`)."""
+        assert select.select([self._program.stdout], [], [], 60)[0], "the client still waits"
+        return self._program.stdout.readline().strip()
+
+    def ask(self):
+        self._program.stdin.write("\n")
+        self._program.stdin.flush()
+        return self.read()
 
 
 class VipLab:
@@ -69,9 +91,16 @@ class VipLab:
         more = ("--anonymous-auth=false", "--client-ca-file=clients.crt")
         self.start("server", node, *argv, *more, "--shutdown-delay-duration=5s")
 
-    def start_vip(self, node, *flags, addresses=(VIP, VIP6), before=()):
+    def start_stand_in(self, node, address="::"):
+        self.start("server", node, sys.executable, "-P", vip_server.__file__, address)
+
+    def watch(self, host, ip):
+        return Watch(self.world.start(sys.executable, "-P", vip_watch.__file__, ip, at=host))
+
+    def start_vip(self, node, *flags, addresses=(VIP, VIP6), peers=(), before=()):
         files = ("--key-file=vip.key", "--ca-file=ca.crt", "--client-cert=client.pem")
-        ips = [f"--address={ip}" for ip in addresses] + [f"--peer={ip}" for ip in NODES.values()]
+        ips = [f"--address={ip}" for ip in addresses]
+        ips += (f"--peer={ip}" for ip in peers or NODES.values())
         self.start("vip", node, *before, *FERROLB, "vip", *ips, *files, *flags)
 
     def kubectl(self, ip=VIP):

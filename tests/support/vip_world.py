@@ -1,34 +1,57 @@
 """`ferrolb vip` in the speakers' simulated network, with kernels that keep its address.
 
-The effect `no_endpoint` is a node's own API server failing, and `no_api` is etcd failing.
+The effect `no_endpoint` is a node's own API server failing, and `no_api` is etcd failing. A server
+can also be `killed`, `hung`, or `slow`.
 """
 
 from ipaddress import ip_address
+from itertools import product
 from math import inf
+from random import Random
 
-from tests.support.ownership_pairs import EVENTS, RETURN_S, Event
+from tests.support.ownership_pairs import EVENTS, RETURN_S, ROLES, Event, case_of
 from tests.support.ownership_world import WAY_S, Network, Process, World
 
 from ferrolb.decisions.election import elect
 from ferrolb.protocols.arp_ndp import Claimed, Reply
 from ferrolb.vip.holder import Holder
 from ferrolb.vip.peers import JOIN_S
-from ferrolb.vip.program import RENEW_S
+from ferrolb.vip.program import RENEW_S, STOPPING_CHECK_S
 from ferrolb.vip.readiness import CHECK_S
+from ferrolb.vip.server import Check
 
 VIP = ip_address("10.20.128.1")
 LIFETIME_S = 15.0
 LATE_S = 1.25
 """The kernel rounds the timer that removes an address."""
 
+API_TIMEOUT_S = 1.0
 
-def _long(effect):
-    return Event(lambda world, node: world.strike(node, effect, 22.0), 22.0, moves=True)
+
+def _striking(effect, seconds):
+    return Event(lambda world, node: world.strike(node, effect, seconds), seconds, moves=True)
+
+
+def _shut_down(world, node):
+    """As systemd does: all get SIGTERM, and the network stays until the server has ended."""
+    world.strike(node, "killed", 8.0)
+    world.restart_speaker(node, 8.0)
+    world.after(4.0, world.strike, node, "down", 4.0)
+
+
+def _all_are_slow(world, _node):
+    for node in world.nodes.values():
+        world.after(world.random.random(), world.strike, node, "slow", 10.0)
 
 
 VIP_EVENTS = {name: event for name, event in EVENTS.items() if name != "maintenance"} | {
-    "long crash": _long("stopped"),
-    "long pause": _long("paused"),
+    "long crash": _striking("stopped", 22.0),
+    "long pause": _striking("paused", 22.0),
+    "server is killed": _striking("killed", 4.0),
+    "server hangs": _striking("hung", 6.0),
+    "late answer": _striking("hung", 1.9)._replace(moves=False),
+    "all are slow": Event(_all_are_slow, 11.0),
+    "shutdown": Event(_shut_down, 10.0, moves=True),
 }
 LONG = {"long crash", "long pause"}
 PARTING = {"gossip fails", "long silence", "cable, then a port that blocks"}
@@ -68,9 +91,33 @@ class VipProcess(Process):
     def _check(self):
         yield self.world.random.random() * CHECK_S
         while True:
-            is_ready = not (self.node.no_endpoint or self.node.no_api)
-            self.holder.on_check(is_ready=is_ready, now=self.world.now)
+            yield from self._ask()
             yield CHECK_S
+
+    def _ask(self):
+        """A slow server needs up to 5 s, and a hung one answers when it runs again."""
+        world, node, late_at = self.world, self.node, self.world.now + API_TIMEOUT_S
+        answer_at = world.now + world.random.uniform(1.0, 5.0)
+        while (node.hung or (node.slow and world.now < answer_at)) and not node.killed:
+            yield min(0.1, late_at - world.now + WAY_S)
+            if world.now >= late_at:
+                late_at = world.now + API_TIMEOUT_S + WAY_S
+                self.holder.on_check(Check.LATE, now=world.now)
+        check = Check.FAILED if node.no_endpoint or node.no_api else Check.PASSED
+        self.holder.on_check(Check.DOWN if node.killed else check, now=world.now)
+
+    def _check_often(self):
+        while True:
+            yield from self._ask()
+            yield STOPPING_CHECK_S
+
+    def leave(self):
+        self.holder.on_stopping(now=self.world.now)
+        self.spawn(self._check_often)
+        while not self.holder.may_end(now=self.world.now):
+            yield STOPPING_CHECK_S
+        yield STOPPING_CHECK_S
+        self.world.after(0.0, self.world.end_program, self)
 
     def act(self):
         world, holder, now = self.world, self.holder, self.world.now
@@ -109,6 +156,8 @@ class VipWorld(World):
         super().__init__(setup)
         self.is_routed, self.doubles, self.lasting = is_routed, [], []
         self._expires_at = {}
+        for node in self.nodes.values():
+            node.killed, node.hung, node.slow = set(), set(), set()
 
     @property
     def holders(self):
@@ -132,8 +181,10 @@ class VipWorld(World):
             self.gossip()
             process.spawn(process.start)
 
-    def restart_speaker(self, node, seconds):
-        self.strike(node, "stopped", seconds)
+    def end_program(self, process):
+        if process.node.process is process:
+            self.end_speaker(process.node)
+            self.start_speaker(process.node)
 
     def update_view(self, process):
         """It has no view of the API."""
@@ -146,7 +197,14 @@ class VipWorld(World):
                     self.tell(node, VIP, other.mac, is_answer=True)
 
 
-def faults_of(case):
+def case_at(seed):
+    """Return the case of a number; consecutive numbers go through all pairs, in a mixed order."""
+    pairs = [*product(VIP_EVENTS, VIP_EVENTS, ROLES)]
+    Random(0).shuffle(pairs)
+    return case_of(*pairs[seed % len(pairs)], seed=seed // len(pairs))
+
+
+def faults_of(case, *, report=None):
     """Run a case of `ownership_pairs`, and return the promises that it breaks."""
     world = VipWorld(case.setup).start()
     world.run(1.0 + world.random.random())
@@ -167,6 +225,10 @@ def faults_of(case):
     for _ in range(int(10 * (max(at + VIP_EVENTS[name].seconds for at, name, _ in events) + 8))):
         world.run(0.1)
         gap_s += 0.1 * (owner not in world.holders)
+    if report:
+        report(
+            case.setup, [(at, name, node.name) for at, name, node in events], *world.moves, sep="\n"
+        )
     doubles = () if _is_stated_limit(world, {*names}) else world.doubles
     faults = [f"never both: {double}" for double in doubles]
     if [node.name for node in world.holders] != [world.cache[VIP]]:

@@ -1,8 +1,9 @@
 """`ferrolb vip`: keeps the API servers' virtual IP on a healthy control-plane node.
 
 It has no Kubernetes client. The module `holder` decides which node has the address, using the
-speaker's failover state machine. `program` connects that to the gossip, the kernel, the local API
-server's health check (`readiness`) and the BGP sessions (`routers`).
+speaker's failover state machine. `program` connects that to the gossip (`peers`), the interface
+(`card`), the local API server's health check (`readiness`, judged by `server`), the BGP sessions
+(`routers`) and the clients' connections (`clients`).
 """
 
 from __future__ import annotations

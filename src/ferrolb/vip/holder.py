@@ -1,8 +1,9 @@
 """Decides whether this node has the API server's virtual IP. It does no I/O.
 
 It reuses the speakers' failover state machine, `Ownership`. The virtual IP is modelled as a Service
-whose address never moves back to a recovered node, and a node whose API server is not ready as
-being in maintenance. So the address leaves a node only for a healthier one.
+whose address never moves back to a recovered node, and a node whose API server is worse than
+another's (see `server`) as being in maintenance. So the address leaves a node only for a healthier
+one.
 
 The kernel answers for the address even while this program is not running. That makes three
 differences from a speaker:
@@ -16,7 +17,6 @@ differences from a speaker:
 
 from __future__ import annotations
 
-from enum import StrEnum
 from ipaddress import ip_network
 from math import inf
 from typing import TYPE_CHECKING, Final
@@ -46,6 +46,7 @@ from ferrolb.model import (
     ServiceKey,
 )
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
+from ferrolb.vip.server import Check, Checks, Server
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -53,13 +54,6 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import Occupied
     from ferrolb.decisions.failover import Speaker
     from ferrolb.model import IPAddress, MacAddress, NodeName
-
-STEADY_S: Final = 1.0
-"""Seconds for which an API server's changed readiness must last before it counts.
-
-This exceeds the interval between two readiness checks. So if etcd fails for all API servers at
-once, every node notices in time, and the virtual IP does not move.
-"""
 
 EXPIRY_S: Final = 2.0
 """The most seconds that the kernel takes to remove an IP address whose lifetime has expired."""
@@ -71,24 +65,21 @@ This applies if it may have agreed to a handover, or was frozen for longer than 
 lifetime.
 """
 
+STOPPING_S: Final = 1.0
+"""Seconds after SIGTERM for which the node with the address goes on checking its API server.
+
+If that fails meanwhile, the whole node is shutting down. Otherwise only this program restarts.
+"""
+
+STOP_S: Final = 1.6
+"""Seconds after SIGTERM at which an unfinished handover is given up; the Pod has two."""
+
 REFRESH_S: Final = 60.0
 """Seconds between periodic gratuitous ARP or NDP frames, in case a router missed earlier ones."""
 
 _KEY: Final = ServiceKey(Namespace("default"), "kubernetes")
 _POOL: Final = PoolName("vip")
-_HOLDS: Final = b"holds"
-
-
-class Server(StrEnum):
-    """The state of a node's API server."""
-
-    READY = "ready"
-    CHANGING = "changing"
-    """The API server's readiness is unknown or has just changed.
-
-    Its node may keep the virtual IP, but not take it from another node.
-    """
-    UNREADY = "unready"
+_HOLDS: Final = "holds"
 
 
 class Holder:
@@ -118,6 +109,8 @@ class Holder:
         self._lifetime_s, self._acted_at = lifetime_s, now
         self.held = inherited
         """The virtual IPs that the interface should have; apply them only once `has_started`."""
+        self.has_let_go = False
+        """Whether the virtual IPs have left for another node, and are not just suspended."""
         self.has_started = False
         self.occupied: tuple[Occupied, ...] = ()
         self.members: Mapping[NodeName, Speaker] = {}
@@ -142,16 +135,14 @@ class Holder:
         self._service = Service(key=_KEY, ingress=tuple(Ingress(ip=ip) for ip in addresses))
         entries = tuple(AddressEntry(text=str(ip), prefixes=(ip_network(ip),)) for ip in addresses)
         self._pools = PoolSet(pools={_POOL: Pool(name=_POOL, entries=entries)})
-        self._server, self._mark = Server.CHANGING, b""
-        self._is_ready: bool | None = None
+        self._checks, self._mark = Checks(), b""
         self._is_muted = False
-        self._steady_at = self._decide_at = inf
+        self._stopping_since = self._decide_at = inf
         self._yields_until = -inf
 
     def server_of(self, node: NodeName) -> Server:
         """Return what a node has last said about its API server."""
-        words = self._words(node)
-        return next((state for state in Server if state.encode() in words), Server.CHANGING)
+        return Server.from_words(self._words(node))
 
     def holds(self, node: NodeName) -> bool:
         """Return whether a node has the virtual IP, according to its latest message."""
@@ -167,20 +158,35 @@ class Holder:
         """Return whether a node's `ferrolb vip` is in the gossip, and not suspected to be dead."""
         return node in self.members and not self.members[node].is_suspected
 
+    def replaces(self, node: NodeName) -> bool:
+        """Return whether packets of another node's connections now arrive at this one."""
+        still_serves = self._is_routed and self.is_present(node) and self.holds(node)
+        return self.has_started and bool(self.held) and not still_serves
+
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
         """Record the gossip's current members, which include this node."""
         self.members = members
         self.machine.on_members(members, now=now)
 
-    def on_check(self, *, is_ready: bool, now: float) -> None:
+    def on_check(self, check: Check, *, now: float) -> None:
         """Record the result of a readiness check of this node's API server."""
-        if is_ready != self._is_ready:
-            self._is_ready, self._steady_at = is_ready, now + STEADY_S
-            self._server = Server.CHANGING
+        is_ending = check is Check.FAILED and self._stopping_since < inf
+        self._checks.on_check(Check.DOWN if is_ending else check, now=now)
+
+    def on_stopping(self, *, now: float) -> None:
+        """Record that this program is to end; from now on, one failed check is enough to move."""
+        self._stopping_since = now
+        self.machine.on_leaving()
+
+    def may_end(self, *, now: float) -> bool:
+        """Return, after `on_stopping`, whether this program has no handover to wait for."""
+        if not (self.has_started and (self.held or self.owner == self.node)):
+            return True
+        return now >= self._stopping_since + (STOPPING_S if self._checks.state.may_keep else STOP_S)
 
     def next_deadline(self) -> float:
         """Return when `take_actions` has to be called at the latest."""
-        return min(self.machine.next_deadline(), self._steady_at, self._decide_at)
+        return min(self.machine.next_deadline(), self._decide_at)
 
     def take_actions(self, *, now: float) -> list[Send | Probe]:
         """Run the due timers, update `held`, and return the messages and probes to send.
@@ -190,8 +196,6 @@ class Holder:
         if now > self._acted_at + self._lifetime_s:
             self._yields_until, self._decide_at = now + HANDOVER_S, now
         self._acted_at = now
-        if now >= self._steady_at:
-            self._server, self._steady_at = Server.READY if self._is_ready else Server.UNREADY, inf
         to_send = self._run_machine(now)
         if self.machine.has_records and not self.has_started:
             self.has_started = True
@@ -200,14 +204,17 @@ class Holder:
                 self.machine.on_reported(self._addresses[0], self.node, now=now)
         while self.has_started and now >= self._decide_at:
             self._decide_at = inf
-            self.held = self._route() if self._is_routed else self._elect(now)
+            if self._is_routed:
+                self._route()
+            else:
+                self._elect(now)
             to_send += self._run_machine(now)
         if not self.has_started:
             self._decide_at = inf
         return to_send
 
     def _run_machine(self, now: float) -> list[Send | Probe]:
-        mark = b" ".join((self._server.encode(), _HOLDS if self.held else b""))
+        mark = " ".join((*self._checks.state.value, _HOLDS if self.held else "")).encode()
         if mark != self._mark:
             self._mark, self._decide_at = mark, now
             self.machine.set_mark(mark)
@@ -227,7 +234,7 @@ class Holder:
                     pass  # a `Withdraw` comes with its `Decide`, and there is no API to check
         return to_send
 
-    def _elect(self, now: float) -> tuple[IPAddress, ...]:
+    def _elect(self, now: float) -> None:
         if self.owner is None:
             for node in filter(self.holds, sorted(self.machine.facts)):
                 self.machine.on_reported(self._addresses[0], node, now=now)
@@ -244,15 +251,18 @@ class Holder:
         elif not self._is_muted:
             held = decision.addresses
         self.announcer.announce(_KEY, dict.fromkeys(held, InterfaceRule()), now=now)
-        return held
+        has_successor = isinstance(decision, Announce) and bool(decision.successor)
+        self.held = held
+        self.has_let_go = not held and (has_successor or self.owner not in (None, self.node))
 
     def _view(self) -> View:
         facts, owner = self.machine.facts, self.owner
+        fit = self._fit_nodes()
         nodes = {
             name: Node(
                 name=name,
                 is_network_unavailable=name in facts and not facts[name].ports,
-                is_in_maintenance=not self._is_fit(name, has_address=name == owner),
+                is_in_maintenance=name not in fit,
             )
             for name in (*self.members, *facts, owner or self.node)
         }
@@ -264,22 +274,30 @@ class Holder:
             members=frozenset(self.members),
         )
 
-    def _route(self) -> tuple[IPAddress, ...]:
-        """Return the virtual IPs that this node announces by BGP: all, if its API server is ready.
+    def _fit_nodes(self) -> set[NodeName]:
+        """Return the owner if its server may keep the address, and its best possible successors."""
+        owner = self.owner
+        server = Server.CHANGING if owner is None else self.server_of(owner)
+        others = {node: self.server_of(node) for node in self.members if node != owner}
+        present = {state for node, state in others.items() if self.is_present(node)}
+        best = next((state for state in server.successors if state in present), Server.READY)
+        fit = {node for node, state in others.items() if state in (Server.READY, best)}
+        return fit | {owner} if owner and server.may_keep else fit
 
-        If no node's API server is ready, the nodes that already announce them continue. If there
+    def _route(self) -> None:
+        """Let this node announce the virtual IPs by BGP if its API server passes its checks.
+
+        If no node's API server is better, the nodes that already announce them continue. If there
         are no such nodes, the first node by name announces them.
         """
         present = sorted(filter(self.is_present, self.members))
         keepers = [*filter(self.holds, present)] or present[:1]
-        is_needed = self.node in keepers and Server.READY not in map(self.server_of, present)
-        is_fit = self._is_fit(self.node, has_address=bool(self.held))
-        return self._addresses if is_fit or is_needed else ()
+        server = self.server_of(self.node)
+        is_best = not any(self.server_of(node) in server.successors for node in present)
+        is_fit = server in (Server.READY, Server.SLOW) or (bool(self.held) and server.may_keep)
+        self.has_let_go = not (is_fit or (is_best and self.node in keepers))
+        self.held = () if self.has_let_go else self._addresses
 
-    def _is_fit(self, node: NodeName, *, has_address: bool) -> bool:
-        server = self.server_of(node)
-        return server is Server.READY or (has_address and server is Server.CHANGING)
-
-    def _words(self, node: NodeName) -> list[bytes]:
+    def _words(self, node: NodeName) -> list[str]:
         facts = self.machine.facts.get(node)
-        return [] if facts is None else facts.mark.split()
+        return [] if facts is None else facts.mark.decode(errors="replace").split()

@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ferrolb.model import JsonObject
     from ferrolb.vip.options import VipOptions
+
+CPU: Final = "200m"
+"""A start takes about a second of CPU time. On a busy node, it must end before the address does."""
+
+PRIORITY: Final = 2_000_001_000
+"""That of `system-node-critical`. The kubelet does not look a static Pod's class up, and a graceful
+node shutdown must end `vip` together with the API server, not before it."""
 
 
 def static_pod(options: VipOptions, flags: Sequence[str], *, image: str) -> JsonObject:
@@ -25,7 +32,7 @@ def static_pod(options: VipOptions, flags: Sequence[str], *, image: str) -> Json
         "name": "vip",
         "image": image,
         "args": ["vip", *flags],
-        "resources": {"requests": {"cpu": "25m", "memory": "64Mi"}},
+        "resources": {"requests": {"cpu": CPU, "memory": "64Mi"}},
         "livenessProbe": {
             "httpGet": {"host": host, "port": port, "path": "/healthz"},
             "timeoutSeconds": 5,
@@ -53,6 +60,7 @@ def static_pod(options: VipOptions, flags: Sequence[str], *, image: str) -> Json
         },
         "spec": {
             "hostNetwork": True,
+            "priority": PRIORITY,
             "priorityClassName": "system-node-critical",
             "terminationGracePeriodSeconds": 2,
             "containers": [container],

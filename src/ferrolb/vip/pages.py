@@ -11,24 +11,26 @@ from ferrolb.platform.runtime import Page, Pages
 from ferrolb.platform.telemetry import new_registry, render
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Callable, Sequence
 
     from ferrolb.model import IPAddress, NodeName
     from ferrolb.vip.holder import Holder
+    from ferrolb.vip.peers import Peers
 
 
 def pages(
     holder: Holder,
     addresses: Sequence[IPAddress],
     *,
-    nodes: Collection[NodeName],
+    peers: Peers,
     problems: Callable[[], list[str]],
+    warnings: Callable[[], list[str]],
 ) -> Pages:
     """Return the HTTP application that serves the probes, metrics and status of `ferrolb vip`.
 
-    `nodes` is read at each request, so later changes to that collection are shown.
+    `problems` keep this node from serving; `warnings` do not, and only the status has them.
     """
-    registry = new_registry()
+    registry, nodes = new_registry(), peers.configured
 
     def gauge(name: str, text: str, value: Callable[[], float]) -> None:
         Gauge(name, text, ["ip"], registry=registry).labels(addresses[0]).set_function(value)
@@ -39,6 +41,11 @@ def pages(
         "ferrolb_vip_absent_peers",
         "Nodes whose program this one does not reach.",
         lambda: sum(not holder.is_present(node) for node in nodes),
+    )
+    gauge(
+        "ferrolb_vip_peer_connections",
+        "Connections to other nodes that this one would end after replacing them.",
+        lambda: len(peers.connections),
     )
 
     def metrics() -> Page:
@@ -54,7 +61,7 @@ def pages(
         return {
             "node": node,
             "running": is_present,
-            "apiServer": holder.server_of(node) if is_present else "unknown",
+            "apiServer": holder.server_of(node).summary if is_present else "unknown",
             "hasAddress": holder.holds(node) if is_present else node == holder.owner,
         }
 
@@ -62,7 +69,7 @@ def pages(
         shown = {
             "addresses": [*map(str, addresses)],
             "nodes": [*map(row, sorted({*nodes, *holder.members}))],
-            "problems": problems(),
+            "problems": problems() + warnings(),
         }
         return Page(body=json.dumps(shown).encode(), content_type="application/json")
 

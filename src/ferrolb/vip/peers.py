@@ -12,7 +12,7 @@ from ferrolb.decisions.election import PROTOCOL
 from ferrolb.decisions.failover import Speaker
 from ferrolb.model import NodeName
 from ferrolb.platform.clock import now
-from ferrolb.platform.net import GossipBindError, GossipDriver, Rejoin, aes_gcm
+from ferrolb.platform.net import GossipBindError, GossipDriver, aes_gcm
 from ferrolb.platform.runtime import StartupError
 from ferrolb.protocols.gossip import (
     LAN,
@@ -24,6 +24,7 @@ from ferrolb.protocols.gossip import (
     SocketAddress,
     UserMessage,
 )
+from ferrolb.protocols.tickles import PeerLists, is_list
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -35,12 +36,16 @@ if TYPE_CHECKING:
     from ferrolb.vip.options import VipOptions
 
 JOIN_S: Final = 2.0
-"""Seconds between two attempts to contact the configured nodes that are not in the gossip.
+"""Seconds for which a starting `ferrolb vip` waits for other nodes."""
 
-A starting `ferrolb vip` also waits this long for the other nodes to join.
+REJOIN_S: Final = 1.0
+"""Seconds between two attempts to contact the known nodes that are absent or starting.
+
+It is less than `JOIN_S`, so a restarted node is found in time even if it knows none of the others.
 """
 
 _STARTING: Final = b"starting"
+_RUNNING: Final = Speaker(PROTOCOL)
 
 
 def new_key() -> str:
@@ -76,6 +81,8 @@ class Peers:
         act: Callable[[], None],
     ) -> None:
         self._holder, self._act = holder, act
+        self.connections: Final = PeerLists()
+        """The TCP connections that the other members have told."""
         self.port = options.gossip_port
         self.addresses: Final = {NodeName(str(ip)): ip for ip in (own, *options.peers)}
         """The IP address of each configured node, and of each that has joined since."""
@@ -89,7 +96,7 @@ class Peers:
         )
         self._membership.keep_lifelines(lambda _: True)
         self._driver = GossipDriver(self._membership, on_event=self._on_event)
-        self._configured = [SocketAddress(ip, self.port) for ip in options.peers]
+        self.configured: Final = {NodeName(str(ip)) for ip in options.peers}
 
     async def listen(self) -> None:
         """Gossip until cancelled; other nodes detect that stop by their closed TCP connections."""
@@ -99,11 +106,25 @@ class Peers:
             raise StartupError(f"{error}; stop its other user, or set --gossip-port") from error
 
     async def join(self) -> None:
-        """Keep contacting the configured nodes that are not in the gossip, until cancelled."""
+        """Keep contacting the known nodes that are absent or starting, until cancelled."""
         await self._driver.listening.wait()
         self._follow_members()
         asyncio.get_running_loop().call_later(JOIN_S, self._stop_waiting)
-        await Rejoin(self._driver, peers=lambda: self._configured, interval_s=JOIN_S).run()
+        while True:
+            running = {name for name, one in self._holder.members.items() if one == _RUNNING}
+            missing = [ip for name, ip in self.addresses.items() if name not in running]
+            self._driver.join(SocketAddress(ip, self.port) for ip in missing)
+            await asyncio.sleep(REJOIN_S)
+
+    @property
+    def warning(self) -> str:
+        """Why the nodes would not find each other if all restarted; empty if they would."""
+        if self.configured.isdisjoint(self._holder.members):
+            return (
+                "no --peer is a member, so nodes that start together will not find each other: "
+                "name today's control-plane nodes with --peer, on each of them"
+            )
+        return ""
 
     def report_start(self) -> None:
         """Tell the other nodes that this one has finished starting, and can take the virtual IP."""
@@ -126,13 +147,21 @@ class Peers:
             self._membership.send_user(SocketAddress(self.addresses[name], self.port), data)
             self._driver.wake()
 
+    def tell_all(self, data: bytes) -> None:
+        """Send a gossip datagram to every other member."""
+        for name in self._holder.members.keys() - {self._holder.node}:
+            self.send(name, data)
+
     def _stop_waiting(self) -> None:
         self._holder.machine.on_joined(now=now())
         self._act()
 
     def _on_event(self, event: Event) -> None:
         machine = self._holder.machine
-        if isinstance(event, UserMessage):
+        if isinstance(event, UserMessage) and is_list(event.data):
+            if (sender := NodeName(str(event.source.ip))) in self._holder.members:
+                self.connections.on_datagram(sender, event.data, now=now())
+        elif isinstance(event, UserMessage):
             machine.on_datagram(event.data, now=now())
         elif isinstance(event, MemberHeard):
             machine.on_echo_reply(event.member.name, None, by_kernel=False, now=now())

@@ -16,19 +16,17 @@ from ferrolb.platform.net import (
     FrameDriver,
     LinkMonitor,
     MissingCapabilityError,
-    add_address,
     addresses_of,
     default_gateways,
     interfaces_for,
     may_change_addresses,
-    remove_address,
     require_packet_sockets,
-    source_address,
 )
 from ferrolb.platform.runtime import StartupError, bind_socket, serve_http
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.protocols.gossip import SocketAddress
 from ferrolb.protocols.records import Port
+from ferrolb.vip.card import Card
+from ferrolb.vip.clients import Clients
 from ferrolb.vip.holder import Holder
 from ferrolb.vip.pages import pages
 from ferrolb.vip.peers import Peers, read_key
@@ -36,45 +34,52 @@ from ferrolb.vip.readiness import follow_readiness
 from ferrolb.vip.routers import Router
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
-
     from ferrolb.model import IPAddress, MacAddress
-    from ferrolb.platform.net import Link
     from ferrolb.protocols.gossip import Keyring
     from ferrolb.vip.options import VipOptions
+    from ferrolb.vip.readiness import Result
 
 RENEW_S: Final = 1.0
 """Seconds between two renewals of the virtual IP's lifetime, after which the kernel removes it."""
+
+STOPPING_CHECK_S: Final = 0.05
+"""Seconds between two checks of the API server after SIGTERM."""
 
 
 async def run_vip(options: VipOptions) -> None:
     """Run `ferrolb vip` until cancelled; the event loop must be an `AnsweringLoop`.
 
-    Afterwards the virtual IP stays on the interface until its lifetime in the kernel expires.
+    If the API server is ending too, the virtual IP is then handed over. Otherwise it stays on the
+    interface until its lifetime in the kernel expires.
     """
     key = read_key(options.key_file)
     _require_capabilities()
     links_changed = asyncio.Event()
     monitor = LinkMonitor(lambda _: links_changed.set())
     async with asyncio.TaskGroup() as group:
-        group.create_task(monitor.run(), name="links")
+        links = group.create_task(monitor.run(), name="links")
         await links_changed.wait()
         with closing(_Program(options, monitor, key)) as program:
             program.start(group)
-            while await links_changed.wait():
-                links_changed.clear()
-                program.follow_links()
+            try:
+                while await links_changed.wait():
+                    links_changed.clear()
+                    program.follow_links()
+            except asyncio.CancelledError:
+                if not (links.done() or links.cancelling()):  # a signal, and no failed task
+                    await program.stop()
+                raise
 
 
 class _Program:
     def __init__(self, options: VipOptions, monitor: LinkMonitor, key: Keyring) -> None:
         self._options, self._monitor = options, monitor
-        own = _own_address(options, monitor.links.values())
-        self._link = _choose_link(options, monitor.links.values())
+        self._card = card = Card(options, monitor.links.values())
+        own = card.node_address
         self._holder = holder = Holder(
             NodeName(str(own)),
             options.addresses,
-            inherited=tuple(ip for ip in options.addresses if ip in self._link.addresses),
+            inherited=tuple(ip for ip in options.addresses if ip in card.link.addresses),
             is_routed=bool(options.bgp_peers),
             failover_s=options.failover_s,
             lifetime_s=options.lifetime_s,
@@ -83,6 +88,7 @@ class _Program:
             now=now(),
         )
         self._peers = peers = Peers(options, holder, own=own, key=key, act=self._act)
+        self._clients = Clients(options.addresses, holder, peers)
         self._echoes = EchoDriver(
             holder.machine, peers, address_of=peers.addresses.get, act=self._act
         )
@@ -91,42 +97,66 @@ class _Program:
         self._routers = [
             Router(options, ip, node=holder.node, monitor=monitor) for ip in options.bgp_peers
         ]
-        self._timer = Timer(self._act)
+        self._timer, self._card_timer = Timer(self._act), Timer(self.follow_links)
         self._started = asyncio.Event()
         self._held: tuple[IPAddress, ...] | None = None
+        self._has_let_go = False
         self._server_problem = "the API server has not been checked yet"
-        self._refusal = ""
 
     def start(self, group: asyncio.TaskGroup) -> None:
         options = self._options
-        nodes = [*self._peers.addresses]
-        app = pages(self._holder, options.addresses, nodes=nodes, problems=self._problems)
+        app = pages(
+            self._holder,
+            options.addresses,
+            peers=self._peers,
+            problems=self._problems,
+            warnings=self._warnings,
+        )
         listener = bind_socket(*options.listen)
         group.create_task(serve_http(app, listener), name="pages")
         group.create_task(self._frames.run(), name="frames")
         group.create_task(self._peers.listen(), name="gossip")
         group.create_task(self._peers.join(), name="join")
         group.create_task(follow_readiness(options, self._on_check), name="readiness")
+        group.create_task(self._clients.run(), name="clients")
         group.create_task(self._keep(group), name="renewal")
+
+    async def stop(self) -> None:
+        """Go on for a moment, to hand the virtual IP over if the API server is ending too."""
+        self._holder.on_stopping(now=now())
+        checks = follow_readiness(self._options, self._on_check, pause_s=STOPPING_CHECK_S)
+        task = asyncio.create_task(checks, name="last checks")
+        try:
+            may_end = False
+            while not may_end:
+                may_end = self._holder.may_end(now=now())
+                await asyncio.sleep(STOPPING_CHECK_S)  # also at the end, for a BGP withdrawal
+        finally:
+            task.cancel()
+            await asyncio.wait([task])
 
     def close(self) -> None:
         self._timer.cancel()
+        self._card_timer.cancel()
         self._echoes.close()
+        self._clients.close()
 
     def follow_links(self) -> None:
-        links = {n: link for n, link in self._monitor.links.items() if link.name == self._link.name}
-        self._link = link = next(iter(links.values()), self._link)
+        card, before = self._card, self._card.link
+        card.follow(self._monitor.links.values(), now=now())
+        self._card_timer.set(card.own_until if card.own_until < inf else None)
+        links = {n: link for n, link in self._monitor.links.items() if link is card.link}
         usable = {} if self._routers else interfaces_for(links, None)
         self._frames.set_interfaces(usable)
-        own = tuple(address for address in link.preferred() if address.network in link.subnets)
+        port = Port(name=card.link.name, mac=card.link.mac, addresses=card.own)
         self._holder.machine.set_ports(
-            [Port(name=link.name, mac=link.mac, addresses=own)] if usable else [],
+            [port] if usable and card.own else [],
             {links[n].name: ip for n, ip in default_gateways().items() if n in usable},
             now=now(),
         )
         self._act()
-        if not set(link.addresses).issuperset(self._held or ()):  # another program has removed it
-            self._write_addresses()
+        if self._held and card.link != before:  # another program may have changed the addresses
+            card.write(self._held)
 
     def on_request(self, *_: object, **__: object) -> None:
         """Ignore a client's ARP or NDP request: `ferrolb vip` never answers for another node."""
@@ -143,39 +173,39 @@ class _Program:
 
         The sessions start only once this node has decided whether it announces the address.
         Otherwise a router would drop the routes that it has kept during a graceful restart.
+
+        If the kernel refuses two renewals in a row, the program exits. One may be refused while a
+        network manager applies settings.
         """
         await self._started.wait()
         self._peers.report_start()
         for router in self._routers:
             group.create_task(router.session.run(), name="bgp")
         logged: list[str] = []
+        card, was_refused = self._card, False
         while True:
             await asyncio.sleep(RENEW_S)
             self._act()
-            if self._held or self._refusal:
-                self._write_addresses()
-            if self._refusal:
-                raise StartupError(self._refusal)
-            before, logged = logged, self._problems()
+            if self._held or card.refusal:
+                card.write(self._holder.held)
+            if card.refusal and was_refused:
+                raise StartupError(card.refusal)
+            was_refused = bool(card.refusal)
+            before, logged = logged, self._problems() + self._warnings()
             for problem in logged:
                 if problem not in before:
                     get_logger().warning(problem)
 
-    def _on_check(self, problem: str) -> None:
-        self._server_problem = problem
-        self._holder.on_check(is_ready=not problem, now=now())
+    def _on_check(self, result: Result) -> None:
+        self._server_problem = result.problem
+        self._holder.on_check(result.check, now=now())
         self._act()
 
     def _act(self) -> None:
         holder = self._holder
         actions = holder.take_actions(now=now())
-        if holder.has_started and holder.held != self._held:
-            self._held = holder.held
-            self._write_addresses()
-            for router in self._routers:
-                router.announce(holder.held)
-            self._started.set()
-            get_logger().info("addresses of this node", ips=[*map(str, holder.held)])
+        if holder.has_started:
+            self._follow_holder()
         for action in actions:
             if isinstance(action, Send):
                 self._peers.send(action.node, action.data)
@@ -184,31 +214,30 @@ class _Program:
                     action.interface, action.ip, action.mac, is_ordinary=action.is_ordinary
                 )
         self._frames.announce()
+        self._clients.tickle()
         self._echoes.set_timer()
         if (deadline := holder.next_deadline()) < inf:
             self._timer.set_no_later_than(deadline)
 
-    def _write_addresses(self) -> None:
-        """Add or renew the virtual IPs that this node should have, and remove the other ones.
-
-        An error from the kernel is recorded; if it recurs at the next renewal, the program exits.
-        """
-        self._refusal = ""
-        for ip in self._options.addresses:
-            try:
-                if ip in self._holder.held:
-                    add_address(self._link.index, ip, lifetime_s=self._options.lifetime_s)
-                else:
-                    remove_address(self._link.index, ip)
-            except OSError as error:
-                self._refusal = (
-                    f"cannot change {ip} on {self._link.name} ({error.strerror}): "
-                    f"enable IPv{ip.version} there, or name another --interface"
-                )
+    def _follow_holder(self) -> None:
+        """Apply the holder's decision to the interface, the routes and the connections."""
+        holder = self._holder
+        lets_go, self._has_let_go = holder.has_let_go and not self._has_let_go, holder.has_let_go
+        if lets_go:
+            self._clients.reset()  # the kernel sends resets only from an address that it has
+        if holder.held != self._held:
+            self._held = holder.held
+            self._card.write(holder.held)
+            for router in self._routers:
+                router.announce(holder.held)
+            self._started.set()
+            get_logger().info("addresses of this node", ips=[*map(str, holder.held)])
+        if lets_go:
+            self._clients.reset()  # some clients have connected again at once
 
     def _problems(self) -> list[str]:
         """Return why this node cannot serve the API server's virtual IP."""
-        holder, name = self._holder, self._link.name
+        holder, name = self._holder, self._card.link.name
         if not holder.has_started:
             return ["waiting for the other nodes"]
         found = [self._server_problem] if self._server_problem else []
@@ -226,6 +255,11 @@ class _Program:
             if router.failure
         )
         return found
+
+    def _warnings(self) -> list[str]:
+        """Return what will make a later failure worse."""
+        found = (self._peers.warning, self._clients.warning) if self._holder.has_started else ()
+        return [*filter(None, found)]
 
     def _node_at(self, mac: MacAddress) -> NodeName | None:
         ips = addresses_of(mac)
@@ -253,31 +287,3 @@ def _require_capabilities() -> None:
         require_packet_sockets()
     except MissingCapabilityError as error:
         raise StartupError(f"the capability NET_RAW is missing: {remedy}") from error
-
-
-def _own_address(options: VipOptions, links: Collection[Link]) -> IPAddress:
-    listed = (ip for ip in options.peers if any(ip in link.addresses for link in links))
-    own = next(listed, None) or source_address(SocketAddress(options.peers[0], options.gossip_port))
-    if own is None:
-        raise StartupError(f"no route to --peer {options.peers[0]}: name the nodes' own addresses")
-    for ip in options.addresses:
-        if ip == own or any(_is_alone_in_subnet(ip, link) for link in links):
-            raise StartupError(f"{ip} is this node's own address: choose an unused --address")
-    return own
-
-
-def _is_alone_in_subnet(ip: IPAddress, link: Link) -> bool:
-    """Return whether an address is the interface's only one in its subnet.
-
-    `vip` must not manage such an address: removing it would remove the subnet's route too.
-    """
-    return any([own for own in link.addresses if own in subnet] == [ip] for subnet in link.subnets)
-
-
-def _choose_link(options: VipOptions, links: Collection[Link]) -> Link:
-    ip, name = options.addresses[0], options.interface or ("lo" if options.bgp_peers else None)
-    for link in links:
-        if link.name == name if name else any(ip in subnet for subnet in link.subnets):
-            return link
-    cause = f"there is no interface {name!r}" if name else f"no interface is in the subnet of {ip}"
-    raise StartupError(f"{cause}: set --interface to the one that clients reach")

@@ -19,6 +19,7 @@ def test_the_pod_has_the_flags_and_only_the_files_that_they_name():
     (container,) = spec["containers"]
     assert container["args"] == ["vip", *flags.split()]
     assert container["readinessProbe"]["httpGet"] == {"host": "::1", "port": 80, "path": "/readyz"}
+    assert (spec["priority"], container["resources"]["requests"]["cpu"]) == (2000001000, "200m")
     paths = [volume["hostPath"]["path"] for volume in spec["volumes"]]
     assert paths == ["/etc/ferrolb/vip.key", "/etc/kubernetes/pki/ca.crt", "/c.pem"]
 

@@ -1,13 +1,16 @@
 """The check of the API server, against a small TLS server."""
 
 import asyncio
+import itertools
 from contextlib import closing, suppress
+from ipaddress import ip_address
 from types import SimpleNamespace
 
 import pytest
 from tests.support.tls import abort, pem, serving, signed
 
 from ferrolb.vip.readiness import SERVER_NAME, follow_readiness
+from ferrolb.vip.server import Check
 
 AUTHORITY = signed("cluster", is_authority=True)
 
@@ -16,11 +19,24 @@ def response(status=200, rest=b"Content-Length: 2\r\n\r\nok"):
     return b"HTTP/1.1 %d X\r\n%s" % (status, rest)
 
 
-async def reports_of(folder, responses=(b"",), *, name=SERVER_NAME, signer=AUTHORITY, ca="ca.crt"):
-    """Return as many reports as there are responses; each connection gets those in order."""
+def failing(*checks):
+    body = b"[+]ping ok\n" + b"".join(b"[-]%s failed: reason withheld\n" % name for name in checks)
+    return response(500, b"Content-Length: %d\r\n\r\n%s" % (len(body), body))
+
+
+async def reports_of(
+    folder, responses=(b"",), *, name=SERVER_NAME, signer=AUTHORITY, ca="ca.crt", silent=0, count=0
+):
+    """Return `count` reports, or one for each response; each connection gets those in order.
+
+    The first `silent` connections get none. Then reports go on until one is not late.
+    """
+    numbers = itertools.count()
 
     async def answer(reader, writer):
         with closing(writer), suppress(OSError, EOFError):
+            if next(numbers) < silent:
+                await reader.read()
             for data in responses:
                 await reader.readuntil(b"\r\n\r\n")
                 writer.write(data)
@@ -31,13 +47,17 @@ async def reports_of(folder, responses=(b"",), *, name=SERVER_NAME, signer=AUTHO
     async with await asyncio.start_server(answer, "127.0.0.1", 0, ssl=context) as server:
         options = SimpleNamespace(
             api_server=server.sockets[0].getsockname(),
-            api_timeout_s=None,
+            addresses=[ip_address("127.0.0.1")],
+            api_timeout_s=0.05 if silent else 600.0,
             ca_file=folder / ca,
             client_cert=None,
         )
-        task = asyncio.create_task(follow_readiness(options, reports.put_nowait))
-        seen = [await reports.get() for _ in responses]
+        task = asyncio.create_task(follow_readiness(options, reports.put_nowait, pause_s=0))
+        seen = [await reports.get() for _ in range(count or len(responses))]
+        while silent and seen[-1].check is Check.LATE:
+            seen.append(await reports.get())
         task.cancel()
+        await asyncio.wait([task])
     return seen
 
 
@@ -51,14 +71,35 @@ async def reports_of(folder, responses=(b"",), *, name=SERVER_NAME, signer=AUTHO
 )
 def test_a_ready_server_is_asked_again_on_the_same_connection(tmp_path, rest, is_reused):
     first, second = asyncio.run(reports_of(tmp_path, [response(200, rest), response(503)]))
-    assert first == ""
-    assert second == ("the API server's /readyz has status 503: see its log" if is_reused else "")
+    assert (first.check, second.check) == (
+        Check.PASSED,
+        Check.FAILED if is_reused else Check.PASSED,
+    )
+
+
+def test_the_end_of_a_kept_connection_is_no_fault(tmp_path):
+    reports = asyncio.run(reports_of(tmp_path, [response()], count=3))
+    assert {report.check for report in reports} == {Check.PASSED}
+
+
+def test_a_late_answer_is_asked_for_on_another_connection(tmp_path):
+    first, *_, last = asyncio.run(reports_of(tmp_path, [response()], silent=1))
+    assert (first, last.check) == (
+        (Check.LATE, "the API server has not answered within 0.05 s"),
+        Check.PASSED,
+    )
+
+
+def test_only_a_shutdown_counts_at_once(tmp_path):
+    for names, check in {(b"etcd",): Check.FAILED, (b"etcd", b"shutdown"): Check.DOWN}.items():
+        assert asyncio.run(reports_of(tmp_path, [failing(*names)]))[0].check is check
 
 
 @pytest.mark.parametrize(
     ("case", "words"),
     [
         ({"responses": [response(500)]}, "has status 500"),
+        ({"responses": [failing(b"etcd-readiness")]}, "because of its check etcd-readiness"),
         ({"responses": [response(401)]}, "give --client-cert"),
         ({"responses": [response(403)]}, "give --client-cert"),
         ({"responses": [b""]}, "no API server answers"),
@@ -70,4 +111,4 @@ def test_a_ready_server_is_asked_again_on_the_same_connection(tmp_path, rest, is
     ],
 )
 def test_a_problem_is_named(tmp_path, case, words):
-    assert words in asyncio.run(reports_of(tmp_path, **case))[0]
+    assert words in asyncio.run(reports_of(tmp_path, **case))[0].problem

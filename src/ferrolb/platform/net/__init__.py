@@ -62,6 +62,12 @@ from ferrolb.platform.net.service_proxy import HEALTH_PORT, find_proxy, is_proxy
 from ferrolb.platform.net.service_proxy import METRICS_PORT as PROXY_METRICS_PORT
 from ferrolb.platform.net.socket_table import ForeignSocket, foreign_sockets
 from ferrolb.platform.net.status_socket import NoStatusError, read_status, serve_status
+from ferrolb.platform.net.tcp_sockets import (
+    connections_of,
+    listening_addresses,
+    reset_connections,
+    send_tickles,
+)
 
 __all__ = [
     "HEALTH_PORT",
@@ -112,6 +118,7 @@ __all__ = [
     "answered_by_kernel",
     "answering_loop",
     "answers_for_other_links",
+    "connections_of",
     "count_connections",
     "default_gateways",
     "find_proxy",
@@ -123,6 +130,7 @@ __all__ = [
     "is_listening",
     "is_proxy_healthy",
     "is_wireless",
+    "listening_addresses",
     "may_change_addresses",
     "node_macs",
     "read_arp_ignore",
@@ -130,6 +138,8 @@ __all__ = [
     "read_status",
     "remove_address",
     "require_packet_sockets",
+    "reset_connections",
+    "send_tickles",
     "serve_status",
     "source_address",
     "without_own_route",

@@ -1,0 +1,94 @@
+"""The interface that gets the virtual IPs, and the node's own addresses on it."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.platform.net import add_address, remove_address, source_address
+from ferrolb.platform.runtime import StartupError
+from ferrolb.protocols.gossip import SocketAddress
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+    from ipaddress import IPv4Interface, IPv6Interface
+
+    from ferrolb.model import IPAddress
+    from ferrolb.platform.net import Link
+    from ferrolb.vip.options import VipOptions
+
+
+class Card:
+    """Follows the interface of the virtual IPs, and adds and removes them there."""
+
+    def __init__(self, options: VipOptions, links: Collection[Link]) -> None:
+        """Choose the interface and the node's address for the gossip, or raise `StartupError`."""
+        self._options = options
+        self.node_address: Final = _node_address(options, links)
+        self.link = _choose_link(options, links)
+        is_shared = self.node_address in self.link.addresses
+        self._versions = {self.node_address.version} if is_shared else {4, 6}
+        self.own: tuple[IPv4Interface | IPv6Interface, ...] = ()
+        """The node's addresses on the interface; none if it cannot serve for lack of one."""
+        self.own_until = inf
+        """When `follow` must be called again, because `own` has addresses that have gone."""
+        self.refusal = ""
+        """Why the kernel has refused the last `write`; empty if it has not."""
+
+    def follow(self, links: Collection[Link], *, now: float) -> None:
+        """Update `link` and `own`.
+
+        A network manager removes and adds addresses when it applies settings. So their absence
+        counts only after the failover time, like any other silence of the node.
+        """
+        self.link = link = next((link for link in links if link.name == self.link.name), self.link)
+        own = tuple(address for address in link.preferred() if address.network in link.subnets)
+        if any(address.version in self._versions for address in own):
+            self.own, self.own_until = own, inf
+        elif self.own and now < self.own_until:
+            self.own_until = min(self.own_until, now + self._options.failover_s)
+        else:
+            self.own, self.own_until = (), inf
+
+    def write(self, held: Collection[IPAddress]) -> None:
+        """Add or renew these virtual IPs, and remove the other ones."""
+        self.refusal = ""
+        for ip in self._options.addresses:
+            try:
+                if ip in held:
+                    add_address(self.link.index, ip, lifetime_s=self._options.lifetime_s)
+                else:
+                    remove_address(self.link.index, ip)
+            except OSError as error:
+                self.refusal = (
+                    f"cannot change {ip} on {self.link.name} ({error.strerror}): "
+                    f"enable IPv{ip.version} there, or name another --interface"
+                )
+
+
+def _node_address(options: VipOptions, links: Collection[Link]) -> IPAddress:
+    listed = (ip for ip in options.peers if any(ip in link.addresses for link in links))
+    own = next(listed, None) or source_address(SocketAddress(options.peers[0], options.gossip_port))
+    if own is None:
+        raise StartupError(f"no route to --peer {options.peers[0]}: name the nodes' own addresses")
+    for ip in options.addresses:
+        if ip == own or any(_is_alone_in_subnet(ip, link) for link in links):
+            raise StartupError(f"{ip} is this node's own address: choose an unused --address")
+    return own
+
+
+def _is_alone_in_subnet(ip: IPAddress, link: Link) -> bool:
+    """Return whether an address is the interface's only one in its subnet.
+
+    `vip` must not manage such an address: removing it would remove the subnet's route too.
+    """
+    return any([own for own in link.addresses if own in subnet] == [ip] for subnet in link.subnets)
+
+
+def _choose_link(options: VipOptions, links: Collection[Link]) -> Link:
+    ip, name = options.addresses[0], options.interface or ("lo" if options.bgp_peers else None)
+    for link in links:
+        if link.name == name if name else any(ip in subnet for subnet in link.subnets):
+            return link
+    cause = f"there is no interface {name!r}" if name else f"no interface is in the subnet of {ip}"
+    raise StartupError(f"{cause}: set --interface to the one that clients reach")

@@ -1,0 +1,34 @@
+"""Stands in for an API server: answers every request on port 6443 with status 200.
+
+Its argument is the address to listen on. It reads the lab's certificate from the current folder.
+After SIGUSR1 the status is 500, and connections stay open, as while a real server shuts down.
+"""
+
+import asyncio
+import signal
+import socket
+import ssl
+import sys
+from contextlib import closing, suppress
+
+IS_ENDING = asyncio.Event()
+
+
+async def answer(reader, writer):
+    with closing(writer), suppress(OSError, EOFError):
+        while await reader.readuntil(b"\r\n\r\n"):
+            status = 500 if IS_ENDING.is_set() else 200
+            writer.write(b"HTTP/1.1 %d X\r\nContent-Length: 0\r\n\r\n" % status)
+
+
+async def main(host):
+    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, IS_ENDING.set)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("server.crt", "server.key")
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    listener = socket.create_server((host, 6443), family=family, dualstack_ipv6=host == "::")
+    await (await asyncio.start_server(answer, sock=listener, ssl=context)).serve_forever()
+
+
+if __name__ == "__main__":
+    asyncio.run(main(*sys.argv[1:]))

@@ -150,7 +150,7 @@ check: $(STAMP) ## format, lint, import contracts, types, generated files, links
 	$(BIN)/pytest -qq --collect-only tests/contract > /dev/null # each difference of the API server is documented
 
 soak: $(STAMP) ## pairs of faults in simulated clusters, for ten minutes; ARGS="--seconds 60" or "--speakers 1000"
-	@$(BIN)/python -m tests.support.ownership_pairs $(ARGS)
+	@$(BIN)/python -m tests.support.soak $(ARGS)
 
 mutate: $(STAMP) build/mutmut/.set-up ## which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
 	@PYTHONPATH="$(CURDIR)/build/mutmut" $(BIN)/python scripts/mutate.py $(ARGS)

@@ -1,12 +1,5 @@
-"""Every pair of events in a simulated cluster, judged as its clients and its switch would.
+"""Every pair of events in a simulated cluster, judged as its clients and its switch would."""
 
-`python -m tests.support.ownership_pairs --seconds 600` tries one seed after the other, and
-`--seed 7` shows what happened in one.
-"""
-
-import argparse
-import sys
-import time
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -236,35 +229,3 @@ def failover_times(speakers, *, deaths):
         world.run(1.0 + world.random.random() / 10)
         times += [at - began for at, moved, old, _ in world.moves if (moved, old) == (ip, owner)]
     return times
-
-
-def _say(*words, sep=" "):
-    sys.stdout.write(sep.join(map(str, words)) + "\n")
-    sys.stdout.flush()
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--seconds", type=float, default=600.0)
-    parser.add_argument("--first", type=int, default=0, help="the first seed")
-    parser.add_argument("--seed", type=int, help="run only this one, and show its moves")
-    parser.add_argument("--speakers", type=int, help="instead, let nodes die among so many")
-    options = parser.parse_args()
-    if options.speakers:
-        times = failover_times(options.speakers, deaths=5)
-        _say("seconds from each death to the next frame:", *(f"{took:.3f}" for took in times))
-        return 0 if len(times) == 5 and max(times) <= 0.5 else 1
-    until, failed, done = time.monotonic() + options.seconds, 0, 0
-    for seed in count(options.first) if options.seed is None else [options.seed]:
-        case, done = case_at(seed), done + 1
-        if faults := faults_of(case, report=None if options.seed is None else _say):
-            failed += 1
-            _say(f"seed {seed}: {case}", *faults[:4], sep="\n  ")
-        if time.monotonic() > until:
-            break
-    _say(f"{done} pairs of events, {failed} with faults")
-    return 1 if failed else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -6,12 +6,17 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from ferrolb.platform.clock import Timer, now
-from ferrolb.platform.net import connections_of, reset_connections, send_tickles
+from ferrolb.platform.net import (
+    connections_of,
+    reset_connections_of,
+    reset_connections_to,
+    send_tickles,
+)
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.protocols.tickles import TURN_S, OwnList, TickleQueue
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ferrolb.model import IPAddress
     from ferrolb.vip.holder import Holder
@@ -48,9 +53,19 @@ class Clients:
     def reset(self) -> None:
         """Reset all connections of the address. They are told first, since a reset can be lost."""
         self._tell()
+        self._for_each_address(reset_connections_of)
+
+    def on_taken(self) -> None:
+        """Reset this node's own connections to the address's former node.
+
+        A tickle would not do: an IPv6 socket keeps its route, so its answer would leave the node.
+        """
+        self._for_each_address(reset_connections_to)
+
+    def _for_each_address(self, reset: Callable[[IPAddress], None]) -> None:
         try:
             for ip in self._addresses:
-                reset_connections(ip)
+                reset(ip)
         except OSError as error:
             get_logger().warning(
                 "cannot reset connections, so this node's own clients learn of a move late: "

@@ -226,8 +226,10 @@ class _Program:
         if lets_go:
             self._clients.reset()  # the kernel sends resets only from an address that it has
         if holder.held != self._held:
-            self._held = holder.held
+            before, self._held = self._held, holder.held
             self._card.write(holder.held)
+            if before == ():
+                self._clients.on_taken()
             for router in self._routers:
                 router.announce(holder.held)
             self._started.set()

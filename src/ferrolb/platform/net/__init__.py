@@ -65,7 +65,8 @@ from ferrolb.platform.net.status_socket import NoStatusError, read_status, serve
 from ferrolb.platform.net.tcp_sockets import (
     connections_of,
     listening_addresses,
-    reset_connections,
+    reset_connections_of,
+    reset_connections_to,
     send_tickles,
 )
 
@@ -138,7 +139,8 @@ __all__ = [
     "read_status",
     "remove_address",
     "require_packet_sockets",
-    "reset_connections",
+    "reset_connections_of",
+    "reset_connections_to",
     "send_tickles",
     "serve_status",
     "source_address",

@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 # from linux/sock_diag.h and linux/inet_diag.h
 _NETLINK_SOCK_DIAG: Final = 4
 _LIST, _DESTROY = 20, 21
-_REQ_BYTECODE, _BC_S_COND, _SKV6ONLY = 1, 7, 11
+_REQ_BYTECODE, _SKV6ONLY = 1, 11
+_LOCAL, _REMOTE = 7, 8  # INET_DIAG_BC_S_COND and INET_DIAG_BC_D_COND
 _REQUEST: Final = struct.Struct("=IHH8xBBxxI")  # nlmsghdr, and inet_diag_req_v2 up to its id
 _ID: Final = struct.Struct("!HH16s16s12x")  # inet_diag_sockid
 _ATTRIBUTES_AT: Final = _ID.size + 20
@@ -57,25 +58,21 @@ def listening_addresses(port: int) -> set[IPAddress]:
 
 def connections_of(ip: IPAddress) -> list[Connection]:
     """Return up to `MAX_CONNECTIONS` open connections that have this local address."""
-    return [_connection(*found) for found in islice(_sockets_of(ip, _OPEN), MAX_CONNECTIONS)]
+    return [_connection(*found) for found in islice(_sockets(_LOCAL, ip, _OPEN), MAX_CONNECTIONS)]
 
 
-def reset_connections(ip: IPAddress) -> None:
+def reset_connections_of(ip: IPAddress) -> None:
     """Abort up to `MAX_CONNECTIONS` connections that have this local address. Needs `NET_ADMIN`.
 
     Their programs get ECONNABORTED. The peers get a reset, as long as this node has the address.
     """
-    sockets = [*islice(_sockets_of(ip, _OPEN | _OPENING), MAX_CONNECTIONS)]
-    with _open() as sock:
-        for family, entry in sockets:
-            # The id has the socket's cookie. Without it, the kernel would abort the listener in
-            # place of a connection that has just ended.
-            sock.send(_request(_DESTROY, NLM_F_ACK, family, 0, entry[: _ID.size]))
-            try:
-                next(answers(sock.recv(MAX_DATAGRAM_BYTES)))
-            except OSError as error:
-                if error.errno not in (errno.ENOENT, errno.ESTALE):
-                    raise
+    _destroy(_sockets(_LOCAL, ip, _OPEN | _OPENING))
+
+
+def reset_connections_to(ip: IPAddress) -> None:
+    """Abort the connections that this node has made to an address before it had that itself."""
+    sockets = _sockets(_REMOTE, ip, _OPEN | _OPENING)
+    _destroy(found for found in sockets if _connection(*found).local != ip.packed)
 
 
 def send_tickles(tickles: Iterable[Tickle]) -> None:
@@ -93,10 +90,26 @@ def send_tickles(tickles: Iterable[Tickle]) -> None:
                     sock.sendto(tickle.encode(), (str(ip_address(tickle.connection.remote)), 0))
 
 
-def _sockets_of(ip: IPAddress, states: int) -> Iterator[tuple[int, bytes]]:
-    """Yield family and entry of the sockets with a local address; IPv6 ones can have IPv4 too."""
+def _destroy(sockets: Iterable[tuple[int, bytes]]) -> None:
+    with _open() as sock:
+        for family, entry in [*islice(sockets, MAX_CONNECTIONS)]:
+            # The id has the socket's cookie. Without it, the kernel would abort the listener in
+            # place of a connection that has just ended.
+            sock.send(_request(_DESTROY, NLM_F_ACK, family, 0, entry[: _ID.size]))
+            try:
+                next(answers(sock.recv(MAX_DATAGRAM_BYTES)))
+            except OSError as error:
+                if error.errno not in (errno.ENOENT, errno.ESTALE):
+                    raise
+
+
+def _sockets(end: int, ip: IPAddress, states: int) -> Iterator[tuple[int, bytes]]:
+    """Yield family and entry of the sockets with an address at one end.
+
+    IPv6 sockets can have IPv4 addresses too.
+    """
     size = _CONDITION.size + len(ip.packed)
-    condition = (_BC_S_COND, size, size + 4, _FAMILIES[ip.version], ip.max_prefixlen, -1)
+    condition = (end, size, size + 4, _FAMILIES[ip.version], ip.max_prefixlen, -1)
     wanted = bytes(_ID.size) + attribute(_REQ_BYTECODE, _CONDITION.pack(*condition) + ip.packed)
     for family in {_FAMILIES[ip.version], socket.AF_INET6}:
         for entry in _dump(family, states, wanted):

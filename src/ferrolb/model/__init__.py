@@ -40,6 +40,7 @@ from ferrolb.model.event import EventNote, EventType
 from ferrolb.model.fitness import FailedInterface, Fitness
 from ferrolb.model.json import Json, JsonArray, JsonObject, array_at, object_at, text_at
 from ferrolb.model.layer2 import (
+    CONTROL_PLANE_TAINT,
     EXCLUDE_LABEL,
     MAINTENANCE_ANNOTATION,
     Endpoints,
@@ -86,6 +87,7 @@ __all__ = [
     "ADDRESS_COUNT_ANNOTATION",
     "ANNOTATION_PREFIXES",
     "BGP_PORT",
+    "CONTROL_PLANE_TAINT",
     "EXCLUDE_LABEL",
     "MAINTENANCE_ANNOTATION",
     "MAX_ADDRESS_COUNT",

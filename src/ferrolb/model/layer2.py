@@ -18,6 +18,9 @@ EXCLUDE_LABEL: Final = "node.kubernetes.io/exclude-from-external-load-balancers"
 """A node that bears this label, with any value, announces nothing (API reference, well-known
 labels)."""
 
+CONTROL_PLANE_TAINT: Final = "node-role.kubernetes.io/control-plane"
+"""The key of the taint with which kubeadm keeps ordinary Pods off control-plane nodes."""
+
 MAINTENANCE_ANNOTATION: Final = "ferrolb.io/maintenance"
 """The Node annotation that, if true, moves the node's addresses to other nodes where possible."""
 

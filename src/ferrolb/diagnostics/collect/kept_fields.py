@@ -12,7 +12,7 @@ from typing import Final, TypeAlias
 
 from ferrolb.decisions import admission
 from ferrolb.diagnostics.collect import resources
-from ferrolb.model import ADDRESS_ASSIGNED, Json, array_at, object_at, text_at
+from ferrolb.model import ADDRESS_ASSIGNED, CONTROL_PLANE_TAINT, Json, array_at, object_at, text_at
 
 REMOVED: Final = "(removed)"
 """The placeholder for a redacted text, from which diagnostics can tell that a value was set."""
@@ -122,6 +122,11 @@ _EVENT: Final = only(
     message=_presence,
 )
 
+_OF_CONTROL_PLANE: Final = _items(
+    lambda entry: text_at(entry, "key") in ("", CONTROL_PLANE_TAINT), only("key effect")
+)
+"""The filter for taints and tolerations."""
+
 _PORTS: Final = only("name protocol containerPort hostPort")
 
 _BACKEND: Final = only(spec=only(containers=only(ports=_PORTS), initContainers=only(ports=_PORTS)))
@@ -172,7 +177,8 @@ BY_KIND: Final[dict[str, Filter]] = {
     ),
     "EndpointSlice": only("addressType", endpoints=only("nodeName conditions")),
     "Node": only(
-        spec=only("unschedulable"), status=only("addresses", conditions=only("type status"))
+        spec=only("unschedulable", taints=_OF_CONTROL_PLANE),
+        status=only("addresses", conditions=only("type status")),
     ),
     "Pod": _BACKEND,
     "DaemonSet": _OTHER_WORKLOAD,
@@ -238,6 +244,7 @@ def of_program(container: str) -> Filter:
             "nodeName serviceAccountName replicas updateStrategy",
             containers=containers,
             template=template,
+            tolerations=_OF_CONTROL_PLANE,
         ),
         status=only(
             "phase",

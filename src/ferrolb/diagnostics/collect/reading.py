@@ -132,6 +132,7 @@ class Survey:
                 NodeName(node.metadata.name): tuple(map(parse_address, node.addresses))
                 for node in nodes
             },
+            has_only_tainted_nodes={node.has_control_plane_taint for node in nodes} == {True},
             namespaces={
                 Namespace(namespace.metadata.name): namespace.metadata.labels or {}
                 for namespace in namespaces

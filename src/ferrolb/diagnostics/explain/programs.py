@@ -12,6 +12,7 @@ from ferrolb.diagnostics.explain.finding import age_s, on_nodes
 from ferrolb.diagnostics.report import Cause, command, count_of
 from ferrolb.diagnostics.snapshot import Decisions, ProgramPod, Snapshot, read_program_pod
 from ferrolb.model import (
+    CONTROL_PLANE_TAINT,
     JsonObject,
     NodeName,
     ObjectRef,
@@ -239,6 +240,10 @@ def list_pods(snapshot: Snapshot) -> str:
 
 def _stopped_controller(snapshot: Snapshot) -> Finding | None:
     if pods := snapshot.installation.controllers:
+        is_unplaced = not (pods[0].node or pods[0].tolerates_control_plane)
+        if is_unplaced and snapshot.has_only_tainted_nodes:
+            fix = command("kubectl", "taint", "nodes", "--all", f"{CONTROL_PLANE_TAINT}-")
+            return of_programs.CONTROLLER_KEPT_OFF(fix=fix)
         return _of_pod(snapshot, pods[0], of_programs.CONTROLLER_STOPPED)
     for deployment in snapshot.own("Deployment"):
         if _is_controller(object_at(deployment, "spec", "template")):

@@ -61,6 +61,8 @@ class Snapshot:
     """The Pods and NetworkPolicies of the Services that were asked about by name or address."""
     nodes: Mapping[NodeName, Node] = field(default_factory=dict)
     node_addresses: Mapping[NodeName, tuple[RequestedAddress, ...]] = field(default_factory=dict)
+    has_only_tainted_nodes: bool = False
+    """Whether there are nodes, and each has the control-plane taint."""
     namespaces: Mapping[Namespace, Mapping[str, str]] = field(default_factory=dict)
     """The labels of each Namespace."""
     layer2: Mapping[ServiceKey, Mapping[NodeName, tuple[str, ...]]] = field(default_factory=dict)

@@ -7,7 +7,15 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import POOL_KIND, read_conditions, read_facts
-from ferrolb.model import NodeName, array_at, is_served, object_at, read_boolean, text_at
+from ferrolb.model import (
+    CONTROL_PLANE_TAINT,
+    NodeName,
+    array_at,
+    is_served,
+    object_at,
+    read_boolean,
+    text_at,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -49,6 +57,7 @@ class ProgramPod:
     """How its container last ended, such as `OOMKilled, exit code 137`."""
     restarts: int = 0
     account: str = ""
+    tolerates_control_plane: bool = False
     flags: Mapping[str, str] | None = None
     """The relevant settings by flag name; None if the Pod has neither arguments nor variables."""
 
@@ -115,6 +124,11 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
         last_exit=next(filter(None, map(_last_exit, own or statuses)), ""),
         restarts=sum(count for count in counts if isinstance(count, int)),
         account=text_at(pod, "spec", "serviceAccountName"),
+        tolerates_control_plane=any(
+            text_at(toleration, "key") in ("", CONTROL_PLANE_TAINT)
+            and text_at(toleration, "effect") in ("", "NoSchedule")
+            for toleration in array_at(pod, "spec", "tolerations")
+        ),
         flags=_flags(container),
     )
 

@@ -13,7 +13,7 @@ from tests.support.saved import ask_saved
 from ferrolb.diagnostics.collect import reading
 from ferrolb.diagnostics.explain.checks.moves import recent_moves
 from ferrolb.diagnostics.snapshot import Decisions, Snapshot
-from ferrolb.model import EXCLUDE_LABEL, Service, ServiceKey
+from ferrolb.model import CONTROL_PLANE_TAINT, EXCLUDE_LABEL, Service, ServiceKey
 
 pytestmark = pytest.mark.rule("ASK-30", "ASK-31")
 
@@ -404,3 +404,34 @@ def test_a_pool_outside_the_subnets_is_not_known_until_one_of_its_addresses_is_a
     asked = [*far, facts("n2", questions=[{"address": "10.1.0.8", "asked": 1}])]
     assert "10.1.0.8/30" not in run(asked, command, "-owide").text
     assert run(asked, "explain", "10.1.0.9").status == 0
+
+
+TAINT = {"key": CONTROL_PLANE_TAINT, "effect": "NoSchedule"}
+NOT_READY = {"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}
+
+
+@pytest.mark.parametrize(
+    ("second_node", "tolerations", "is_named"),
+    [
+        (TAINT, [{**NOT_READY, "operator": "Exists"}], True),
+        (NOT_READY, [], False),
+        (TAINT, [{"operator": "Exists"}], False),
+        (TAINT, [TAINT], False),
+    ],
+)
+def test_the_taint_is_named_if_it_keeps_the_controller_off_all_nodes(
+    run, second_node, tolerations, is_named
+):
+    """The scheduler of Kubernetes 1.37 does not name the taint."""
+    message = "0/2 nodes are available: 2 node(s) had untolerated taint(s)."
+    unplaced = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
+    controller = pod("controller", "n1")
+    controller["spec"] |= {"nodeName": "", "tolerations": tolerations}
+    controller["status"] = {"phase": "Pending", "conditions": [{**unplaced, "message": message}]}
+    nodes = [
+        {**node(name), "spec": {"taints": [taint]}}
+        for name, taint in {"n1": TAINT, "n2": second_node}.items()
+    ]
+    output = run([*OURS, *nodes, controller], "preflight")
+    assert (output.status, "untolerated" in output.text) == (1, not is_named)
+    assert (f"kubectl taint nodes --all {CONTROL_PLANE_TAINT}-" in output.text) == is_named

@@ -35,6 +35,12 @@ CONTROLLER_STOPPED = Entry(
     wants_logs=True,
 )
 CONTROLLER_NOT_READY = CONTROLLER_STOPPED.variant("the controller is not ready", Run())
+CONTROLLER_KEPT_OFF = CONTROLLER_STOPPED.variant(
+    "the controller is not running (every node has the control-plane taint)",
+    Run(),
+    "{or}add a worker, or give the controller a toleration (in the chart: controller.tolerations)",
+    wants_logs=False,
+)
 CONTROLLER_SCALED_DOWN = CONTROLLER_STOPPED.variant(
     "the controller is not running (it is scaled to 0)", Run()
 )

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 import msgspec
 
 from ferrolb.model import (
+    CONTROL_PLANE_TAINT,
     MAINTENANCE_ANNOTATION,
     Annotation,
     Endpoints,
@@ -76,8 +77,17 @@ class NodeMeta(LabelledMeta, frozen=True, gc=False):
         return None if self.annotations is None else self.annotations.maintenance
 
 
+class _Taint(msgspec.Struct, frozen=True, gc=False):
+    key: str = ""
+    effect: str = ""
+
+
+_CONTROL_PLANE: Final = _Taint(CONTROL_PLANE_TAINT, "NoSchedule")
+
+
 class _NodeSpec(msgspec.Struct, frozen=True, gc=False):
     unschedulable: bool | None = None
+    taints: tuple[_Taint, ...] | None = None
 
 
 class _NodeWire(msgspec.Struct, frozen=True, gc=False):
@@ -95,6 +105,7 @@ class NodeObject(msgspec.Struct, frozen=True, gc=False):
     addresses: tuple[str, ...] = ()
     """`status.addresses` as written, without host names."""
     is_cordoned: bool = False
+    has_control_plane_taint: bool = False
     unknown_annotations: tuple[str, ...] = ()
     """Names of the Node's annotations that look like ours, but have no effect on a Node."""
 
@@ -120,6 +131,7 @@ def decode_node(data: bytes | msgspec.Raw) -> NodeObject:
             entry.address for entry in status.addresses or () if entry.type in _IP_TYPES
         ),
         is_cordoned=bool(wire.spec and wire.spec.unschedulable),
+        has_control_plane_taint=bool(wire.spec and _CONTROL_PLANE in (wire.spec.taints or ())),
         unknown_annotations=unknown_annotations(data, _NodeAnnotations.__struct_encode_fields__),
     )
 

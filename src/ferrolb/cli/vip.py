@@ -57,7 +57,7 @@ _FLAGS: Final = (
     _flag("--gossip-port", "TCP and UDP.", type=click.IntRange(1, 65535), default=7948),
     _LISTEN,
     _flag("--api-server", "This node's API server.", type=LISTEN, default="127.0.0.1:6443"),
-    _flag("--api-timeout api_timeout_s", "For its answer to /readyz.", default="1s", **_TIME),
+    _flag("--api-timeout api_timeout_s", "After this, /readyz is asked again.", default="1s", **_TIME),
     _flag("--ca-file", "Its authority.", default="/etc/kubernetes/pki/ca.crt", **_FILE),
     _flag("--client-cert", "For a server that refuses anonymous requests.", **_FILE),
     _flag("--client-key", "The key of that certificate.", **_FILE),

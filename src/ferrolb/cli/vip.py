@@ -57,7 +57,9 @@ _FLAGS: Final = (
     _flag("--gossip-port", "TCP and UDP.", type=click.IntRange(1, 65535), default=7948),
     _LISTEN,
     _flag("--api-server", "This node's API server.", type=LISTEN, default="127.0.0.1:6443"),
-    _flag("--api-timeout api_timeout_s", "After this, /readyz is asked again.", default="1s", **_TIME),
+    _flag(
+        "--api-timeout api_timeout_s", "After this, /readyz is asked again.", default="1s", **_TIME
+    ),
     _flag("--ca-file", "Its authority.", default="/etc/kubernetes/pki/ca.crt", **_FILE),
     _flag("--client-cert", "For a server that refuses anonymous requests.", **_FILE),
     _flag("--client-key", "The key of that certificate.", **_FILE),
@@ -98,11 +100,11 @@ def command(ctx: click.Context, /, **flags: object) -> None:
     from ferrolb.platform.net import AnsweringLoop
     from ferrolb.platform.runtime import run_program
     from ferrolb.platform.telemetry import configure_logging
-    from ferrolb.vip import run_vip
+    from ferrolb.vip import STOP_S, run_vip
 
     options = _options(flags)
     configure_logging("info")
-    sys.exit(run_program(lambda: run_vip(options), make_loop=AnsweringLoop))
+    sys.exit(run_program(lambda: run_vip(options), make_loop=AnsweringLoop, lingers_s=STOP_S))
 
 
 @command.command(epilog="\b\nExamples:\n  (umask 077; ferrolb vip key > /etc/ferrolb/vip.key)")

@@ -8,9 +8,10 @@ speaker's failover state machine. `program` connects that to the gossip (`peers`
 
 from __future__ import annotations
 
+from ferrolb.vip.holder import STOP_S
 from ferrolb.vip.manifest import static_pod
 from ferrolb.vip.options import VipOptions
 from ferrolb.vip.peers import new_key
 from ferrolb.vip.program import run_vip
 
-__all__ = ["VipOptions", "new_key", "run_vip", "static_pod"]
+__all__ = ["STOP_S", "VipOptions", "new_key", "run_vip", "static_pod"]

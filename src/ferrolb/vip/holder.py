@@ -72,7 +72,10 @@ If that fails meanwhile, the whole node is shutting down. Otherwise only this pr
 """
 
 STOP_S: Final = 1.6
-"""Seconds after SIGTERM at which an unfinished handover is given up; the Pod has two."""
+"""Seconds after SIGTERM at which an unfinished handover is given up.
+
+The manifest of release 0.6 allows two.
+"""
 
 REFRESH_S: Final = 60.0
 """Seconds between periodic gratuitous ARP or NDP frames, in case a router missed earlier ones."""

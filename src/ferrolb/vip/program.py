@@ -233,7 +233,8 @@ class _Program:
             for router in self._routers:
                 router.announce(holder.held)
             self._started.set()
-            get_logger().info("addresses of this node", ips=[*map(str, holder.held)])
+            server = self._server_problem or holder.server_of(holder.node).summary
+            get_logger().info("addresses of this node", ips=[*map(str, holder.held)], server=server)
         if lets_go:
             self._clients.reset()  # some clients have connected again at once
 

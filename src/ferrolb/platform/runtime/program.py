@@ -30,19 +30,21 @@ def run_program(
     main: Callable[[], Coroutine[object, object, None]],
     *,
     make_loop: Callable[[], asyncio.AbstractEventLoop] | None = None,
+    lingers_s: float = 0.0,
 ) -> int:
     """Run `main` until it returns, fails, or a signal cancels it; return the exit status.
 
     SIGTERM and SIGINT cancel `main`, which has `STOP_DEADLINE_S` to tidy up; a second one ends the
     process at once with status 1. A failure is logged once and gives status 1.
 
-    `make_loop` makes the event loop, if it is not to be asyncio's own.
+    `make_loop` makes the event loop, if it is not to be asyncio's own. `lingers_s` extends the
+    deadline for a program that goes on working after the signal.
     """
     with asyncio.Runner(loop_factory=make_loop) as runner:
-        return runner.run(_supervise(main))
+        return runner.run(_supervise(main, STOP_DEADLINE_S + lingers_s))
 
 
-async def _supervise(main: Callable[[], Coroutine[object, object, None]]) -> int:
+async def _supervise(main: Callable[[], Coroutine[object, object, None]], deadline_s: float) -> int:
     log = get_logger()
     loop = asyncio.get_running_loop()
     task = loop.create_task(main())
@@ -54,7 +56,7 @@ async def _supervise(main: Callable[[], Coroutine[object, object, None]]) -> int
             finish_output()
             os._exit(1)
         log.info("stopping", signal=number.name)
-        loop.call_later(STOP_DEADLINE_S, _end_by_force, log)
+        loop.call_later(deadline_s, _end_by_force, log, deadline_s)
         task.cancel()
 
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -94,7 +96,7 @@ def leave_last_words(text: str, path: Path) -> None:
         file.write(text)
 
 
-def _end_by_force(log: Logger) -> None:
-    log.error("not stopped in time, ending by force", deadline_s=STOP_DEADLINE_S)
+def _end_by_force(log: Logger, deadline_s: float) -> None:
+    log.error("not stopped in time, ending by force", deadline_s=deadline_s)
     finish_output()
     os._exit(1)

@@ -116,6 +116,15 @@ def test_it_stays_while_only_the_gossip_fails():
     assert (world.holders, world.moves) == ([owner], [])
 
 
+def test_it_stays_until_a_successor_asks_for_it():
+    world, owner = started()
+    world.strike(owner, "no_gossip")
+    world.strike(owner, "killed")
+    for _ in range(50):
+        world.run(0.1)
+        assert world.holders == [owner]
+
+
 def test_it_leaves_a_card_without_carrier_while_the_gossip_uses_another():
     world, owner = started(has_second_card=True)
     world.strike(owner, "no_carrier")

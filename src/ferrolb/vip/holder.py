@@ -8,8 +8,8 @@ one.
 The kernel answers for the address even while this program is not running. That makes three
 differences from a speaker:
 
-- The owning node removes the address as soon as it has a successor, before it agrees to the
-  handover.
+- The owning node removes the address when a successor has asked for it, before it sends its
+  consent.
 - A node whose program is absent keeps the address until its lifetime in the kernel expires, even if
   its API server is not ready. `Ownership` behaves so when told that the API is unreachable.
 - No node answers ARP or NDP on behalf of another: clients' requests are not passed to `Ownership`.
@@ -245,18 +245,18 @@ class Holder:
         decision = self.machine.decide(_KEY, self._service, endpoints, self._view(), now=now)
         self.occupied, self._decide_at = decision.occupied, decision.recheck_at or inf
         held: tuple[IPAddress, ...] = ()
+        has_consented = self.machine.has_consented(_KEY)
         if not isinstance(decision, Announce):
             self._yields_until = -inf
-        elif decision.successor:
+        elif has_consented:
             self._yields_until = now + HANDOVER_S
         elif now < self._yields_until:
             self._decide_at = min(self._decide_at, self._yields_until)
         elif not self._is_muted:
             held = decision.addresses
         self.announcer.announce(_KEY, dict.fromkeys(held, InterfaceRule()), now=now)
-        has_successor = isinstance(decision, Announce) and bool(decision.successor)
         self.held = held
-        self.has_let_go = not held and (has_successor or self.owner not in (None, self.node))
+        self.has_let_go = not held and (has_consented or self.owner not in (None, self.node))
 
     def _view(self) -> View:
         facts, owner = self.machine.facts, self.owner

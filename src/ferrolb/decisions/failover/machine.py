@@ -246,6 +246,11 @@ class Ownership:
         part = self._parts.by_key.get(key)
         return None if part is None else part.stand_in
 
+    def has_consented(self, key: ServiceKey) -> bool:
+        """Return whether this node has agreed that another one take over a Service's addresses."""
+        part = self._parts.by_key.get(key)
+        return part is not None and part.consented_to is not None
+
     # The decision
 
     def decide(

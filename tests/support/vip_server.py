@@ -1,7 +1,8 @@
 """Stands in for an API server: answers every request on port 6443 with status 200.
 
 Its argument is the address to listen on. It reads the lab's certificate from the current folder.
-After SIGUSR1 the status is 500, and connections stay open, as while a real server shuts down.
+After SIGUSR1 it does what a real server does while its node shuts down: connections stay open, the
+status is 500, and an answer that needs etcd takes two seconds.
 """
 
 import asyncio
@@ -16,8 +17,10 @@ IS_ENDING = asyncio.Event()
 
 async def answer(reader, writer):
     with closing(writer), suppress(OSError, EOFError):
-        while await reader.readuntil(b"\r\n\r\n"):
+        while request := await reader.readuntil(b"\r\n\r\n"):
             status = 500 if IS_ENDING.is_set() else 200
+            if IS_ENDING.is_set() and b"exclude=etcd" not in request:
+                await asyncio.sleep(2)
             writer.write(b"HTTP/1.1 %d X\r\nContent-Length: 0\r\n\r\n" % status)
 
 

@@ -39,14 +39,15 @@ class Card:
         """Update `link` and `own`.
 
         A network manager removes and adds addresses when it applies settings. So their absence
-        counts only after the failover time, like any other silence of the node.
+        counts only after a third of the failover time. That is before a successor's probes, which
+        this node would veto while it has the virtual IPs.
         """
         self.link = link = next((link for link in links if link.name == self.link.name), self.link)
         own = tuple(address for address in link.preferred() if address.network in link.subnets)
         if any(address.version in self._versions for address in own):
             self.own, self.own_until = own, inf
         elif self.own and now < self.own_until:
-            self.own_until = min(self.own_until, now + self._options.failover_s)
+            self.own_until = min(self.own_until, now + self._options.failover_s / 3)
         else:
             self.own, self.own_until = (), inf
 

@@ -30,7 +30,7 @@ from ferrolb.vip.clients import Clients
 from ferrolb.vip.holder import Holder
 from ferrolb.vip.pages import pages
 from ferrolb.vip.peers import Peers, read_key
-from ferrolb.vip.readiness import follow_readiness
+from ferrolb.vip.readiness import WITHOUT_ETCD, follow_readiness
 from ferrolb.vip.routers import Router
 
 if TYPE_CHECKING:
@@ -124,7 +124,9 @@ class _Program:
     async def stop(self) -> None:
         """Go on for a moment, to hand the virtual IP over if the API server is ending too."""
         self._holder.on_stopping(now=now())
-        checks = follow_readiness(self._options, self._on_check, pause_s=STOPPING_CHECK_S)
+        checks = follow_readiness(
+            self._options, self._on_last_check, target=WITHOUT_ETCD, pause_s=STOPPING_CHECK_S
+        )
         task = asyncio.create_task(checks, name="last checks")
         try:
             may_end = False
@@ -200,6 +202,10 @@ class _Program:
         self._server_problem = result.problem
         self._holder.on_check(result.check, now=now())
         self._act()
+
+    def _on_last_check(self, result: Result) -> None:
+        if result.problem:  # passing a part of the checks proves nothing
+            self._on_check(result)
 
     def _act(self) -> None:
         holder = self._holder

@@ -31,9 +31,14 @@ A second one tells a single late answer from a hung server. Many would burden a 
 SERVER_NAME: Final = "kubernetes.default.svc"
 """Every API server's certificate has this name; kubeadm's lacks 127.0.0.1."""
 
-_REQUEST: Final = h11.Request(
-    method="GET", target="/readyz", headers=[("Host", SERVER_NAME), ("User-Agent", "ferrolb-vip")]
-)
+WITHOUT_ETCD: Final = "/readyz?exclude=etcd&exclude=etcd-readiness"
+"""Tells at once whether the server is shutting down.
+
+`/readyz` would first wait 2 s for an etcd that has ended with the node, and anonymous users may not
+read `/readyz/shutdown`.
+"""
+
+_HEADERS: Final = (("Host", SERVER_NAME), ("User-Agent", "ferrolb-vip"))
 _READ_BYTES: Final = 16_384
 _FAILED_CHECK: Final = re.compile(rb"^\[-\]([\w/-]{1,80}) failed", re.MULTILINE)
 
@@ -46,10 +51,14 @@ class Result(NamedTuple):
 
 
 async def follow_readiness(
-    options: VipOptions, report: Callable[[Result], None], *, pause_s: float = CHECK_S
+    options: VipOptions,
+    report: Callable[[Result], None],
+    *,
+    target: str = "/readyz",
+    pause_s: float = CHECK_S,
 ) -> None:
     """Poll the local API server's `/readyz` until cancelled, and `report` each result."""
-    clients = [_Client(options) for _ in range(MAX_WAITING)]
+    clients = [_Client(options, target) for _ in range(MAX_WAITING)]
     try:
         while True:
             answered, result = await _first_answer(options, clients, report)
@@ -85,8 +94,9 @@ async def _first_answer(
 class _Client:
     """Makes readiness checks, and keeps its connection while they pass."""
 
-    def __init__(self, options: VipOptions) -> None:
+    def __init__(self, options: VipOptions, target: str) -> None:
         self._options = options
+        self._get = h11.Request(method="GET", target=target, headers=[*_HEADERS])
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
         self._http = h11.Connection(h11.CLIENT)
 
@@ -151,7 +161,7 @@ class _Client:
 
     async def _request(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> Result:
         http, status, body = self._http, 0, b""
-        writer.write(http.send(_REQUEST) + http.send(h11.EndOfMessage()))
+        writer.write(http.send(self._get) + http.send(h11.EndOfMessage()))
         while not isinstance(event := http.next_event(), h11.EndOfMessage):
             if event is h11.NEED_DATA:
                 http.receive_data(await reader.read(_READ_BYTES))

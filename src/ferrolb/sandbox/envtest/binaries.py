@@ -23,6 +23,7 @@ _NAMES: Final = (
     "kube-proxy",
     "kube-scheduler",
     "kubelet",
+    "kubeadm",
     "backend",
 )
 
@@ -41,6 +42,7 @@ class Binaries:
     kube_proxy: Path | None
     kube_scheduler: Path | None = None
     kubelet: Path | None = None
+    kubeadm: Path | None = None
     backend: Path | None = None
     """What a lab's own image runs; see `scripts/backend`."""
 
@@ -70,5 +72,6 @@ def find_binaries(environment: Mapping[str, str]) -> Binaries:
         kube_proxy=found.get("kube-proxy"),
         kube_scheduler=found.get("kube-scheduler"),
         kubelet=found.get("kubelet"),
+        kubeadm=found.get("kubeadm"),
         backend=found.get("backend"),
     )

@@ -87,10 +87,12 @@ class LabOptions:
     """The real kube-proxy; the code that builds the options finds it."""
     kube_proxy_mode: ProxyMode = ProxyMode.NFTABLES
     kubelet: KubeletKind = KubeletKind.OWN
-    """`REAL` needs the real API server and kube-proxy."""
+    """`REAL` needs the real API server and kube-proxy, or `kubeadm_path`."""
     kubelet_path: Path | None = None
     backend_path: Path | None = None
     """The real kubelet, and the program of the lab's own image."""
+    kubeadm_path: Path | None = None
+    """Real nodes get this kubeadm, and the lab starts neither API server nor kube-proxy."""
     images: tuple[Path, ...] = ()
     """Archives of further images that real nodes have."""
     has_overlay: bool = False
@@ -133,13 +135,16 @@ class LabOptions:
             self._check_real_nodes()
         elif self.images:
             raise LabError("only real nodes have images")
+        elif self.kubeadm_path is not None:
+            raise LabError("only real nodes have kubeadm")
         elif self.kube_proxy_mode is not ProxyMode.NFTABLES:
             raise LabError(f"only real nodes run kube-proxy in {self.kube_proxy_mode} mode")
 
     def _check_real_nodes(self) -> None:
         if self.has_overlay:
             raise LabError("real nodes have no overlay")
-        if self.api is not ApiKind.REAL or self.kube_proxy is not ProxyKind.REAL:
+        is_real = self.api is ApiKind.REAL and self.kube_proxy is ProxyKind.REAL
+        if not is_real and self.kubeadm_path is None:
             raise LabError("a real kubelet needs a real API server and a real kube-proxy")
         if self.kubelet_path is None or self.backend_path is None:
             raise LabError("there is no kubelet: `make envtest-build` builds it")
@@ -166,6 +171,7 @@ class LabOptions:
                 "kubelet": KubeletKind(fields["kubelet"]),
                 "kubelet_path": _path(fields["kubelet_path"]),
                 "backend_path": _path(fields["backend_path"]),
+                "kubeadm_path": _path(fields["kubeadm_path"]),
                 "images": tuple(map(Path, fields["images"])),
                 "root": _path(fields["root"]),
                 "service_networks": tuple(map(ip_network, fields["service_networks"])),

@@ -14,7 +14,9 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.network.topology import (
+    INTERFACE,
     SWITCH,
+    Host,
     Topology,
     host_batch,
     switch_batch,
@@ -23,7 +25,7 @@ from ferrolb.sandbox.lab.network.topology import (
 from ferrolb.sandbox.lab.status import Completed
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
 T = TypeVar("T")
 
@@ -87,14 +89,26 @@ def build_network(topology: Topology) -> None:
     """
     _NETNS.mkdir(exist_ok=True)
     for name in topology.namespaces:
-        # not `ip netns add`: it goes back to where it was, which needs root's rights
-        file = _NETNS / name
-        file.touch()
-        _run(["unshare", f"--net={file}", "true"])
-        inside(name, partial(_write_sysctls, name))
+        _make_namespace(topology, name)
     _run(["ip", "-n", SWITCH, "-batch", "-"], switch_batch(topology))
     for host in topology.hosts:
         _run(["ip", "-n", host.name, "-batch", "-"], host_batch(topology, host))
+
+
+def renew_namespace(topology: Topology, host: Host) -> None:
+    """Give a host the network of a kernel that has just booted; its cable stays.
+
+    The addresses, sockets and tracked connections that it had are left behind without an interface.
+
+    Raises:
+        LabError: `ip` refused something.
+    """
+    spare = f"c-{host.name}"
+    _run(["ip", "-n", host.name, "link", "set", INTERFACE, "netns", SWITCH, "name", spare])
+    _run(["umount", "--lazy", str(_NETNS / host.name)])
+    _make_namespace(topology, host.name)
+    _run(["ip", "-n", SWITCH, "link", "set", spare, "netns", host.name, "name", INTERFACE])
+    _run(["ip", "-n", host.name, "-batch", "-"], host_batch(topology, host))
 
 
 def exec_argv(name: str, argv: Sequence[str]) -> list[str]:
@@ -152,9 +166,17 @@ async def must_run(name: str, argv: Sequence[str], *, stdin: str = "") -> None:
         raise LabError(f"{' '.join(argv)} on {name}: {done.stderr.strip() or done.returncode}")
 
 
-def _write_sysctls(name: str) -> None:
+def _make_namespace(topology: Topology, name: str) -> None:
+    # not `ip netns add`: it goes back to where it was, which needs root's rights
+    file = _NETNS / name
+    file.touch()
+    _run(["unshare", f"--net={file}", "true"])
+    inside(name, partial(_write_sysctls, sysctls(name, is_strict=not topology.is_plain)))
+
+
+def _write_sysctls(values: Mapping[str, str]) -> None:
     # /proc/sys/net shows the namespace of the thread that opens it
-    for path, value in sysctls(name).items():
+    for path, value in values.items():
         try:
             (Path("/proc/sys") / path).write_text(value, encoding="ascii")
         except OSError as error:

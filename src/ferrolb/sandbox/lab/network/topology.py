@@ -97,6 +97,8 @@ class Topology:
     """Pods have interfaces of their own; else their addresses are their node's."""
     has_overlay: bool = False
     """The routes to other nodes' Pods are those of `overlay`."""
+    is_plain: bool = False
+    """Nodes are as Linux boots: they ask for their neighbours, and no API server is on `lo`."""
     client: Host = Host(name=CLIENT, number=_CLIENT_NUMBER)
     router: Host = Host(name=ROUTER, number=_ROUTER_NUMBER)
     rogue: Host = Host(name=ROGUE, number=_ROGUE_NUMBER)
@@ -126,6 +128,7 @@ def plan(
     *,
     has_real_pods: bool = False,
     has_overlay: bool = False,
+    is_plain: bool = False,
 ) -> Topology:
     """Return the topology of a lab with `nodes` nodes, n1 to nN."""
     return Topology(
@@ -136,6 +139,7 @@ def plan(
         service_networks=tuple(service_networks),
         has_real_pods=has_real_pods,
         has_overlay=has_overlay,
+        is_plain=is_plain,
     )
 
 
@@ -166,7 +170,7 @@ def host_batch(topology: Topology, host: Host) -> str:
         yield f"link set {INTERFACE} up"
         # permanent entries do not count against the table that all namespaces share
         for other in topology.hosts:
-            if other != host:
+            if other != host and not topology.is_plain:
                 yield _neighbour(other.ipv4, other.mac)
                 yield _neighbour(other.ipv6, other.mac)
         yield from _routes(topology, host)
@@ -174,8 +178,13 @@ def host_batch(topology: Topology, host: Host) -> str:
     return _lines(lines())
 
 
-def sysctls(host: str) -> dict[str, str]:
-    """Return the settings of a namespace, by path below /proc/sys; to be written before links."""
+def sysctls(host: str, *, is_strict: bool = True) -> dict[str, str]:
+    """Return the settings of a namespace, by path below /proc/sys; to be written before links.
+
+    Args:
+        host: the namespace.
+        is_strict: a node answers for an address only on the interface that has it (strict ARP).
+    """
     values = {
         # duplicate address detection would hold back every IPv6 address for 2 s
         "net/ipv6/conf/all/accept_dad": "0",
@@ -197,9 +206,8 @@ def sysctls(host: str) -> dict[str, str]:
         "net/ipv4/ip_forward": "1",
         "net/ipv6/conf/all/forwarding": "1",
         **values,
-        # a node answers for an address only on the interface that has it (strict ARP)
-        "net/ipv4/conf/all/arp_ignore": "1",
-        "net/ipv4/conf/all/arp_announce": "2",
+        "net/ipv4/conf/all/arp_ignore": "1" if is_strict else "0",
+        "net/ipv4/conf/all/arp_announce": "2" if is_strict else "0",
     }
 
 
@@ -212,6 +220,8 @@ def _routes(topology: Topology, host: Host) -> Iterator[str]:
         yield f"route add default via {topology.router.ipv6}"
     for node in topology.nodes:
         ipv4, ipv6 = node.pods
+        if node == host and topology.is_plain:
+            continue
         if node == host and topology.has_real_pods:
             # where pods find the API server; their own network comes with them
             yield f"address add {ADVERTISED}/32 dev lo"

@@ -29,6 +29,7 @@ from ferrolb.sandbox.lab.nodes.disks import DISKS
 from ferrolb.sandbox.lab.nodes.egress import Egress
 from ferrolb.sandbox.lab.nodes.images import BACKEND, make_layer, write_images
 from ferrolb.sandbox.lab.nodes.node import RealNode
+from ferrolb.sandbox.lab.nodes.packages import install_packages
 from ferrolb.sandbox.lab.status import PodStatus
 from ferrolb.sandbox.lab.supervising.access import Kubeconfig
 from ferrolb.sandbox.lab.workloads.objects import PodObject, decode_pod
@@ -67,15 +68,7 @@ class RealCluster:
         self._disks = Path(tempfile.mkdtemp(prefix="ferrolb-lab-", dir="/var/tmp"))
         (folder / DISKS).symlink_to(self._disks)
         self.nodes = {
-            host.name: RealNode(
-                host,
-                self._disks / host.name,
-                folder,
-                {
-                    f"kubelet-{host.name}": commands.kubelet(host),
-                    f"kube-proxy-{host.name}": commands.kube_proxy(host),
-                },
-            )
+            host.name: RealNode(host, self._disks / host.name, folder, commands.of_real_node(host))
             for host in topology.nodes
         }
 
@@ -103,9 +96,12 @@ class RealCluster:
         if self._options.backend_path is None or busybox is None:
             raise LabError("there is nothing to make the nodes' images of")
         layer = await asyncio.to_thread(make_layer, self._options.backend_path, Path(busybox))
+        kubeadm, kubelet = self._options.kubeadm_path, self._options.kubelet_path
 
         async def start(node: RealNode) -> None:
             node.format(make_groups(f"{self._disks.name}-{node.host.name}"))
+            if kubeadm is not None and kubelet is not None:
+                install_packages(self._disks / node.host.name, kubeadm=kubeadm, kubelet=kubelet)
             await node.boot()
             own = self._disks / f"images-{node.host.name}.tar"
             await asyncio.to_thread(write_images, layer, node.host.name, own)

@@ -114,7 +114,7 @@ class RealNode:
                 raise LabError(f"{image} is no image: {done.stderr.strip()}")
 
     async def join(self) -> None:
-        """Start kubelet and kube-proxy."""
+        """Start kubelet and kube-proxy; with kubeadm, the unit that waits to run the kubelet."""
         for program in self._others:
             await program.start()
 

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A node's first process, and the way into a node. DISK is the node's folder; `cgroups` there names
-# its control groups, `pid` its first process.
+# its control groups, `pid` its first process, and `bin` has programs that only this node has.
 #   node.sh boot DISK NAME           run the first process until it is killed; it writes `booted`
 #   node.sh enter DISK COMMAND...    run a command on the node; it ends with this process
 set -euo pipefail
@@ -39,11 +39,13 @@ VALUES
 }
 
 mount_disk() { # what a machine has of its own; the rest is this machine's
-  mkdir -p "$disk"/{etc,etc.work,lib,lib.work,containerd,kubelet,log}
+  mkdir -p "$disk"/{etc,etc.work,lib,lib.work,libexec,libexec.work,containerd,kubelet,log}
   mount -t tmpfs -o mode=755 run /run
   mkdir -p /run/lock /run/netns
   mount -t overlay -o "lowerdir=/etc,upperdir=$disk/etc,workdir=$disk/etc.work" etc /etc
   mount -t overlay -o "lowerdir=/var/lib,upperdir=$disk/lib,workdir=$disk/lib.work" lib /var/lib
+  # kubeadm's kubelet and controller manager make a folder in it
+  mount -t overlay -o "lowerdir=/usr/libexec,upperdir=$disk/libexec,workdir=$disk/libexec.work" libexec /usr/libexec
   mount --bind "$disk/log" /var/log
   for folder in containerd kubelet; do
     mkdir -p "/var/lib/$folder"
@@ -76,6 +78,6 @@ init)
 enter)
   join
   pid=$(<"$disk/pid")
-  exec nsenter --target="$pid" --all -- setpriv --pdeathsig=KILL -- "$@"
+  PATH=$disk/bin:$PATH exec nsenter --target="$pid" --all -- setpriv --pdeathsig=KILL -- "$@"
   ;;
 esac

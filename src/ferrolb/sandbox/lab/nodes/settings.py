@@ -38,27 +38,32 @@ disabled_plugins = [
     bin_dir = "{CNI_PLUGINS}"
 """
 
-_KUBELET: Final = {
+KUBELET_IN_NAMESPACES: Final = {
     "apiVersion": "kubelet.config.k8s.io/v1beta1",
     "kind": "KubeletConfiguration",
-    # nothing but the lab's own hosts and pods reaches it
-    "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
-    "authorization": {"mode": "AlwaysAllow"},
     "cgroupDriver": "cgroupfs",
     "failCgroupV1": False,
     "failSwapOn": False,
-    "containerRuntimeEndpoint": "unix:///run/containerd/containerd.sock",
-    "staticPodPath": "/var/lib/kubelet/manifests",
-    "volumePluginDir": "/var/lib/kubelet/volume-plugins",
-    # the address that clusters usually give it; without one each Pod gets a warning
-    "clusterDNS": ["10.96.0.10"],
-    "clusterDomain": "cluster.local",
     "resolvConf": "",
     "oomScoreAdj": 0,
     # no registry: an image that was removed would never come back
     "imageGCHighThresholdPercent": 100,
     # of the machine's, which are shared
     "evictionHard": {"memory.available": "100Mi", "nodefs.available": "1%"},
+}
+"""What any kubelet needs on a node that shares its machine, and has no systemd."""
+
+_KUBELET: Final = {
+    **KUBELET_IN_NAMESPACES,
+    # nothing but the lab's own hosts and pods reaches it
+    "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}},
+    "authorization": {"mode": "AlwaysAllow"},
+    "containerRuntimeEndpoint": "unix:///run/containerd/containerd.sock",
+    "staticPodPath": "/var/lib/kubelet/manifests",
+    "volumePluginDir": "/var/lib/kubelet/volume-plugins",
+    # the address that clusters usually give it; without one each Pod gets a warning
+    "clusterDNS": ["10.96.0.10"],
+    "clusterDomain": "cluster.local",
 }
 
 

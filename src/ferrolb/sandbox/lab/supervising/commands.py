@@ -8,6 +8,7 @@ from ferrolb.platform.runtime import DEFAULT_NAMESPACE
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.folders import KUBECONFIG_NAME, NODE_KUBECONFIG
 from ferrolb.sandbox.lab.network.topology import POD_NETWORKS, NodeHost
+from ferrolb.sandbox.lab.nodes.packages import KUBELET_UNIT
 from ferrolb.sandbox.lab.options import ApiKind, KubeletKind, LabOptions
 from ferrolb.sandbox.lab.ports import reserve_port
 from ferrolb.sandbox.lab.supervising.programs import ferrolb_argv
@@ -119,6 +120,15 @@ class Commands:
             # the development API server speaks JSON alone
             *(["--kube-api-content-type=application/json"] if is_dev else []),
         ]
+
+    def of_real_node(self, node: NodeHost) -> dict[str, list[str]]:
+        """Return the commands that a real node runs at its boot, by the programs' names."""
+        if self._options.kubeadm_path is not None:
+            return {f"kubelet-{node.name}": [*KUBELET_UNIT]}
+        return {
+            f"kubelet-{node.name}": self.kubelet(node),
+            f"kube-proxy-{node.name}": self.kube_proxy(node),
+        }
 
     def kubelet(self, node: NodeHost) -> list[str]:
         """Return the command of a real node's kubelet."""

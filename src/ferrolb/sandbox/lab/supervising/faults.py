@@ -8,7 +8,7 @@ import time
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.sandbox.lab.errors import RefusedError
-from ferrolb.sandbox.lab.network.namespaces import must_run, run_in
+from ferrolb.sandbox.lab.network.namespaces import must_run, renew_namespace, run_in
 from ferrolb.sandbox.lab.network.overlay import join_overlay, leave_overlay
 from ferrolb.sandbox.lab.network.topology import INTERFACE, SWITCH, Host, NodeHost, Topology
 from ferrolb.sandbox.lab.status import FaultEffect
@@ -128,6 +128,8 @@ class Faults:
                 node = self._node(fault.target)
                 await self._set_port(node.host, "down")
                 await node.power_off()
+                if self._topology.is_plain:  # other nodes have the relay's socket in theirs
+                    await asyncio.to_thread(renew_namespace, self._topology, node.host)
 
     async def _heal(self, fault: Fault) -> None:
         match fault.kind.where:

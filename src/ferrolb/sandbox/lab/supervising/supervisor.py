@@ -57,7 +57,8 @@ def supervise(options: LabOptions, folder: Path) -> int:
     """Run the lab in `folder` until it is stopped; return the exit status."""
     configure_logging("info", stream=sys.stdout)
     visible = [folder, Path(sys.prefix), Path(__file__).parent, Path.cwd()]
-    named = (options.kubeconfig, options.kube_proxy_path, options.kubelet_path, *options.images)
+    programs = (options.kube_proxy_path, options.kubelet_path, options.kubeadm_path)
+    named = (options.kubeconfig, *programs, *options.images)
     visible += [path.absolute().parent for path in named if path is not None]
     if _RESOLVER.exists():
         visible.append(_RESOLVER.resolve().parent)
@@ -87,6 +88,7 @@ class _Supervisor:
             options.service_networks,
             has_real_pods=is_real,
             has_overlay=options.has_overlay,
+            is_plain=options.kubeadm_path is not None,
         )
         self._real: RealCluster | None = None
         if is_real:
@@ -124,19 +126,15 @@ class _Supervisor:
     async def _live(self) -> None:
         async with asyncio.TaskGroup() as group:
             group.create_task(Reaper().run(), name="reaper")
+            if self._real is not None and self._options.kubeadm_path is not None:
+                await self._live_without_cluster(self._real)
             if self._real is not None:
                 await self._real.open_egress()
             if self._options.kubeconfig is None:
                 argv, environment = self._commands.server()
                 await self._add(SERVERS[self._options.api], argv, environment=environment)
             # while the server starts
-            await asyncio.to_thread(build_network, self._topology)
-            for node in self._topology.nodes if self._topology.has_overlay else ():
-                await join_overlay(self._topology, node)
-            nodes = len(self._topology.nodes)
-            # in a namespace of the lab's, so that it may go from there to the others and back
-            await self._add("witness", witness_argv(self._folder, self._topology), SWITCH)
-            self._progress.say(f"network: switch, router, client and {nodes} nodes")
+            await self._build_network()
             booting = group.create_task(self._boot_nodes(), name="boot")
             access = await self._reach_server()
             self._progress.say(f"API server: {access.server}")
@@ -147,9 +145,24 @@ class _Supervisor:
                 else:
                     cluster = self._real
                     await self._real.join(client, group, self._progress.say)
-                self._register(access, cluster)
-                self._progress.ready()
-                await asyncio.Event().wait()  # until cancelled: the client lives as long
+                await self._serve(cluster, server=access.server)  # the client lives as long
+
+    async def _live_without_cluster(self, real: RealCluster) -> None:
+        """Boot nodes on which the lab's user runs kubeadm; until cancelled."""
+        await self._build_network()
+        await self._boot_nodes()
+        for node in real.nodes.values():
+            await node.join()
+        await self._serve(real, server="")
+
+    async def _build_network(self) -> None:
+        await asyncio.to_thread(build_network, self._topology)
+        for node in self._topology.nodes if self._topology.has_overlay else ():
+            await join_overlay(self._topology, node)
+        nodes = len(self._topology.nodes)
+        # in a namespace of the lab's, so that it may go from there to the others and back
+        await self._add("witness", witness_argv(self._folder, self._topology), SWITCH)
+        self._progress.say(f"network: switch, router, client and {nodes} nodes")
 
     async def _boot_nodes(self) -> None:
         if self._real is not None:
@@ -246,7 +259,8 @@ class _Supervisor:
         self._programs[name] = Program(name, argv, log, host=host, environment=environment)
         await self._programs[name].start()
 
-    def _register(self, access: Kubeconfig, cluster: Cluster) -> None:
+    async def _serve(self, cluster: Cluster, *, server: str) -> None:
+        """Report the lab as ready, and answer requests until cancelled."""
         nodes = {} if self._real is None else self._real.nodes
         faults = Faults(self._topology, programs=self._programs, relays=self._relays, nodes=nodes)
         requests = Requests(
@@ -255,10 +269,12 @@ class _Supervisor:
             programs=self._programs,
             faults=faults,
             cluster=cluster,
-            server=access.server,
+            server=server,
             failover_time_s=self._options.failover_time_s,
         )
         self._control.register(requests.commands())
+        self._progress.ready()
+        await asyncio.Event().wait()
 
     async def _down(self, _arguments: JsonObject) -> JsonObject:
         self._end.set()

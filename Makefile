@@ -13,6 +13,7 @@ ARGS ?=
 ARCH ?=
 PYTHON ?= python3
 OLDEST := 1.34.3
+BEFORE_OLDEST := 1.34.0
 SITE_VENV := build/site-venv
 PYTHONS ?= 3.11 3.15
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
@@ -23,10 +24,13 @@ QUICK := tests/unit tests/conformance tests/e2e
 SIMULATIONS := tests/simulation tests/property
 LABS := tests/lab tests/interop tests/integration tests/deploy
 TOOLS := tests/tools tests/contract tests/image
+# The environment in which scripts and tests use another version of Kubernetes than the pinned one.
+programs_of = $(HOME)/.cache/ferrolb/envtest-$(1)
+with_kubernetes = FERROLB_KUBERNETES=$(1) FERROLB_ENVTEST_DIR=$(call programs_of,$(1))
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
 
-.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
+.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-kubeadm test-kubeadm-long test-network-managers test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -45,13 +49,13 @@ test: check ## the checks, the quick tests, and one lab with a failover; needs n
 	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
 
 test-all: can-run-nodes ## all that CI runs, one part after the other, with the time of each (as root, needs Go)
-	@times=; for part in test-programs test test-simulation test-lab test-tools test-ui test-kernel-short envtest test-nodes test-kubernetes; do \
+	@times=; for part in test-programs test test-simulation test-lab test-tools test-ui test-kernel-short envtest test-nodes test-kubernetes test-kubeadm; do \
 	  began=$$SECONDS; echo "== make $$part"; $(MAKE) --no-print-directory $$part; \
 	  times+="$$part: $$((SECONDS - began)) s\n"; \
 	done; printf "== all have passed\n$$times"
 
 test-programs: $(STAMP) envtest-build ## build or fetch every program of others that test-all needs, once (needs Go)
-	scripts/build_nodes.sh agnhost network.test
+	scripts/build_nodes.sh agnhost network.test kubeadm
 	$(BIN)/python -m tests.peers.build
 	scripts/fetch_tool.sh helm3
 	scripts/fetch_tool.sh helm4
@@ -109,6 +113,20 @@ test-kubernetes: can-run-nodes envtest-build $(IMAGE) ## Kubernetes' own tests o
 	scripts/build_nodes.sh agnhost network.test
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
 
+test-kubeadm: can-run-nodes envtest-build $(IMAGE) ## kubeadm makes a cluster as the manual says, and the node with the API's address reboots (as root)
+	scripts/build_nodes.sh kubeadm
+	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qsx -rsf tests/kubeadm/test_short.py $(ARGS)
+
+test-kubeadm-long: can-run-nodes $(IMAGE) ## such a cluster through upgrades, power losses and new nodes (as root, long, needs micromamba); ARGS="-k reboot"
+	for version in $(BEFORE_OLDEST) $(OLDEST); do \
+	  export $(call with_kubernetes,$$version); scripts/build_envtest.sh; scripts/build_nodes.sh backend kube-scheduler kubelet kubeadm; \
+	done
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(call with_kubernetes,$(BEFORE_OLDEST)) \
+	  FERROLB_UPGRADE_DIR=$(call programs_of,$(OLDEST)) $(BIN)/pytest -vs -rsf --durations=0 tests/kubeadm/test_long.py $(ARGS)
+
+test-network-managers: $(STAMP) ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian, long)
+	@$(IN_VENV) $(BIN)/pytest -q -rs tests/network_managers $(ARGS)
+
 test-upgrades: can-run-nodes envtest-build $(IMAGE) ## from each earlier release to this one and back, under traffic (as root, long)
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_upgrades.py $(ARGS)
 
@@ -128,9 +146,8 @@ test-switch: can-run-nodes envtest-build $(IMAGE) ## from MetalLB in FERROLB_MET
 	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_switch.py $(ARGS)
 
-test-oldest: ## envtest, test-nodes and test-kubernetes on the oldest supported Kubernetes (as root, long, needs micromamba)
-	FERROLB_KUBERNETES=$(OLDEST) FERROLB_ENVTEST_DIR=$(HOME)/.cache/ferrolb/envtest-$(OLDEST) \
-	  $(MAKE) envtest test-nodes test-kubernetes
+test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on the oldest supported Kubernetes (as root, long, needs micromamba)
+	$(call with_kubernetes,$(OLDEST)) $(MAKE) envtest test-nodes test-kubernetes test-kubeadm
 
 test-pythons: $(STAMP) ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
 	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)

@@ -4,6 +4,7 @@ import re
 import subprocess
 import sys
 import tomllib
+from collections.abc import Mapping
 from pathlib import Path
 
 from tests.nodes.conftest import MACHINE, ROOT
@@ -20,6 +21,8 @@ RELEASES = {
     "0.6.0": r"HEAD^{/^Release 0\.6\.0}",
 }
 """The revision of each. A clone may lack the tags."""
+ENTRYPOINT = ("/usr/bin/python3", "-S", "-m", "ferrolb")
+"""Runs a release's code in its image; -S hides today's libraries."""
 
 
 def image_of(release: str) -> str:
@@ -33,18 +36,18 @@ def manifest_of(release: str) -> str:
     return re.sub(r"localhost/ferrolb:\S+", image_of(release), text)
 
 
-def write_images(folder: Path) -> Path:
+def write_images(folder: Path, releases: Mapping[str, str] = RELEASES) -> Path:
     """Write an archive in which each release has its own code and libraries, on today's Python."""
     _run(sys.executable, "scripts/image.py", "--root", folder / "base")
     [python] = (folder / "base/usr/bin").glob("python3.*[0-9]")
     base = pack_layer(folder / "base")
     config = ImageConfig(
         architecture=MACHINE,
-        entrypoint=["/usr/bin/python3", "-S", "-m", "ferrolb"],  # -S hides today's libraries
+        entrypoint=ENTRYPOINT,
         environment={"PYTHONPATH": "/release"},
     )
     images = []
-    for release, revision in RELEASES.items():
+    for release, revision in releases.items():
         _install(revision, folder / release / "release", python=python.name.removeprefix("python"))
         layers = [base, pack_layer(folder / release)]
         images.append(Image(names=[image_of(release)], layers=layers, config=config))

@@ -7,6 +7,7 @@ each lab has seen is read just before its end, and kept until the next test begi
 import tempfile
 import time
 from collections.abc import Generator, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -34,6 +35,8 @@ class _Record:
     frames: list[str]
     logs: dict[str, str]
     """By file name."""
+    containers: dict[str, str]
+    """The logs of real nodes' containers; they are saved, but too many to show."""
 
     @classmethod
     def of(cls, lab: Lab, since: float) -> "_Record":
@@ -42,7 +45,8 @@ class _Record:
         except LabError as error:
             frames = [str(error)]
         files = sorted(lab.folder.glob("*.log"))
-        return cls(lab.name, frames, {f.name: f.read_text("utf-8", "replace") for f in files})
+        logs = {file.name: file.read_text("utf-8", "replace") for file in files}
+        return cls(lab.name, frames, logs, dict(_container_logs(lab)))
 
     def sections(self) -> Iterator[tuple[str, str]]:
         """Yield titles and texts for a report, and save all of it in a new folder."""
@@ -53,7 +57,17 @@ class _Record:
             (kept / name).write_text(text, encoding="utf-8")
             if lines := [line[:_LINE_LENGTH] for line in text.splitlines()[-_LOG_LINES:]]:
                 yield f"lab {self.lab}: end of {name}", "\n".join(lines)
+        for name, text in self.containers.items():
+            (kept / name).write_text(text, encoding="utf-8")
         yield f"lab {self.lab}: all frames and logs", str(kept)
+
+
+def _container_logs(lab: Lab) -> Iterator[tuple[str, str]]:
+    for disk in lab.folder.glob("disks/*/"):
+        with suppress(FileNotFoundError):  # the kubelet removes old ones at any time
+            for file in disk.glob("log/pods/*/*/*.log"):
+                name = "-".join((disk.name, *file.parts[-3:]))
+                yield name, file.read_text("utf-8", "replace")
 
 
 def frame_lines(sightings: list[Sighting]) -> list[str]:

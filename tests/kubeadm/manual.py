@@ -91,7 +91,8 @@ class Administrator:
     def check_status(self, holder: str) -> None:
         """Each of the first three nodes must show the page's status, but for the holder."""
         command, header, *rows = written("vip.md", "The other nodes", "text").splitlines()
-        rows = [row.removesuffix(VIP) + VIP * row.startswith(ipv4(holder)) for row in rows]
+        rows = [row.removesuffix(VIP) for row in rows]
+        rows = [f"{row} {VIP}" if row.startswith(ipv4(holder)) else row for row in rows]
         for node in FIRST_THREE:
             output = self.type(node, command.removeprefix("$ "))
             assert is_shown(output, "\n".join([header, *rows])), f"on {node}:\n{output}"

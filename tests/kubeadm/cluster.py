@@ -2,6 +2,7 @@
 
 import json
 import shlex
+import shutil
 import sys
 import time
 from collections.abc import Callable, Iterator
@@ -184,6 +185,8 @@ def machines(
     )
     try:
         with Lab.up(options, progress=say) as lab:
+            for disk in lab.folder.glob("disks/*/"):
+                (disk / "bin/kubectl").symlink_to(shutil.which("kubectl"))
             yield KubeadmCluster(
                 folder=folder,
                 kubeconfig=folder / "admin.conf",

@@ -10,7 +10,17 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 import yaml
-from tests.kubeadm.cluster import VIP, VIP6, WORKER, KubeadmCluster, ipv4, ipv6, say, wait
+from tests.kubeadm.cluster import (
+    VIP,
+    VIP6,
+    VIP_MANIFEST,
+    WORKER,
+    KubeadmCluster,
+    ipv4,
+    ipv6,
+    say,
+    wait,
+)
 from tests.kubeadm.images import version_of
 from tests.nodes.conftest import IMAGE, MANIFEST, ROOT, TAG, wait_installed
 from tests.support.examples import blocks, is_shown
@@ -98,19 +108,16 @@ class Administrator:
             assert is_shown(output, "\n".join([header, *rows])), f"on {node}:\n{output}"
 
     def put_in_manifest(self, node: str, *, flags: str = "", **image: str) -> None:
-        """Give a node a manifest with today's peers and further flags; it must differ."""
+        """Give a node a manifest with today's peers, and further flags."""
         peers = "".join(f"--peer {ipv4(one)} " for one in self.cluster.control_plane)
-        script = re.sub(
-            r"(--peer \S+ )+", f"{peers}{flags} ", written("vip.md", "Put in a new manifest")
-        )
-        self.replacing_vip(node, lambda: self.type(node, script, **image))
+        script = written("vip.md", "Put in a new manifest")
+        self._replace_vip(node, re.sub(r"(--peer \S+ )+", f"{peers}{flags} ", script), **image)
 
-    def replacing_vip(self, node: str, change: Callable[[], object]) -> None:
-        """Change a node's manifest, and wait until a new `vip` runs and knows the others."""
-        old = self.cluster.containers(node, "vip")
-        change()
-        wait(f"{node} runs a new vip", lambda: self.cluster.containers(node, "vip") - old)
-        self.cluster.wait_whole()
+    def change_image(self, node: str) -> None:
+        """Give a node the manifest that it has, with our image in it."""
+        edit = f"sed 's|image: .*|image: {OUR_IMAGE}|' {VIP_MANIFEST} >"
+        script = written("vip.md", "Put in a new manifest")
+        self._replace_vip(node, edit + script.partition(">")[2])
 
     def add_node(self, node: str) -> None:
         """Add a control-plane node to a cluster whose `kubeadm init` may be long ago."""
@@ -171,6 +178,14 @@ class Administrator:
         self.fetch_kubeconfig()
         self.install_kube_proxy()
         say(f"kubeadm init has ended on {node}")
+
+    def _replace_vip(self, node: str, script: str, **image: str) -> None:
+        pod = f"kubectl get -n kube-system pod/ferrolb-vip-{node}"
+        wait(f"the API lists vip on {node}", lambda: not self.cluster.run("client", pod).returncode)
+        old = self.cluster.containers(node, "vip")
+        self.type(node, script, **image)
+        wait(f"{node} runs a new vip", lambda: self.cluster.containers(node, "vip") - old)
+        self.cluster.wait_whole()
 
     def _printed_joins(self) -> list[str]:
         return re.findall(r"kubeadm join .+", self._printed.replace("\\\n", ""))

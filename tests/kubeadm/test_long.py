@@ -21,7 +21,7 @@ from tests.kubeadm.cluster import (
     wait,
 )
 from tests.kubeadm.images import version_of, write_images
-from tests.kubeadm.manual import ON_CGROUP_V1, OUR_IMAGE, Administrator, on_each
+from tests.kubeadm.manual import ON_CGROUP_V1, Administrator, on_each
 from tests.kubeadm.measuring import reading, reboot, staying
 from tests.kubeadm.new_service import NewService
 from tests.nodes import releases
@@ -38,6 +38,8 @@ SERVED_S = 5.0
 ELECTED_S = 10.0
 """From a node's end until the API takes writes. etcd may need an election, or two."""
 BUSY_S = 300
+NO_COREDNS = "CoreDNSUnsupportedPlugins,CoreDNSMigration"
+"""The checks of `kubeadm upgrade` that fail without it."""
 SPARES = ("n5", "n6", "n7")
 EARLIER = {"0.6": "258f7030"}
 
@@ -79,7 +81,7 @@ def test_upgrade_of_kubernetes(administrator, cluster, tmp_path):
         verb = f"apply --yes {version}" if node == cluster.nodes[0] else "node"
         with reading(cluster) as reads:
             cluster.install_package(node, new.kubeadm)
-            cluster.on(node, f"kubeadm upgrade {verb} {ON_CGROUP_V1}")
+            cluster.on(node, f"kubeadm upgrade {verb} {ON_CGROUP_V1},{NO_COREDNS}")
             cluster.install_package(node, new.kubelet)
             cluster.on(node, "systemctl restart kubelet")
             cluster.wait_whole()
@@ -193,9 +195,8 @@ def test_vip_of_the_last_release_is_replaced_node_by_node(administrator, cluster
         say(f"all nodes run {image}, from its own manifest")
 
     def change_image(node):
-        edit = f"sed 's|{image}|{OUR_IMAGE}|' {VIP_MANIFEST} > /etc/new; mv /etc/new {VIP_MANIFEST}"
         with staying(cluster):
-            administrator.replacing_vip(node, lambda: cluster.on(node, edit))
+            administrator.change_image(node)
 
     def move(holder, versions):
         with reading(cluster) as reads, cluster.without_api_server(holder):
@@ -214,7 +215,7 @@ def test_vip_of_the_last_release_is_replaced_node_by_node(administrator, cluster
     move(last, "the old to the new")
     change_image(last)
     for node in cluster.control_plane:
-        administrator.put_in_manifest(node, flags="--listen 127.0.0.1:7475")
+        administrator.put_in_manifest(node)
 
 
 def test_reset_of_the_holder_and_a_new_join(administrator, cluster):

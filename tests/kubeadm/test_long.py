@@ -69,53 +69,6 @@ def cluster(administrator):
     wait_serving()
 
 
-def test_upgrade_of_kubernetes(administrator, cluster, tmp_path):
-    new = find_binaries({"FERROLB_ENVTEST_DIR": os.environ["FERROLB_UPGRADE_DIR"]})
-    version, archive = version_of(new), write_images(new, tmp_path)
-    assert version != version_of(cluster.binaries)
-    on_each({*cluster.nodes, *SPARES}, lambda node: cluster.load(node, archive))
-    archive.unlink()
-    manifests = {node: cluster.on(node, f"cat {VIP_MANIFEST}") for node in cluster.control_plane}
-
-    for node in cluster.nodes:
-        verb = f"apply --yes {version}" if node == cluster.nodes[0] else "node"
-        with reading(cluster) as reads:
-            cluster.install_package(node, new.kubeadm)
-            cluster.on(node, f"kubeadm upgrade {verb} {ON_CGROUP_V1},{NO_COREDNS}")
-            cluster.install_package(node, new.kubelet)
-            cluster.on(node, "systemctl restart kubelet")
-            cluster.wait_whole()
-        say(f"upgrade of {node}: the API was away for {reads.away_s:.2f} s")
-    for node in SPARES:
-        cluster.install_package(node, new.kubeadm)
-        cluster.install_package(node, new.kubelet)
-    cluster.binaries = new
-    administrator.install_kube_proxy()
-    cluster.kubectl("rollout", "status", "-n=kube-system", "daemonset/kube-proxy", "--timeout=5m")
-
-    for node, manifest in manifests.items():
-        assert f'"{version}"' in cluster.on(node, "curl -sk https://127.0.0.1:6443/version")
-        assert cluster.on(node, f"cat {VIP_MANIFEST}") == manifest
-
-
-def test_dual_stack_addresses_move_together_and_become_no_nodes_own(cluster):
-    holder = cluster.wait_whole()
-    with reading(cluster, VIP6) as reads, cluster.without_api_server(holder):
-        successor = cluster.wait_moved(holder)
-        wait("IPv6 has moved too", lambda: cluster.holders(VIP6) == [successor])
-        reads.wait_answer()
-    say(f"move from {holder}: the API was away for {reads.away_s:.2f} s over IPv6")
-
-    cluster.on(successor, "systemctl restart kubelet")  # it looks for the node's addresses again
-    lease = ("lease", "-n=kube-node-lease", successor)
-    renewed = cluster.get(*lease)["spec"]["renewTime"]
-    wait("the kubelet is back", lambda: cluster.get(*lease)["spec"]["renewTime"] != renewed)
-    for node in cluster.nodes:
-        listed = cluster.get("node", node)["status"]["addresses"]
-        assert [one["address"] for one in listed] == [ipv4(node), ipv6(node), node]
-    assert reads.away_s <= AWAY_S
-
-
 def test_reboot_of_the_holder(cluster):
     figures = []
     for _ in range(TRIALS):
@@ -147,42 +100,6 @@ def test_every_kube_proxy_serves_a_new_service_after(cluster, event):
         )
     assert max(served_s for _, served_s in figures) <= SERVED_S
     assert max(created_s for created_s, _ in figures) <= ELECTED_S
-
-
-def test_power_loss_of_all_nodes(cluster):
-    with ExitStack() as stack:
-        for node in cluster.nodes:
-            stack.enter_context(cluster.without_power(node))
-    began = time.monotonic()
-    cluster.wait_answer("client", f"https://{VIP}:6443/readyz")
-    say(f"the API is ready {time.monotonic() - began:.0f} s after the last node has booted")
-
-
-def test_renewed_certificates(administrator, cluster):
-    certificate = "cat /etc/kubernetes/pki/apiserver.crt"
-    for node in cluster.control_plane:
-        before, vip = cluster.on(node, certificate), cluster.containers(node, "vip")
-        with reading(cluster) as reads:
-            cluster.on(node, "kubeadm certs renew all")
-            with cluster.without_pods(
-                node, "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"
-            ):
-                wait("they have ended", lambda n=node: not cluster.containers(n, "kube-apiserver"))
-            cluster.wait_whole()
-        say(f"new certificates on {node}: the API was away for {reads.away_s:.2f} s")
-        assert cluster.on(node, certificate) != before
-        assert cluster.containers(node, "vip") == vip
-    administrator.fetch_kubeconfig()
-
-
-def test_new_manifest_moves_nothing(administrator, cluster):
-    with staying(cluster), reading(cluster) as reads:
-        for node in cluster.control_plane:
-            administrator.put_in_manifest(node, flags="--listen 0.0.0.0:7475")
-    say(f"new manifests: the API was away for {reads.away_s:.2f} s")
-    for node in cluster.control_plane:
-        cluster.wait_answer("client", f"http://{ipv4(node)}:7475/metrics")
-        assert cluster.on(node, f"ls {MANIFESTS}").count("ferrolb") == 1
 
 
 def test_vip_of_the_last_release_is_replaced_node_by_node(administrator, cluster, tmp_path):
@@ -218,6 +135,16 @@ def test_vip_of_the_last_release_is_replaced_node_by_node(administrator, cluster
         administrator.put_in_manifest(node)
 
 
+def test_new_manifest_moves_nothing(administrator, cluster):
+    with staying(cluster), reading(cluster) as reads:
+        for node in cluster.control_plane:
+            administrator.put_in_manifest(node, flags="--listen 0.0.0.0:7475")
+    say(f"new manifests: the API was away for {reads.away_s:.2f} s")
+    for node in cluster.control_plane:
+        cluster.wait_answer("client", f"http://{ipv4(node)}:7475/metrics")
+        assert cluster.on(node, f"ls {MANIFESTS}").count("ferrolb") == 1
+
+
 def test_reset_of_the_holder_and_a_new_join(administrator, cluster):
     holder = cluster.wait_whole()
     with reading(cluster) as reads:
@@ -226,6 +153,35 @@ def test_reset_of_the_holder_and_a_new_join(administrator, cluster):
     assert not cluster.on(holder, f"ls {MANIFESTS}")
     with staying(cluster):
         administrator.add_node(holder)
+
+
+def test_upgrade_of_kubernetes(administrator, cluster, tmp_path):
+    new = find_binaries({"FERROLB_ENVTEST_DIR": os.environ["FERROLB_UPGRADE_DIR"]})
+    version, archive = version_of(new), write_images(new, tmp_path)
+    assert version != version_of(cluster.binaries)
+    on_each({*cluster.nodes, *SPARES}, lambda node: cluster.load(node, archive))
+    archive.unlink()
+    manifests = {node: cluster.on(node, f"cat {VIP_MANIFEST}") for node in cluster.control_plane}
+
+    for node in cluster.nodes:
+        verb = f"apply --yes {version}" if node == cluster.nodes[0] else "node"
+        with reading(cluster) as reads:
+            cluster.install_package(node, new.kubeadm)
+            cluster.on(node, f"kubeadm upgrade {verb} {ON_CGROUP_V1},{NO_COREDNS}")
+            cluster.install_package(node, new.kubelet)
+            cluster.on(node, "systemctl restart kubelet")
+            cluster.wait_whole()
+        say(f"upgrade of {node}: the API was away for {reads.away_s:.2f} s")
+    for node in SPARES:
+        cluster.install_package(node, new.kubeadm)
+        cluster.install_package(node, new.kubelet)
+    cluster.binaries = new
+    administrator.install_kube_proxy()
+    cluster.kubectl("rollout", "status", "-n=kube-system", "daemonset/kube-proxy", "--timeout=5m")
+
+    for node, manifest in manifests.items():
+        assert f'"{version}"' in cluster.on(node, "curl -sk https://127.0.0.1:6443/version")
+        assert cluster.on(node, f"cat {VIP_MANIFEST}") == manifest
 
 
 def test_replacing_every_node(administrator, cluster):
@@ -241,6 +197,50 @@ def test_replacing_every_node(administrator, cluster):
     away_s = reboot(cluster, holder)
     say(f"reboot of {holder}: the API was away for {away_s:.2f} s")
     assert away_s <= AWAY_S
+
+
+def test_dual_stack_addresses_move_together_and_become_no_nodes_own(cluster):
+    holder = cluster.wait_whole()
+    with reading(cluster, VIP6) as reads, cluster.without_api_server(holder):
+        successor = cluster.wait_moved(holder)
+        wait("IPv6 has moved too", lambda: cluster.holders(VIP6) == [successor])
+        reads.wait_answer()
+    say(f"move from {holder}: the API was away for {reads.away_s:.2f} s over IPv6")
+
+    cluster.on(successor, "systemctl restart kubelet")  # it looks for the node's addresses again
+    lease = ("lease", "-n=kube-node-lease", successor)
+    renewed = cluster.get(*lease)["spec"]["renewTime"]
+    wait("the kubelet is back", lambda: cluster.get(*lease)["spec"]["renewTime"] != renewed)
+    for node in cluster.nodes:
+        listed = cluster.get("node", node)["status"]["addresses"]
+        assert [one["address"] for one in listed] == [ipv4(node), ipv6(node), node]
+    assert reads.away_s <= AWAY_S
+
+
+def test_power_loss_of_all_nodes(cluster):
+    with ExitStack() as stack:
+        for node in cluster.nodes:
+            stack.enter_context(cluster.without_power(node))
+    began = time.monotonic()
+    cluster.wait_answer("client", f"https://{VIP}:6443/readyz")
+    say(f"the API is ready {time.monotonic() - began:.0f} s after the last node has booted")
+
+
+def test_renewed_certificates(administrator, cluster):
+    certificate = "cat /etc/kubernetes/pki/apiserver.crt"
+    for node in cluster.control_plane:
+        before, vip = cluster.on(node, certificate), cluster.containers(node, "vip")
+        with reading(cluster) as reads:
+            cluster.on(node, "kubeadm certs renew all")
+            with cluster.without_pods(
+                node, "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"
+            ):
+                wait("they have ended", lambda n=node: not cluster.containers(n, "kube-apiserver"))
+            cluster.wait_whole()
+        say(f"new certificates on {node}: the API was away for {reads.away_s:.2f} s")
+        assert cluster.on(node, certificate) != before
+        assert cluster.containers(node, "vip") == vip
+    administrator.fetch_kubeconfig()
 
 
 def test_busy_machine_moves_nothing(cluster):

@@ -25,6 +25,7 @@ from ferrolb.decisions.failover import (
 from ferrolb.platform.clock import Timer, now
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.speaker.members.api_check import ApiCheck
+from ferrolb.speaker.members.gossip_interface import GossipInterface
 from ferrolb.speaker.members.node_checks import NodeChecks
 from ferrolb.speaker.options import DEFAULT_FAILOVER_TIME_S
 
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import Announce, View, Withhold
     from ferrolb.decisions.failover import Action, StandIn
     from ferrolb.model import Endpoints, IPAddress, MacAddress, NodeName, Service, ServiceKey
+    from ferrolb.protocols.records import Port
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.members.membership import Members
     from ferrolb.speaker.shared import Shared
@@ -75,7 +77,9 @@ class Failover:
         `members` is None if the gossip is disabled. The election alone then decides which node has
         an address, as in MetalLB.
         """
+        self._node = shared.node
         self._interfaces = interfaces
+        self._gossip_interface = GossipInterface()
         self._members = members
         self._on = on
         gossip = shared.options.gossip
@@ -141,7 +145,7 @@ class Failover:
             self._macs = macs
             self.machine.set_macs(macs)
             self.act_soon()
-        if (ports := self._interfaces.ports()) != self._ports:
+        if (ports := self._working_ports()) != self._ports:
             self._ports = ports
             self.machine.set_ports(*ports, now=now())
             self.act()
@@ -189,6 +193,13 @@ class Failover:
             self.has_records.set()
         if (deadline := self.machine.next_deadline()) < inf:
             self._timer.set_no_later_than(deadline)
+
+    def _working_ports(self) -> tuple[list[Port], dict[str, IPAddress]]:
+        ports, gateways = self._interfaces.ports()
+        if self._members is not None and (own := self._members.address_of(self._node)):
+            lost = self._gossip_interface.unaddressed(self._interfaces.links.values(), own.ip)
+            ports = [port for port in ports if port.name != lost]
+        return ports, gateways
 
     def _act_as_scheduled(self) -> None:
         self._is_scheduled = False

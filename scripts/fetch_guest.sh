@@ -4,21 +4,10 @@
 set -euo pipefail
 folder=${1:?usage: fetch_guest.sh FOLDER}
 [ ! "$folder/root" -nt "$0" ] || exit 0
-packages=(user-mode-linux kmod ipset iptables openvswitch-switch)
 
-download() { # the packages, and those of their dependencies that this machine lacks
-  local lacking
-  mapfile -t lacking < <(apt-get install -s --no-install-recommends "${packages[@]}" | awk '/^Inst/ && $3 !~ /^\[/ {print $2}')
-  apt-get download -qq -o APT::Sandbox::User=root "${packages[@]}" "${lacking[@]}"
-}
-
-rm -rf "$folder/root" "$folder/new"
-mkdir -p "$folder"/new/usr/{bin,sbin,lib}
+rm -rf "$folder/root"
+"$(dirname "$0")/unpack_packages.sh" "$folder/new" user-mode-linux kmod ipset iptables openvswitch-switch
 cd "$folder/new"
-download || { apt-get update -qq && download; }
-ln -s usr/{bin,sbin,lib} .
-for package in *.deb; do dpkg --fsys-tarfile "$package" | tar -x --keep-directory-symlink; done
-rm ./*.deb
 
 # what the packages' own scripts would do
 ln -sf ../bin/kmod usr/sbin/modprobe

@@ -38,7 +38,7 @@ def status(lab, node):
     return lab.world.run(*FERROLB, "vip", "status", at=node)
 
 
-@pytest.mark.alone  # the handover has 1.6 s
+@pytest.mark.alone  # the handover has 3 s
 def test_a_restart_moves_nothing_and_a_shutdown_hands_over_and_resets(lab):
     holder, other = start(lab, "n1", "n2")
     watches = [lab.watch(host, ip) for host in ("client", holder) for ip in (VIP, VIP6)]

@@ -1,6 +1,7 @@
 """`ferrolb vip` on a virtual clock: every pair of events, cold starts, and the promised times."""
 
 from itertools import permutations, product
+from math import inf
 
 import pytest
 from tests.support.ownership_pairs import ROLES, Case, case_of
@@ -81,6 +82,19 @@ def test_a_shutdown_is_a_handover_even_if_the_other_servers_have_just_faltered(o
     world.after(later_s, world.strike, owner, "killed")
     assert time_to_move(world, VIP, within_s=30.0) < later_s + 0.2
     assert world.doubles == []
+
+
+@pytest.mark.parametrize("was_slow", [False, True])
+def test_silence_after_sigterm_is_a_shutdown_unless_the_server_was_slow_before(was_slow):
+    world, owner = started()
+    for node in world.nodes.values() if was_slow else ():
+        world.strike(node, "slow")
+    world.run(3.0)
+    world.restart_speaker(owner, 6.0)
+    world.strike(owner, "hung", 4.0)
+    assert time_to_move(world, VIP, within_s=9.0) == pytest.approx(
+        inf if was_slow else 1.55, abs=0.1
+    )
 
 
 def test_the_lifetime_decides_if_the_server_ends_much_later():

@@ -91,24 +91,24 @@ class VipProcess(Process):
     def _check(self):
         yield self.world.random.random() * CHECK_S
         while True:
-            yield from self._ask()
+            yield from self._ask(self.holder.on_check, API_TIMEOUT_S, needs_etcd=True)
             yield CHECK_S
 
-    def _ask(self):
+    def _ask(self, report, timeout_s, *, needs_etcd):
         """A slow server needs up to 5 s, and a hung one answers when it runs again."""
-        world, node, late_at = self.world, self.node, self.world.now + API_TIMEOUT_S
+        world, node, late_at = self.world, self.node, self.world.now + timeout_s
         answer_at = world.now + world.random.uniform(1.0, 5.0)
         while (node.hung or (node.slow and world.now < answer_at)) and not node.killed:
             yield min(0.1, late_at - world.now + WAY_S)
             if world.now >= late_at:
-                late_at = world.now + API_TIMEOUT_S + WAY_S
-                self.holder.on_check(Check.LATE, now=world.now)
-        check = Check.FAILED if node.no_endpoint or node.no_api else Check.PASSED
-        self.holder.on_check(Check.DOWN if node.killed else check, now=world.now)
+                late_at = world.now + timeout_s + WAY_S
+                report(Check.LATE, now=world.now)
+        check = Check.FAILED if node.no_endpoint or (node.no_api and needs_etcd) else Check.PASSED
+        report(Check.DOWN if node.killed else check, now=world.now)
 
     def _check_often(self):
         while True:
-            yield from self._ask()
+            yield from self._ask(self.holder.on_last_check, API_TIMEOUT_S / 2, needs_etcd=False)
             yield STOPPING_CHECK_S
 
     def leave(self):

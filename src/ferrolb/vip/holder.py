@@ -46,7 +46,7 @@ from ferrolb.model import (
     ServiceKey,
 )
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
-from ferrolb.vip.server import Check, Checks, Server
+from ferrolb.vip.server import Check, Checks, LastChecks, Server
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -65,17 +65,8 @@ This applies if it may have agreed to a handover, or was frozen for longer than 
 lifetime.
 """
 
-STOPPING_S: Final = 1.0
-"""Seconds after SIGTERM for which the node with the address goes on checking its API server.
-
-If that fails meanwhile, the whole node is shutting down. Otherwise only this program restarts.
-"""
-
-STOP_S: Final = 1.6
-"""Seconds after SIGTERM at which an unfinished handover is given up.
-
-The manifest of release 0.6 allows two.
-"""
+STOP_S: Final = 3.0
+"""The most seconds that this program goes on after SIGTERM, for its last checks and a handover."""
 
 REFRESH_S: Final = 60.0
 """Seconds between periodic gratuitous ARP or NDP frames, in case a router missed earlier ones."""
@@ -140,7 +131,8 @@ class Holder:
         self._pools = PoolSet(pools={_POOL: Pool(name=_POOL, entries=entries)})
         self._checks, self._mark = Checks(), b""
         self._is_muted = False
-        self._stopping_since = self._decide_at = inf
+        self._last_checks: LastChecks | None = None
+        self._decide_at = inf
         self._yields_until = -inf
 
     def server_of(self, node: NodeName) -> Server:
@@ -173,19 +165,28 @@ class Holder:
 
     def on_check(self, check: Check, *, now: float) -> None:
         """Record the result of a readiness check of this node's API server."""
-        is_ending = check is Check.FAILED and self._stopping_since < inf
-        self._checks.on_check(Check.DOWN if is_ending else check, now=now)
+        if self._last_checks is None:
+            self._checks.on_check(check, now=now)
 
     def on_stopping(self, *, now: float) -> None:
-        """Record that this program is to end; from now on, one failed check is enough to move."""
-        self._stopping_since = now
+        """Record that this program is to end. From now on, only `on_last_check` counts."""
+        self._last_checks = LastChecks(self._checks.state, now=now)
         self.machine.on_leaving()
 
+    def on_last_check(self, check: Check, *, now: float) -> None:
+        """Record the result of a check whether the API server is ending along with this program."""
+        if (last := self._last_checks) is not None:
+            last.on_check(check, now=now)
+            if last.is_ending:
+                self._checks.on_check(Check.DOWN, now=now)
+
     def may_end(self, *, now: float) -> bool:
-        """Return, after `on_stopping`, whether this program has no handover to wait for."""
-        if not (self.has_started and (self.held or self.owner == self.node)):
-            return True
-        return now >= self._stopping_since + (STOPPING_S if self._checks.state.may_keep else STOP_S)
+        """Return whether this program is to end, and has no answer or handover to wait for."""
+        if (last := self._last_checks) is None:
+            return False
+        has_address = self.has_started and (bool(self.held) or self.owner == self.node)
+        has_peer = any(map(self.is_present, self.members.keys() - {self.node}))
+        return not (has_address and has_peer) or last.stays or now >= last.since + STOP_S
 
     def next_deadline(self) -> float:
         """Return when `take_actions` has to be called at the latest."""

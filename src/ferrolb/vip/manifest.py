@@ -62,7 +62,7 @@ def static_pod(options: VipOptions, flags: Sequence[str], *, image: str) -> Json
             "hostNetwork": True,
             "priority": PRIORITY,
             "priorityClassName": "system-node-critical",
-            "terminationGracePeriodSeconds": 4,
+            "terminationGracePeriodSeconds": 5,
             "containers": [container],
             "volumes": [
                 {"name": name, "hostPath": {"path": path, "type": "File"}}

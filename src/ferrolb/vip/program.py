@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import random
 from contextlib import closing
+from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -124,8 +125,9 @@ class _Program:
     async def stop(self) -> None:
         """Go on for a moment, to hand the virtual IP over if the API server is ending too."""
         self._holder.on_stopping(now=now())
+        options = replace(self._options, api_timeout_s=self._options.api_timeout_s / 2)
         checks = follow_readiness(
-            self._options, self._on_last_check, target=WITHOUT_ETCD, pause_s=STOPPING_CHECK_S
+            options, self._on_last_check, target=WITHOUT_ETCD, pause_s=STOPPING_CHECK_S
         )
         task = asyncio.create_task(checks, name="last checks")
         try:
@@ -204,8 +206,9 @@ class _Program:
         self._act()
 
     def _on_last_check(self, result: Result) -> None:
-        if result.problem:  # passing a part of the checks proves nothing
-            self._on_check(result)
+        self._server_problem = result.problem or self._server_problem
+        self._holder.on_last_check(result.check, now=now())
+        self._act()
 
     def _act(self) -> None:
         holder = self._holder

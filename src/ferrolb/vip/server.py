@@ -27,6 +27,15 @@ CALM_S: Final = 5.0
 UNREADY_S: Final = 10.0
 """Seconds of failed checks after which even a slow server is the better one."""
 
+STAYS_S: Final = 1.0
+"""A server that passes a check so long after this program's SIGTERM is not ending with it."""
+
+LAST_MISSES: Final = 3
+"""So many late answers in a row after SIGTERM show that a server which was prompt is ending.
+
+A server that has lost its etcd can be too busy to say that it is shutting down.
+"""
+
 
 class Check(Enum):
     """What a readiness check has found."""
@@ -117,3 +126,20 @@ class Checks:
             self.state = Server.CHANGING
         else:
             self.state = Server.SLOW if now < self._late_at + CALM_S else Server.READY
+
+
+class LastChecks:
+    """Tells after SIGTERM whether the API server is ending too, or only this program."""
+
+    def __init__(self, before: Server, *, now: float) -> None:
+        self.since: Final = now
+        self._was_prompt = before is Server.READY
+        self._misses = 0
+        self.is_ending = self.stays = False
+
+    def on_check(self, check: Check, *, now: float) -> None:
+        """Update `is_ending` and `stays`; neither is true while the answer is open."""
+        self._misses = self._misses + 1 if check is Check.LATE else 0
+        has_fallen_silent = self._was_prompt and self._misses >= LAST_MISSES
+        self.is_ending |= check in (Check.FAILED, Check.DOWN) or has_fallen_silent
+        self.stays = check is Check.PASSED and not self.is_ending and now >= self.since + STAYS_S

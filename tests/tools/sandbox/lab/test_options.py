@@ -90,6 +90,9 @@ def test_real_nodes_need_real_programs_and_images_that_are_there(tmp_path):
     ):
         with pytest.raises(LabError, match=words):
             replace(real, **change).check()
+    replace(real, api=ApiKind.DEV, kubeadm_path=tmp_path / "kubeadm").check()
+    with pytest.raises(LabError, match="only real nodes have kubeadm"):
+        LabOptions(kubeadm_path=tmp_path / "kubeadm").check()
     with pytest.raises(LabError, match="only real nodes have images"):
         LabOptions(images=(tmp_path,)).check()
     with pytest.raises(LabError, match="only real nodes run kube-proxy in iptables mode"):

@@ -42,6 +42,14 @@ def test_a_node_is_found_by_name_and_reads_alike_in_both_families():
     assert plan(3, NETWORKS).host("n4") is None
 
 
+def test_a_plain_node_asks_for_its_neighbours_and_has_only_its_own_addresses():
+    topology = plan(3, NETWORKS, has_real_pods=True, is_plain=True)
+    batch = host_batch(topology, topology.nodes[0])
+    assert "neighbour" not in batch
+    assert batch.count("address add") == 2
+    assert "route add 10.244.2.0/24 via 10.99.0.12\n" in batch
+
+
 def test_pod_networks_of_all_nodes_are_disjoint():
     pods = [network for node in plan(50, NETWORKS).nodes for network in node.pods]
     assert len(set(pods)) == 100

@@ -135,24 +135,30 @@ def test_vip_of_the_last_release_is_replaced_node_by_node(administrator, cluster
         administrator.put_in_manifest(node)
 
 
-def test_new_manifest_moves_nothing(administrator, cluster):
-    with staying(cluster), reading(cluster) as reads:
-        for node in cluster.control_plane:
-            administrator.put_in_manifest(node, flags="--listen 0.0.0.0:7475")
-    say(f"new manifests: the API was away for {reads.away_s:.2f} s")
-    for node in cluster.control_plane:
-        cluster.wait_answer("client", f"http://{ipv4(node)}:7475/metrics")
-        assert cluster.on(node, f"ls {MANIFESTS}").count("ferrolb") == 1
+def test_busy_machine_moves_nothing(cluster):
+    with staying(cluster), ExitStack() as loops:
+        for _ in range(4):
+            argv = ["setpriv", "--pdeathsig=KILL", "sh", "-c", "while :; do :; done"]
+            loops.callback(loops.enter_context(subprocess.Popen(argv)).kill)
+        time.sleep(BUSY_S)
 
 
-def test_reset_of_the_holder_and_a_new_join(administrator, cluster):
+def test_dual_stack_addresses_move_together_and_become_no_nodes_own(cluster):
     holder = cluster.wait_whole()
-    with reading(cluster) as reads:
-        administrator.remove_node(holder)
-    say(f"reset of {holder}: the API was away for {reads.away_s:.2f} s")
-    assert not cluster.on(holder, f"ls {MANIFESTS}")
-    with staying(cluster):
-        administrator.add_node(holder)
+    with reading(cluster, VIP6) as reads, cluster.without_api_server(holder):
+        successor = cluster.wait_moved(holder)
+        wait("IPv6 has moved too", lambda: cluster.holders(VIP6) == [successor])
+        reads.wait_answer()
+    say(f"move from {holder}: the API was away for {reads.away_s:.2f} s over IPv6")
+
+    cluster.on(successor, "systemctl restart kubelet")  # it looks for the node's addresses again
+    lease = ("lease", "-n=kube-node-lease", successor)
+    renewed = cluster.get(*lease)["spec"]["renewTime"]
+    wait("the kubelet is back", lambda: cluster.get(*lease)["spec"]["renewTime"] != renewed)
+    for node in cluster.nodes:
+        listed = cluster.get("node", node)["status"]["addresses"]
+        assert [one["address"] for one in listed] == [ipv4(node), ipv6(node), node]
+    assert reads.away_s <= AWAY_S
 
 
 def test_upgrade_of_kubernetes(administrator, cluster, tmp_path):
@@ -184,6 +190,26 @@ def test_upgrade_of_kubernetes(administrator, cluster, tmp_path):
         assert cluster.on(node, f"cat {VIP_MANIFEST}") == manifest
 
 
+def test_reset_of_the_holder_and_a_new_join(administrator, cluster):
+    holder = cluster.wait_whole()
+    with reading(cluster) as reads:
+        administrator.remove_node(holder)
+    say(f"reset of {holder}: the API was away for {reads.away_s:.2f} s")
+    assert not cluster.on(holder, f"ls {MANIFESTS}")
+    with staying(cluster):
+        administrator.add_node(holder)
+
+
+def test_new_manifest_moves_nothing(administrator, cluster):
+    with staying(cluster), reading(cluster) as reads:
+        for node in cluster.control_plane:
+            administrator.put_in_manifest(node, flags="--listen 0.0.0.0:7475")
+    say(f"new manifests: the API was away for {reads.away_s:.2f} s")
+    for node in cluster.control_plane:
+        cluster.wait_answer("client", f"http://{ipv4(node)}:7475/metrics")
+        assert cluster.on(node, f"ls {MANIFESTS}").count("ferrolb") == 1
+
+
 def test_replacing_every_node(administrator, cluster):
     for old, new in zip([*cluster.control_plane], SPARES, strict=True):
         administrator.add_node(new)
@@ -197,33 +223,6 @@ def test_replacing_every_node(administrator, cluster):
     away_s = reboot(cluster, holder)
     say(f"reboot of {holder}: the API was away for {away_s:.2f} s")
     assert away_s <= AWAY_S
-
-
-def test_dual_stack_addresses_move_together_and_become_no_nodes_own(cluster):
-    holder = cluster.wait_whole()
-    with reading(cluster, VIP6) as reads, cluster.without_api_server(holder):
-        successor = cluster.wait_moved(holder)
-        wait("IPv6 has moved too", lambda: cluster.holders(VIP6) == [successor])
-        reads.wait_answer()
-    say(f"move from {holder}: the API was away for {reads.away_s:.2f} s over IPv6")
-
-    cluster.on(successor, "systemctl restart kubelet")  # it looks for the node's addresses again
-    lease = ("lease", "-n=kube-node-lease", successor)
-    renewed = cluster.get(*lease)["spec"]["renewTime"]
-    wait("the kubelet is back", lambda: cluster.get(*lease)["spec"]["renewTime"] != renewed)
-    for node in cluster.nodes:
-        listed = cluster.get("node", node)["status"]["addresses"]
-        assert [one["address"] for one in listed] == [ipv4(node), ipv6(node), node]
-    assert reads.away_s <= AWAY_S
-
-
-def test_power_loss_of_all_nodes(cluster):
-    with ExitStack() as stack:
-        for node in cluster.nodes:
-            stack.enter_context(cluster.without_power(node))
-    began = time.monotonic()
-    cluster.wait_answer("client", f"https://{VIP}:6443/readyz")
-    say(f"the API is ready {time.monotonic() - began:.0f} s after the last node has booted")
 
 
 def test_renewed_certificates(administrator, cluster):
@@ -243,9 +242,10 @@ def test_renewed_certificates(administrator, cluster):
     administrator.fetch_kubeconfig()
 
 
-def test_busy_machine_moves_nothing(cluster):
-    with staying(cluster), ExitStack() as loops:
-        for _ in range(4):
-            argv = ["setpriv", "--pdeathsig=KILL", "sh", "-c", "while :; do :; done"]
-            loops.callback(loops.enter_context(subprocess.Popen(argv)).kill)
-        time.sleep(BUSY_S)
+def test_power_loss_of_all_nodes(cluster):
+    with ExitStack() as stack:
+        for node in cluster.nodes:
+            stack.enter_context(cluster.without_power(node))
+    began = time.monotonic()
+    cluster.wait_answer("client", f"https://{VIP}:6443/readyz")
+    say(f"the API is ready {time.monotonic() - began:.0f} s after the last node has booted")

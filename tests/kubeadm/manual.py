@@ -103,9 +103,9 @@ class Administrator:
         command, header, *rows = written("vip.md", "The other nodes", "text").splitlines()
         rows = [row.removesuffix(VIP) for row in rows]
         rows = [f"{row} {VIP}" if row.startswith(ipv4(holder)) else row for row in rows]
-        for node in FIRST_THREE:
-            output = self.type(node, command.removeprefix("$ "))
-            assert is_shown(output, "\n".join([header, *rows])), f"on {node}:\n{output}"
+        command, shown = command.removeprefix("$ "), "\n".join([header, *rows])
+        for node in FIRST_THREE:  # on a busy machine, a server is `slow` now and then
+            wait(f"{node} shows\n{shown}", lambda n=node: is_shown(self.type(n, command), shown))
 
     def put_in_manifest(self, node: str, *, flags: str = "", **image: str) -> None:
         """Give a node a manifest with today's peers, and further flags."""

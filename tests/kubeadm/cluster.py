@@ -1,6 +1,7 @@
 """A cluster that kubeadm makes of a lab's nodes, as its administrator sees it."""
 
 import json
+import re
 import shlex
 import shutil
 import sys
@@ -123,6 +124,15 @@ class KubeadmCluster(LabCluster):
         tasks = self.on(node, "ctr -n k8s.io tasks list").splitlines()
         return {line.split()[0] for line in tasks if "RUNNING" in line} & {*named}
 
+    def replace_kube_proxies(self) -> None:
+        """Give every node a kube-proxy that has just started, and has read the Services."""
+        old = {node: self.containers(node, "kube-proxy") for node in self.nodes}
+        self.kubectl("delete", "pods", "-n=kube-system", "-l=k8s-app=kube-proxy", "--wait=false")
+        for node in self.nodes:
+            wait(f"{node} has a new one", lambda n=node: self.containers(n, "kube-proxy") - old[n])
+        for node in self.nodes:
+            wait(f"that of {node} has written its rules", lambda n=node: self._has_synced(n))
+
     def load(self, node: str, archive: Path) -> None:
         self.on(node, f"ctr -n k8s.io images import {archive}")
 
@@ -138,6 +148,9 @@ class KubeadmCluster(LabCluster):
         try:
             yield
         finally:
+            for name in names:  # an API server would use up its 30 s of grace
+                for container in self.containers(node, name):
+                    self.run(node, f"ctr -n k8s.io tasks kill --signal=KILL {container}")
             self.on(node, f"cd {MANIFESTS}/..; mv {files} {MANIFESTS}")
 
     def without_api_server(self, node: str) -> AbstractContextManager[None]:
@@ -155,6 +168,10 @@ class KubeadmCluster(LabCluster):
         """Do what systemd does first: end the kubelet, and send SIGTERM to every container."""
         self.on(node, "systemctl stop kubelet")
         self.on(node, "kill $(ctr -n k8s.io tasks list | awk '/RUNNING/ {print $2}') || true")
+
+    def _has_synced(self, node: str) -> bool:
+        page = self.lab.exec(node, ["curl", "-sf", "-m5", "http://127.0.0.1:10249/metrics"]).stdout
+        return bool(re.search(r"_sync_proxy_rules_duration_seconds_count\S* [1-9]", page))
 
     def _knows_all(self, node: str) -> bool:
         page = self.lab.exec(node, ["curl", "-sf", "-m5", "http://127.0.0.1:7475/status"]).stdout

@@ -83,6 +83,9 @@ def test_every_kube_proxy_serves_a_new_service_after(cluster, event):
     happening = {"graceful_move": cluster.without_api_server, "power_loss": cluster.without_power}
     figures = []
     for _ in range(TRIALS):
+        # client-go doubles its pause before a new list with each one in two minutes, up to a minute
+        cluster.wait_whole()
+        cluster.replace_kube_proxies()
         holder, service = cluster.wait_whole(), NewService(cluster)
         living = [node for node in cluster.nodes if node != holder or event != "power_loss"]
         with ExitStack() as until_served:

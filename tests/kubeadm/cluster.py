@@ -127,7 +127,22 @@ class KubeadmCluster(LabCluster):
     def replace_kube_proxies(self) -> None:
         """Give every node a kube-proxy that has just started, and has read the Services."""
         old = {node: self.containers(node, "kube-proxy") for node in self.nodes}
-        self.kubectl("delete", "pods", "-n=kube-system", "-l=k8s-app=kube-proxy", "--wait=false")
+        proxies = ("-n=kube-system", "daemonset/kube-proxy")
+        (container,) = self.get(*proxies)["spec"]["template"]["spec"]["containers"]
+        # kube-proxy 1.34.0 leaves its map of Services empty if it finds its predecessor's rules
+        flush = {
+            "name": "flush",
+            "image": container["image"],
+            "command": ["nft", "flush ruleset"],
+            "securityContext": {"privileged": True},
+        }
+        template = {
+            "metadata": {"annotations": {"replaced": str(time.monotonic())}},
+            "spec": {"initContainers": [flush]},
+        }
+        at_once = {"rollingUpdate": {"maxUnavailable": "100%"}}
+        patch = {"spec": {"updateStrategy": at_once, "template": template}}
+        self.kubectl("patch", *proxies, f"--patch={json.dumps(patch)}")
         for node in self.nodes:
             wait(f"{node} has a new one", lambda n=node: self.containers(n, "kube-proxy") - old[n])
         for node in self.nodes:

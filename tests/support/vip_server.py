@@ -2,7 +2,7 @@
 
 Its argument is the address to listen on. It reads the lab's certificate from the current folder.
 After SIGUSR1 it does what a real server does while its node shuts down: connections stay open, the
-status is 500, and an answer that needs etcd takes two seconds.
+status is 500, and a request that needs etcd waits.
 """
 
 import asyncio
@@ -20,7 +20,7 @@ async def answer(reader, writer):
         while request := await reader.readuntil(b"\r\n\r\n"):
             status = 500 if IS_ENDING.is_set() else 200
             if IS_ENDING.is_set() and b"exclude=etcd" not in request:
-                await asyncio.sleep(2)
+                await asyncio.Event().wait()
             writer.write(b"HTTP/1.1 %d X\r\nContent-Length: 0\r\n\r\n" % status)
 
 

@@ -25,7 +25,10 @@ import (
 
 func main() {
 	if filepath.Base(os.Args[0]) == "pause" {
-		pause()
+		// With -v, Kubernetes' own prints its version and ends; `kubeadm upgrade` runs that as a Job.
+		if len(os.Args) == 1 {
+			pause()
+		}
 		return
 	}
 	if len(os.Args) > 4 && os.Args[1] == "load" {

@@ -186,6 +186,7 @@ def test_upgrade_of_kubernetes(administrator, cluster, tmp_path):
         cluster.install_package(node, new.kubelet)
     cluster.binaries = new
     administrator.install_kube_proxy()
+    cluster.replace_kube_proxies()
     cluster.kubectl("rollout", "status", "-n=kube-system", "daemonset/kube-proxy", "--timeout=5m")
 
     for node, manifest in manifests.items():

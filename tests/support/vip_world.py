@@ -220,6 +220,8 @@ def faults_of(case, *, report=None):
     may_move |= on_owner == ["short silence"] * 2
     # a node that misses the failure of etcd, or its end, seems to have the better server
     may_move |= "API is away" in names and len({*names}) > 1
+    # a prompt server that falls silent just at vip's SIGTERM seems to be ending
+    may_move |= "restart" in on_owner and ("late answer" in on_owner or "all are slow" in names)
     may_move |= _may_start_blind(world, {*names})
     gap_s = 0.0
     for _ in range(int(10 * (max(at + VIP_EVENTS[name].seconds for at, name, _ in events) + 8))):

@@ -32,6 +32,11 @@ def test_the_owner_announces_again_when_a_restarted_node_lets_go():
     assert faults_of(Case(Setup(nodes=2, network=Network.ISOLATED), events)) == []
 
 
+def test_a_restarted_node_does_not_act_at_once_on_the_record_of_one_that_was_frozen():
+    events = ((0.0, "long crash", 0), (0.1, "long pause", 1))
+    assert faults_of(Case(Setup(nodes=4, seed=1), events)) == []
+
+
 @pytest.mark.parametrize("nodes", [2, 3])
 @pytest.mark.parametrize(
     ("effect", "least_s", "most_s"),

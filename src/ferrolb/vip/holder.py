@@ -61,8 +61,8 @@ EXPIRY_S: Final = 2.0
 HANDOVER_S: Final = 1.0
 """Seconds that a node waits to learn of a new owner before it adds the virtual IP again.
 
-This applies if it may have agreed to a handover, or was frozen for longer than the address's
-lifetime.
+This applies if it may have agreed to a handover, or was frozen or absent for longer than the
+address's lifetime.
 """
 
 STOP_S: Final = 3.0
@@ -206,6 +206,8 @@ class Holder:
             self.machine.on_decided()
             if self.held and not self._is_routed:
                 self.machine.on_reported(self._addresses[0], self.node, now=now)
+            elif self.owner == self.node:  # the peer that says so may have just been frozen
+                self._yields_until = now + HANDOVER_S
         while self.has_started and now >= self._decide_at:
             self._decide_at = inf
             if self._is_routed:

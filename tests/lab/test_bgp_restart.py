@@ -210,6 +210,7 @@ def test_a_rolling_update_without_graceful_restart_loses_no_request(network: Net
 
 @pytest.mark.rule("C-5", "C-8", "B-66")
 def test_replacing_all_speakers_at_once_withdraws_no_route(network: Network) -> None:
+    """By UDP too: when a session returns, the router may put its next hops in another order."""
     network.apply(web("outdated", ipFamilyPolicy="RequireDualStack"))
     network.connect(enableGracefulRestart=True, bfdProfile="patient")
     network.wait_address("outdated")
@@ -220,7 +221,7 @@ def test_replacing_all_speakers_at_once_withdraws_no_route(network: Network) -> 
     network.wait_bfd(4)
     shown = network.ask(frr=f"show bgp neighbors {N1}", bird="show protocols all")
     assert re.search("Remote GR Mode: Restart|AF preserved: ipv4", shown)
-    with network.losing_no_route(), network.losing_no_request("tcp", FOUR, SIX):
+    with network.losing_no_route(), network.losing_no_request("udp", FOUR, SIX):
         for node in ("n1", "n2"):
             network.lab.fault("stop", node)
         network.kubectl("delete", "service", "outdated")

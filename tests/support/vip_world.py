@@ -222,6 +222,8 @@ def faults_of(case, *, report=None):
     may_move |= "API is away" in names and len({*names}) > 1
     # a prompt server that falls silent just at vip's SIGTERM seems to be ending
     may_move |= "restart" in on_owner and ("late answer" in on_owner or "all are slow" in names)
+    # the owner's server may then be silent for 3 s before any other is late
+    may_move |= "late answer" in on_owner and "all are slow" in names
     may_move |= _may_start_blind(world, {*names})
     gap_s = 0.0
     for _ in range(int(10 * (max(at + VIP_EVENTS[name].seconds for at, name, _ in events) + 8))):
@@ -243,7 +245,8 @@ def faults_of(case, *, report=None):
 def _may_start_blind(world, names):
     """A program starts while no other runs, and the switch hides the kernel's answer."""
     is_hidden = world.setup.network is not Network.PLAIN
-    return is_hidden and len(world.nodes) == 2 and names <= {"restart", "crash", "reboot", *LONG}
+    absences = {"restart", "crash", "reboot", "shutdown", *LONG}
+    return is_hidden and len(world.nodes) == 2 and names <= absences
 
 
 def _is_stated_limit(world, names):

@@ -1,7 +1,7 @@
 """The manifest that `ferrolb vip manifest` prints, as a static Pod beside a speaker."""
 
 import base64
-from urllib.parse import urlsplit
+import subprocess
 
 import pytest
 import yaml
@@ -14,9 +14,17 @@ pytestmark = pytest.mark.alone
 VIP = "10.99.0.222"
 MANIFEST = "/var/lib/kubelet/manifests/ferrolb-vip.yaml"
 POD = ("-n=kube-system", "pod/ferrolb-vip-n1")
+RELAY = "busybox nc -ll -p 16443 -e busybox nc 127.0.0.1 6443 & read _; kill $!"
+"""A node of the lab has the API on loopback only, and `vip` wants it on its address too."""
 
 
-def test_a_kubelet_runs_the_printed_manifest_and_its_removal_leaves_nothing(cluster):
+@pytest.fixture
+def api_server(cluster):
+    with subprocess.Popen(cluster.lab.enter_argv("n1", ["sh", "-c", RELAY]), stdin=subprocess.PIPE):
+        yield "127.0.0.1:16443"
+
+
+def test_a_kubelet_runs_the_printed_manifest_and_its_removal_leaves_nothing(cluster, api_server):
     def run(*argv, stdin="", host="n1"):
         done = cluster.lab.exec(host, argv, stdin=stdin)
         assert done.returncode == 0, done
@@ -35,7 +43,7 @@ def test_a_kubelet_runs_the_printed_manifest_and_its_removal_leaves_nothing(clus
     pod = run(
         *(*FERROLB, "vip", "manifest", f"--image=localhost/ferrolb:{TAG}"),
         *(f"--address={VIP}", f"--peer={addresses[0]['address']}", "--key-file=/run/vip.key"),
-        *(f"--api-server={urlsplit(api['server']).netloc}", "--ca-file=/run/ca.crt"),
+        *(f"--api-server={api_server}", "--ca-file=/run/ca.crt"),
     )
     run("sh", "-c", f"cat > {MANIFEST}", stdin=pod)
     try:

@@ -252,4 +252,5 @@ def _may_start_blind(world, names):
 def _is_stated_limit(world, names):
     """The end of a partition takes a moment, or the lifetime if the owner's program is absent."""
     is_parted = not names.isdisjoint(PARTING)
-    return _may_start_blind(world, names) or (is_parted and (names & LONG or not world.lasting))
+    is_absent = not names.isdisjoint({"shutdown", *LONG})
+    return _may_start_blind(world, names) or (is_parted and (is_absent or not world.lasting))

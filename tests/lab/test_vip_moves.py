@@ -88,7 +88,7 @@ def test_connections_outlast_changes_of_the_card_and_the_own_address_stays_first
     }.items():
         lab.world.run("sysctl", "net.ipv4.conf.eth0.promote_secondaries=1", at="n1")
         lab.world.run("ip", "-batch", "-", stdin=changes, at="n1")
-        lab.wait(f"{first} is first", lambda: listed() == [first, VIP])  # noqa: B023 - called at once
+        lab.wait(f"{first} is first", lambda first=first: listed() == [first, VIP])
         assert watch.ask() == "ok"
     lab.world.run("ip", "link", "set", "n1", "down")
     lab.wait("it is suspended", lambda: not lab.holders())

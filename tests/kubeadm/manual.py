@@ -52,6 +52,10 @@ def on_each(nodes: Iterable[str], work: Callable[[str], object]) -> None:
         list(pool.map(work, nodes))
 
 
+def _deleting_first(script: str) -> str:
+    return script.replace(" mv ", f" rm {VIP_MANIFEST} && mv ")
+
+
 @dataclass
 class Administrator:
     cluster: KubeadmCluster
@@ -107,17 +111,19 @@ class Administrator:
         for node in FIRST_THREE:  # on a busy machine, a server is `slow` now and then
             wait(f"{node} shows\n{shown}", lambda n=node: is_shown(self.type(n, command), shown))
 
-    def put_in_manifest(self, node: str, *, flags: str = "", **image: str) -> None:
+    def put_in_manifest(self, node: str, *, flags: str = "") -> None:
         """Give a node a manifest with today's peers, and further flags."""
-        peers = "".join(f"--peer {ipv4(one)} " for one in self.cluster.control_plane)
-        script = written("vip.md", "Put in a new manifest")
-        self._replace_vip(node, re.sub(r"(--peer \S+ )+", f"{peers}{flags} ", script), **image)
+        self._replace_vip(node, self._new_manifest(flags))
+
+    def put_in_release(self, node: str, **image: str) -> None:
+        """Give a node the manifest that 0.6 prints."""
+        script = self._new_manifest().replace("--append-hash ", "")
+        self._replace_vip(node, _deleting_first(script), **image)
 
     def change_image(self, node: str) -> None:
-        """Give a node the manifest that it has, with our image in it."""
-        edit = f"sed 's|image: .*|image: {OUR_IMAGE}|' {VIP_MANIFEST} >"
-        script = written("vip.md", "Put in a new manifest")
-        self._replace_vip(node, edit + script.partition(">")[2])
+        """Edit a node's manifest of 0.6, so that it has our image and another name."""
+        edit = f"sed 's|image: .*|image: {OUR_IMAGE}|; s|^  name: .*|&-edited|' {VIP_MANIFEST} >"
+        self._replace_vip(node, _deleting_first(edit + self._new_manifest().partition(">")[2]))
 
     def add_node(self, node: str) -> None:
         """Add a control-plane node to a cluster whose `kubeadm init` may be long ago."""
@@ -126,7 +132,10 @@ class Administrator:
         self._join_control_plane(node, join.strip())
 
     def remove_node(self, node: str) -> None:
-        self.cluster.on(node, written("vip.md", "Remove or reset a node"))
+        (server,) = self.cluster.containers(node, "kube-apiserver")
+        by_name, rest = written("vip.md", "Remove or reset a node").split("\n", 1)
+        assert by_name == "pkill -x kube-apiserver"  # the same signal, without needing procps
+        self.cluster.on(node, f"ctr -n k8s.io tasks kill {server}\n{rest}")
         self.cluster.control_plane.remove(node)
         self.cluster.wait_whole()
         self.cluster.kubectl("delete", "node", node)
@@ -179,12 +188,15 @@ class Administrator:
         self.install_kube_proxy()
         say(f"kubeadm init has ended on {node}")
 
+    def _new_manifest(self, flags: str = "") -> str:
+        peers = "".join(f"--peer {ipv4(one)} " for one in self.cluster.control_plane)
+        script = written("vip.md", "Put in a new manifest")
+        return re.sub(r"(--peer \S+ )+", f"{peers}{flags} ", script)
+
     def _replace_vip(self, node: str, script: str, **image: str) -> None:
-        pod = f"kubectl get -n kube-system pod/ferrolb-vip-{node}"
-        wait(f"the API lists vip on {node}", lambda: not self.cluster.run("client", pod).returncode)
         old = self.cluster.containers(node, "vip")
         self.type(node, script, **image)
-        wait(f"{node} runs a new vip", lambda: self.cluster.containers(node, "vip") - old)
+        wait(f"{node} ends its old vip", lambda: not self.cluster.containers(node, "vip") & old)
         self.cluster.wait_whole()
 
     def _printed_joins(self) -> list[str]:

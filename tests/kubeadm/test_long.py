@@ -111,7 +111,7 @@ def test_vip_of_the_last_release_is_replaced_node_by_node(administrator, cluster
     on_each(cluster.control_plane, lambda node: cluster.load(node, archive))
     with staying(cluster):
         for node in cluster.control_plane:
-            administrator.put_in_manifest(node, image=image, run=" ".join(releases.ENTRYPOINT))
+            administrator.put_in_release(node, image=image, run=" ".join(releases.ENTRYPOINT))
         say(f"all nodes run {image}, from its own manifest")
 
     def change_image(node):
@@ -134,8 +134,9 @@ def test_vip_of_the_last_release_is_replaced_node_by_node(administrator, cluster
     change_image(second)
     move(last, "the old to the new")
     change_image(last)
-    for node in cluster.control_plane:
-        administrator.put_in_manifest(node)
+    with staying(cluster):
+        for node in cluster.control_plane:
+            administrator.put_in_manifest(node)
 
 
 def test_busy_machine_moves_nothing(cluster):
@@ -202,6 +203,7 @@ def test_reset_of_the_holder_and_a_new_join(administrator, cluster):
     assert not cluster.on(holder, f"ls {MANIFESTS}")
     with staying(cluster):
         administrator.add_node(holder)
+    assert reads.away_s <= ELECTED_S
 
 
 def test_new_manifest_moves_nothing(administrator, cluster):

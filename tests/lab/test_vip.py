@@ -39,6 +39,22 @@ def test_the_address_is_no_source_and_ends_with_its_lifetime(lab):
     lab.wait("it has expired", lambda: lab.holders() == lab.holders(VIP6) == [])
 
 
+def test_it_waits_for_the_vip_that_it_replaces_but_not_for_ever(lab):
+    lab.start_vip("n1", "--restart-grace=600")
+    lab.wait("n1 has it", lambda: lab.holders() == ["n1"])
+    lab.start_vip("n1", "--restart-grace=600", "--wait-for-ports=600", name="vip-new")
+    lab.wait("it waits", lambda: "waiting for ports" in (lab.folder / "vip-new-n1.log").read_text())
+
+    lab.start_vip("n1", "--listen=127.0.0.1:7476", "--wait-for-ports=1", name="vip-hasty")
+    assert lab.programs["vip-hasty", "n1"].wait(PATIENCE_S) == 1
+    waiting, *_, error = (lab.folder / "vip-hasty-n1.log").read_text().splitlines()
+    assert "[7948]" in waiting
+    assert "set --gossip-port" in error
+
+    lab.kill("vip", "n1", signal.SIGTERM)
+    lab.wait("the new one has it", lambda: f'held{{ip="{VIP}"}} 1' in lab.page("n1", "/metrics"))
+
+
 @pytest.mark.parametrize("length", [24, 32])
 def test_it_takes_over_from_another_program(lab, length):
     address = (f"{VIP}/{length}", "dev", "eth0")

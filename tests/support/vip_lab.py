@@ -97,11 +97,11 @@ class VipLab:
     def watch(self, host, ip):
         return Watch(self.world.start(sys.executable, "-P", vip_watch.__file__, ip, at=host))
 
-    def start_vip(self, node, *flags, addresses=(VIP, VIP6), peers=(), before=()):
+    def start_vip(self, node, *flags, addresses=(VIP, VIP6), peers=(), before=(), name="vip"):
         files = ("--key-file=vip.key", "--ca-file=ca.crt", "--client-cert=client.pem")
         ips = [f"--address={ip}" for ip in addresses]
         ips += (f"--peer={ip}" for ip in peers or NODES.values())
-        self.start("vip", node, *before, *FERROLB, "vip", *ips, *files, *flags)
+        self.start(name, node, *before, *FERROLB, "vip", *ips, *files, *flags)
 
     def kubectl(self, ip=VIP):
         """Return the start of a command for the client."""

@@ -70,6 +70,12 @@ _FLAGS: Final = (
         type=click.IntRange(3, 600),
         default=15,
     ),
+    _flag(
+        "--wait-for-ports port_wait_s",
+        "Seconds to wait at the start while another `vip` on this node has the ports.",
+        type=click.IntRange(0, 600),
+        default=0,
+    ),
     _flag("--bgp-peer bgp_peers", "Announce to each such router instead of on layer 2.", **_IPS),
     _flag("--bgp-asn", "The nodes' AS.", **_ASN),
     _flag("--bgp-peer-asn", "The routers' AS.", **_ASN),
@@ -120,12 +126,20 @@ def key() -> None:
     epilog="\b\nExamples:\n  ferrolb vip manifest --image IMAGE --address 10.0.0.9 --peer 10.0.0.1",
 )
 @click.option("--image", required=True, help="FerroLB's image, as the nodes can pull it.")
+@click.option(
+    "--append-hash",
+    is_flag=True,
+    help="Append a hash of the Pod to its name, so that it replaces a running one without a gap.",
+)
 @click.pass_context
-def manifest(ctx: click.Context, /, image: str, **flags: object) -> None:
+def manifest(
+    ctx: click.Context, /, image: str, *, append_hash: bool = False, **flags: object
+) -> None:
     """Print the static Pod that runs `ferrolb vip` with these flags."""
     from ferrolb.vip import static_pod
 
-    print_object(static_pod(_options(flags), _given_flags(ctx), image=image), "yaml")
+    pod = static_pod(_options(flags), _given_flags(ctx), image=image, append_hash=append_hash)
+    print_object(pod, "yaml")
 
 
 @command.command(params=[_LISTEN], epilog="\b\nExamples:\n  ferrolb vip status -o json")

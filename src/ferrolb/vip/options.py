@@ -33,3 +33,4 @@ class VipOptions:
     bgp_asn: int
     bgp_peer_asn: int
     bgp_password_file: Path | None
+    port_wait_s: int = 0

@@ -31,6 +31,7 @@ from ferrolb.vip.clients import Clients
 from ferrolb.vip.holder import Holder
 from ferrolb.vip.pages import pages
 from ferrolb.vip.peers import Peers, read_key
+from ferrolb.vip.predecessor import wait_for_ports
 from ferrolb.vip.readiness import WITHOUT_ETCD, follow_readiness
 from ferrolb.vip.routers import Router
 
@@ -60,6 +61,7 @@ async def run_vip(options: VipOptions) -> None:
     async with asyncio.TaskGroup() as group:
         links = group.create_task(monitor.run(), name="links")
         await links_changed.wait()
+        await wait_for_ports(options, Card(options, monitor.links.values()).node_address)
         with closing(_Program(options, monitor, key)) as program:
             program.start(group)
             try:

@@ -24,6 +24,16 @@ def test_the_pod_has_the_flags_and_only_the_files_that_they_name():
     assert paths == ["/etc/ferrolb/vip.key", "/etc/kubernetes/pki/ca.crt", "/c.pem"]
 
 
+def test_with_a_hash_each_other_pod_has_another_name_and_waits_for_the_old_one():
+    changes = ("", "", "--image=other", "--peer=192.0.2.12")
+    pods = [yaml.safe_load(manifest(f"{GOOD} --append-hash {one}").output) for one in changes]
+    plain = yaml.safe_load(manifest(GOOD).output)
+    assert pods[0] == pods[1]
+    assert len({pod["metadata"]["name"] for pod in pods}) == 3
+    assert pods[0]["spec"]["containers"][0]["args"] == ["vip", "--wait-for-ports=60", *GOOD.split()]
+    assert pods[0]["metadata"] | {"name": "ferrolb-vip"} == plain["metadata"]
+
+
 @pytest.mark.parametrize(
     ("flags", "words"),
     [

@@ -4,6 +4,7 @@ import asyncio
 import struct
 import time
 from collections.abc import Iterable
+from datetime import UTC, datetime
 from ipaddress import IPv4Address, ip_network
 
 import pytest
@@ -20,6 +21,7 @@ from ferrolb.protocols.bgp import MessageType
 from ferrolb.protocols.bgp.prefixes import encode_prefix
 from ferrolb.speaker.bgp.native import NativeBgp
 from ferrolb.speaker.bgp.router import HOLD_TIME_S
+from ferrolb.speaker.facts.sessions import SessionObserver
 
 WEB, DNS = ServiceKey("default", "web"), ServiceKey("default", "dns")
 ONE, TWO = ip_network("2001:db8::1/128"), ip_network("2001:db8::2/128")
@@ -89,6 +91,16 @@ async def test_a_changed_peer_is_dialled_when_its_old_session_is_over() -> None:
             a.may_close.set()
             await until(lambda: len(a.opens) == 2)
             assert a.most_open == 1
+
+
+async def test_a_line_feed_is_named_when_the_router_ignores_signed_packets() -> None:
+    async with router() as a:
+        bgp = speaker(peer("a", a, password="zebra\n"))  # noqa: S106
+        async with in_background(bgp.run()):
+            await until(lambda: any(one.record.error for one in bgp.routers()))
+            [facts] = SessionObserver(bgp.routers, bgp.bfd, time.monotonic).facts(datetime.now(UTC))
+    assert (facts.failure, facts.password_flaw) == ("notReached", "ends with a line feed")
+    assert "zebra" not in repr(facts)
 
 
 async def test_one_route_that_cannot_be_told_costs_no_other() -> None:

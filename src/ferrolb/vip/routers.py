@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import random
 from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
@@ -90,7 +91,8 @@ class Router:
 def _password(options: VipOptions) -> str:
     path = options.bgp_password_file
     try:
-        return "" if path is None else path.read_text(encoding="utf-8").strip()
+        data = b"" if path is None else path.read_bytes()
+        return data.decode(json.detect_encoding(data)).strip()  # also after a byte order mark
     except (OSError, UnicodeError) as error:
         text = f"cannot read --bgp-password-file {path}: write the password to it, as text"
         raise StartupError(text) from error

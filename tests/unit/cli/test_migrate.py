@@ -245,6 +245,21 @@ def test_harmless_settings_are_not_reported(saved, change):
     assert saved.check()["code"] == "works"
 
 
+@pytest.mark.parametrize(
+    ("tag", "timers", "status", "code"),
+    [
+        ("v0.14.8", {"holdTime": "0s", "keepaliveTime": "0s"}, 1, "holdTimeZero"),
+        ("v0.14.8", {"keepaliveTime": "0s"}, 1, "holdTimeZero"),
+        ("v0.14.8", {"holdTime": "90s", "keepaliveTime": "30s"}, 0, None),
+        ("v0.14.9", {"holdTime": "0s"}, 0, None),
+    ],
+)
+def test_hold_time_of_zero_is_an_obstacle_where_it_means_90_s(saved, tag, timers, status, code):
+    answer = saved.images("metallb/{}:" + tag).bgp("native", **timers).check()
+    assert (answer["status"], codes_of(answer) & {"holdTimeZero"}) == (status, {code} - {None})
+    assert ("90s" in str(answer["do"])) == bool(code)
+
+
 def test_exclude_label_is_reported_where_metallb_ignores_it(saved):
     saved.images("metallb/{}:v0.13.12").add(node("n1", **EXCLUDED), node("n2", **EXCLUDED))
     saved.workload()["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"] = "100%"

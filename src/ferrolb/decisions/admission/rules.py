@@ -24,6 +24,7 @@ from ferrolb.decisions.config import (
     ConfigurationObjects,
     conflicting_peer,
     label_map,
+    peer_remarks,
     pool_issues,
     read_bfd_profile,
     read_bgp_advertisement,
@@ -85,9 +86,10 @@ def _check_peer(new: Json, existing: Existing) -> Decision:
         nodes = [label_map(raw) for raw in existing.get(NODE_KIND, ())]
         found = conflicting_peer(peer, [other for other, wrong in others if not wrong], nodes)
         issues = [] if found is None else [found]
-    decision = _refusing(issues)
-    is_deprecated = _spec(new).get("disableMP") is True
-    return replace(decision, warnings=(_DISABLE_MP,)) if is_deprecated else decision
+    warnings = [f"{remark.path}: {remark.message}" for remark in peer_remarks(peer) if not issues]
+    if _spec(new).get("disableMP") is True:
+        warnings.append(_DISABLE_MP)
+    return replace(_refusing(issues), warnings=tuple(warnings))
 
 
 def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:

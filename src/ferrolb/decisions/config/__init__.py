@@ -74,7 +74,12 @@ from ferrolb.decisions.config.parse import (
     PoolObjects,
     parse_pools,
 )
-from ferrolb.decisions.config.passwords import PASSWORD_TYPE, names_password
+from ferrolb.decisions.config.passwords import (
+    PASSWORD_TYPE,
+    find_password,
+    names_password,
+    password_flaw,
+)
 from ferrolb.decisions.config.path_annotations import own_annotations, read_path_annotations
 from ferrolb.decisions.config.peers import PEER_KIND, conflicting_peer, read_peer
 from ferrolb.decisions.config.placement import NODES, PLACEMENT, read_placement
@@ -87,7 +92,7 @@ from ferrolb.decisions.config.pools import (
     read_ip_address_pool,
 )
 from ferrolb.decisions.config.reading import label_map, unreadable_object
-from ferrolb.decisions.config.remarks import CONFIG_MAP_NAME, is_former_configuration
+from ferrolb.decisions.config.remarks import CONFIG_MAP_NAME, is_former_configuration, peer_remarks
 from ferrolb.decisions.config.review import BgpReach, Review, review_configuration
 from ferrolb.decisions.config.selectors import InvalidSelector, ParsedSelectors, parse_selectors
 from ferrolb.decisions.config.slips import plain
@@ -108,6 +113,7 @@ from ferrolb.decisions.config.state import (
     pool_condition,
     read_conditions,
     remark_condition,
+    reported_errors,
     reports_error,
     rights_condition,
     speaker_condition,
@@ -189,6 +195,7 @@ __all__ = [
     "explain_name",
     "facts_condition",
     "field_condition",
+    "find_password",
     "format_duration",
     "freed_condition",
     "frr_endpoints",
@@ -210,6 +217,8 @@ __all__ = [
     "parse_entry",
     "parse_pools",
     "parse_selectors",
+    "password_flaw",
+    "peer_remarks",
     "plain",
     "pool_condition",
     "pool_issues",
@@ -227,6 +236,7 @@ __all__ = [
     "read_seconds",
     "read_used_addresses",
     "remark_condition",
+    "reported_errors",
     "reports_error",
     "resolve_community",
     "review_configuration",

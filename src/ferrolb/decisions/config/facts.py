@@ -45,6 +45,8 @@ class SessionFailure(StrEnum):
     """The router expects another AS than `myASN`."""
     WRONG_PEER_AS = "wrongPeerAS"
     """The router has another AS than `peerASN`."""
+    BAD_ROUTER_ID = "badRouterID"
+    """The router has the same BGP identifier as the node, or refuses the node's."""
     NOT_REACHED = "notReached"
     """There is no TCP connection. A wrong password looks the same."""
     REJECTED = "rejected"
@@ -137,6 +139,8 @@ class SessionFacts(_Fact, frozen=True, kw_only=True):
     """Empty without a BFD profile, else "up" or "down"."""
     bfd_fault: str = ""
     """Why BFD cannot run, or has stayed down for some seconds of the BGP session."""
+    password_flaw: str = ""
+    """While the session is down, what is odd in its password, such as a final line feed."""
     lacks_restart: bool = False
     """The BGPPeer asks for graceful restart, and the router does not offer it."""
     router_asn: int = 0

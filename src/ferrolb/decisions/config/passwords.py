@@ -19,6 +19,9 @@ PASSWORD_TYPE: Final = "kubernetes.io/basic-auth"  # noqa: S105 - the name of a 
 
 _KEY: Final = "password"
 
+_MAX_BYTES: Final = 80
+"""The longest key for TCP MD5 (RFC 2385 section 4.5, and Linux's TCP_MD5SIG_MAXKEYLEN)."""
+
 
 def names_password(peer: Json) -> bool:
     """Return whether a raw BGPPeer has a `passwordSecret`."""
@@ -54,6 +57,22 @@ def find_password(peer: BgpPeer, secrets: Mapping[str, Json], *, namespace: str)
         return password
     message = f"parsing peer {peer.name} {text}\nfailed to parse peer {peer.name} password secret"
     return Issue("spec.passwordSecret", message, transient=secret is None, cause=cause)
+
+
+def password_flaw(password: str) -> str:
+    """Return why a router is unlikely to have the same password; empty if nothing is odd.
+
+    The text continues "the password", and quotes no part of it.
+    """
+    flaws = {
+        "ends with a line feed": password.endswith("\n"),
+        "contains a line break": "\n" in password or "\r" in password,
+        "begins with a byte order mark": password.startswith("\ufeff"),
+        "begins or ends with white space": password != password.strip(),
+        "contains an invisible or control character": not password.isprintable(),
+        f"has more than {_MAX_BYTES} bytes": len(password.encode(errors="replace")) > _MAX_BYTES,
+    }
+    return next((text for text, is_found in flaws.items() if is_found), "")
 
 
 def _password(raw: Json) -> str | None:

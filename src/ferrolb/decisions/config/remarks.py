@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.errors import Issue
+from ferrolb.decisions.config.passwords import password_flaw
 from ferrolb.decisions.config.reading import object_name
 from ferrolb.decisions.config.special import (
     HARDLY_SERVING,
@@ -17,7 +18,7 @@ from ferrolb.model import BadAddress, Json, is_buggy, object_at, parse_address, 
 
 if TYPE_CHECKING:
     from ferrolb.decisions.config.pools import PoolDraft
-    from ferrolb.model import AddressEntry, IPNetwork
+    from ferrolb.model import AddressEntry, BgpPeer, IPNetwork
 
 
 CONFIG_MAP_KIND: Final = "ConfigMap"
@@ -52,6 +53,27 @@ def config_map_remarks(raw: Json) -> list[Issue]:
         f"IPAddressPool objects now; how to convert it: {_MIGRATION}"
     )
     return [Issue("data.config", message)]
+
+
+def peer_remarks(peer: BgpPeer) -> list[Issue]:
+    """Return remarks on a BGPPeer's settings that endanger its sessions or its failover."""
+    found = []
+    if peer.hold_time_s is not None and peer.hold_time_s < 1:  # an OPEN has whole seconds
+        when = "while BFD is not up, " if peer.bfd_profile else ""
+        text = (
+            f"a hold time of 0 switches the timer off, so {when}the router keeps a dead node's "
+            "routes; remove holdTime and keepaliveTime to get the default"
+        )
+        found.append(Issue("spec.holdTime", text))
+    if peer.router_id is not None and peer.router_id == peer.address:
+        text = (
+            f"routerID {peer.router_id} is the router's address, but it sets the node's own ID, "
+            "and the router may refuse that; remove it"
+        )
+        found.append(Issue("spec.routerID", text))
+    if flaw := password_flaw(peer.password):
+        found.append(Issue("spec.password", f"the password {flaw}"))
+    return found
 
 
 def pool_remarks(draft: PoolDraft) -> list[Issue]:

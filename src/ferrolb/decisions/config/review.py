@@ -27,6 +27,7 @@ from ferrolb.decisions.config.placement import read_placement
 from ferrolb.decisions.config.pools import POOL_KIND
 from ferrolb.decisions.config.reading import creation_time, label_map, object_name
 from ferrolb.decisions.config.references import LabelIndex, impossible_interfaces, missing_names
+from ferrolb.decisions.config.remarks import peer_remarks
 from ferrolb.model import NodeName, ObjectRef, PoolName, object_at, quote_some
 
 if TYPE_CHECKING:
@@ -173,7 +174,8 @@ class _Reviewer:
                 issues.append(replace(conflict, transient=True))
             if not issues:
                 taken.update(dict.fromkeys(nodes, peer))
-            self._add(PEER_KIND, raw, errors=issues, remarks=self._node_remarks(peer))
+            remarks = self._node_remarks(peer) + peer_remarks(peer)
+            self._add(PEER_KIND, raw, errors=issues, remarks=remarks)
 
     def _review_bgp(self) -> Iterator[BgpReach]:
         objects = self._objects

@@ -243,17 +243,24 @@ def read_conditions(raw: Json) -> tuple[Condition, ...]:
 
 def reports_error(state: Json, ref: ObjectRef) -> bool:
     """Return whether a ConfigurationState object names an error in the object `ref`."""
-    return any(
-        line.startswith((f"{ref} ", f"{ref}:"))
+    return bool(reported_errors(state, ref))
+
+
+def reported_errors(state: Json, ref: ObjectRef) -> list[ConfigError]:
+    """Return the errors in the object `ref` that a ConfigurationState object lists."""
+    lines = (
+        line.removeprefix(str(ref)).partition(": ")
         for condition in read_conditions(state)
         if condition.type == FIELD_CONDITION
         for line in condition.message.splitlines()
+        if line.startswith((f"{ref} ", f"{ref}:"))
     )
+    return [ConfigError(object=ref, path=path.strip(), message=text) for path, _, text in lines]
 
 
 def _located(finding: ConfigError | ConfigRemark) -> str:
     text = finding.text if isinstance(finding, ConfigError) else finding.message
-    return f"{finding.object} {finding.path}".rstrip() + f": {text}"
+    return f"{finding.object} {finding.path}".rstrip() + ": " + "; ".join(text.splitlines())
 
 
 def _fitting(first: str, others: list[str]) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+from dataclasses import replace
 from functools import cache, cached_property
 from itertools import chain
 from typing import TYPE_CHECKING, Final
@@ -95,7 +96,17 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
         draft.delete(target)
     for target, written in applied:
         draft.apply(target, written)
-    return draft.finish(intent)
+    return replace(draft.finish(intent), secrets=_secrets(intent.applied, usual))
+
+
+def _secrets(applied: Sequence[JsonObject], namespace: str) -> dict[Target, JsonObject]:
+    found = ((Target.of("Secret", obj), obj) for obj in applied if _is_plain_secret(obj))
+    return {at._replace(namespace=at.namespace or namespace): obj for at, obj in found}
+
+
+def _is_plain_secret(obj: JsonObject) -> bool:
+    """Return whether an object is a Secret, and not one that SOPS has encrypted for Git."""
+    return (obj.get("apiVersion"), obj.get("kind")) == ("v1", "Secret") and "sops" not in obj
 
 
 def _has_own_annotations(snapshot: Snapshot, applied: Sequence[JsonObject]) -> bool:
@@ -215,7 +226,8 @@ class _Draft:
             hint = did_you_mean(min(missing), ((node, node) for node in self._snapshot.nodes))
             raise SurveyError("notFound", f"There is no node {quote_short(min(missing))}.{hint}")
         unknown = []
-        if kinds := {text_at(obj, "kind") for obj in intent.applied if not _is_planned(obj)}:
+        others = (obj for obj in intent.applied if not (_is_planned(obj) or _is_plain_secret(obj)))
+        if kinds := {text_at(obj, "kind") for obj in others}:
             unknown.append(f"the effect of the kinds {name_some(sorted(kinds))}")
         if self._reselected:
             unknown.append(f"which Pods {name_some(self._reselected)} would select")

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import (
     PEER_KIND,
+    reported_errors,
 )
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Kind, of_answers, of_bgp
@@ -56,6 +57,16 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         return answer_of(
             of_bgp.PEER_UNUSED(peer=name, ref=ref), snapshot, f"{subject} has no session:"
         )
+    # only the speakers read Secrets
+    errors = (
+        error
+        for node in states
+        if node in decisions.facts
+        for error in reported_errors(snapshot.state(f"speaker-{node}"), ref)
+    )
+    if found := invalid(errors, PEER_KIND):
+        running = {node: state for node, state in states.items() if state.code != found.code}
+        return answer_of(found, snapshot, "The", by_nodes(running))
     lacking = {node: finding for node in states for finding in shortfalls(decisions, node, name)}
     states |= {
         node: finding for node, finding in lacking.items() if states[node].severity is Severity.OK

@@ -28,6 +28,7 @@ _FAILURES: Final = {
     "": of_nodes.FIRST_ATTEMPT,
     SessionFailure.WRONG_OWN_AS: of_bgp.WRONG_OWN_AS,
     SessionFailure.WRONG_PEER_AS: of_bgp.WRONG_PEER_AS,
+    SessionFailure.BAD_ROUTER_ID: of_bgp.BAD_ROUTER_ID,
     SessionFailure.NOT_REACHED: of_bgp.NOT_REACHED,
     SessionFailure.REJECTED: of_bgp.REJECTED,
 }
@@ -69,6 +70,8 @@ def _failure_of(session: SessionFacts, peer: BgpPeer) -> Entry:
     if session.has_rival:
         return of_bgp.RIVAL_SESSION
     entry = _FAILURES.get(session.failure, of_bgp.NO_SESSION)
+    if entry is of_bgp.NOT_REACHED and session.password_flaw:
+        return of_bgp.NOT_REACHED_WITH_FLAWED_PASSWORD
     if entry is of_bgp.NOT_REACHED and (peer.password or peer.password_secret):
         return of_bgp.NOT_REACHED_WITH_PASSWORD
     if entry is of_bgp.REJECTED and session.source and peer.address:
@@ -121,6 +124,7 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
         my_asn=session.my_asn,
         peer_asn=peer.peer_asn,
         message=session.message,
+        flaw=session.password_flaw,
         fix=kubectl.patch_spec(ref, {"peerASN": session.router_asn}) if is_evident else "",
         causes=[Cause("last message", last), *_source(decisions, node, session)],
     )

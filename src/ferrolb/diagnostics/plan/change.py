@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
 from typing_extensions import override
@@ -55,3 +55,5 @@ class Change:
     """Messages about the planned objects that the cluster would refuse or ignore."""
     unknown: tuple[str, ...]
     """Notes for the user on effects of the planned change that cannot be predicted."""
+    secrets: Mapping[Target, JsonObject] = field(default_factory=dict, repr=False)
+    """The Secrets in the input, as they are written."""

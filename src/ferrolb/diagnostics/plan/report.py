@@ -14,6 +14,8 @@ from ferrolb.decisions.config import (
 from ferrolb.decisions.connections import DRAINED_CONDITION
 from ferrolb.diagnostics.plan.connections import Fate, Outlook, outlook
 from ferrolb.diagnostics.plan.effects import Comparison, Effect, EffectCode, Placement
+from ferrolb.diagnostics.plan.secrets import check_secrets
+from ferrolb.diagnostics.plan.sessions import restarts
 from ferrolb.diagnostics.report import (
     MAX_LINES,
     Answer,
@@ -33,7 +35,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.ipam import Breach
     from ferrolb.diagnostics.plan.change import Change
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
-    from ferrolb.model import Json, JsonObject
+    from ferrolb.model import JsonObject
 
 _LOSE: Final = "would lose {} address"
 _MEANINGS: Final = {
@@ -53,6 +55,7 @@ _PROBLEMS: Final = {
     "wrongNamespace": "would be ignored",
     "invalidConfiguration": "would be invalid",
     "configurationRemark": "may not do what you expect",
+    "sessionRestart": "would restart sessions",
     "ruleBroken": "would have a rule that Services break",
     "addressesMissing": "would have fewer addresses than it asks for",
     "badRequest": "would have an invalid request",
@@ -77,7 +80,18 @@ def answer_plan(
     applied = {f"{step.target.kind}/{step.target.name}" for step in change.steps}
     known = {cause for cause in _problems(comparison.before) if cause.subject not in applied}
     breaches = _new_breaches(comparison)
-    remarks = (*map(_breach_cause, breaches), *_unmet_requests(comparison))
+    secrets = check_secrets(comparison.after.snapshot, change)
+    restarted = [
+        restart
+        for restart in restarts(comparison.before, comparison.after)
+        if restart.peer not in secrets.invalid_peers
+    ]
+    remarks = (
+        *secrets.problems,
+        *(restart.as_cause() for restart in restarted),
+        *map(_breach_cause, breaches),
+        *_unmet_requests(comparison),
+    )
     found = dict.fromkeys((*change.problems, *_problems(comparison.after), *remarks))
     problems = [cause for cause in found if cause not in known and cause.code not in ignore]
     problems.sort(key=lambda problem: problem.severity is Severity.WARNING)
@@ -97,7 +111,12 @@ def answer_plan(
         verdict=verdict,
         causes=tuple(problems),
         do=tuple(_hand_over(snapshot, change, worst)) if change.drained and can_hand_over else (),
-        unknown=(*unread, *change.unknown, *_uncertain(comparison, all_effects)),
+        unknown=(
+            *unread,
+            *secrets.unknown(),
+            *change.unknown,
+            *_uncertain(comparison, all_effects),
+        ),
     )
     if output in {"text", "wide"}:
         footer = f"{count_of(kept, 'Service')} {'keeps' if kept == 1 else 'keep'} address and node."
@@ -110,9 +129,13 @@ def answer_plan(
             )
             answer = replace(answer, causes=(*answer.causes, *breach_lines))
         return _with_table(answer, effects, footer=footer, is_wide=output == "wide")
-    changes: list[Json] = [_json(effect, outlooks[effect.key]) for effect in effects]
-    broken: list[Json] = [*map(_breach_json, breaches)]
-    return replace(answer, details={"changes": changes, "unchanged": kept, "brokenRules": broken})
+    details: JsonObject = {
+        "changes": [_json(effect, outlooks[effect.key]) for effect in effects],
+        "unchanged": kept,
+        "brokenRules": [*map(_breach_json, breaches)],
+        "restartedSessions": [restart.as_json() for restart in restarted],
+    }
+    return replace(answer, details=details)
 
 
 def _hand_over(snapshot: Snapshot, change: Change, connections: Outlook | None) -> Iterator[str]:

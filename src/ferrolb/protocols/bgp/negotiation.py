@@ -150,7 +150,8 @@ def negotiate(
         wanted = settings.peer_asn
         raise _error(OpenError.BAD_PEER_AS, f"AS {peer.asn} instead of {wanted}")
     if is_internal and peer.router_id == own_identifier(settings, next_hops):  # RFC 6286 2.2
-        raise _error(OpenError.BAD_IDENTIFIER, f"BGP identifier {peer.router_id} is ours")
+        detail = f"the node and the router both have the router ID {peer.router_id}"
+        raise _error(OpenError.BAD_IDENTIFIER, detail)
     theirs = peer.capabilities
     hold_time_s = min(settings.hold_time_s, peer.hold_time_s)
     restart = theirs.graceful_restart if settings.is_graceful_restart else None

@@ -126,7 +126,7 @@ class SessionRecord:
         return True
 
 
-def cause_of(failure: Failure, *, asn: int) -> str:
+def cause_of(failure: Failure, *, asn: int, password_flaw: str = "") -> str:
     """Return a text that says why a BGP session has ended or could not be established.
 
     `asn` is our AS number as sent to the router.
@@ -135,19 +135,24 @@ def cause_of(failure: Failure, *, asn: int) -> str:
         case ConnectFailed(reason):
             return reason
         case Unanswered(is_connected=False):
-            return "no answer: check password and firewall"
+            flaw = f"; the password {password_flaw}" if password_flaw else ""
+            return f"no answer: check password and firewall{flaw}"
         case Unanswered():
             return "the router takes the connection, but does not answer"
         case SessionEnded(received=Notification() as received):
-            is_about_us = _is_about_as(received)
-            expected = f": it expects another AS than {asn}" if is_about_us else ""
-            return f"the router says {received}{expected}"
+            return f"the router says {received}{_meaning(received, asn)}"
         case SessionEnded(sent=Notification() as sent):
             return f"{sent}: {failure.detail}" if failure.detail else str(sent)
         case SessionEnded(was_established=True):
             return "the connection is lost"
         case _:
             return "the router hangs up without a reason: check that it knows this node"
+
+
+def _meaning(received: Notification, asn: int) -> str:
+    if _is_about_id(received):
+        return ": the node's routerID may be the same as its own"
+    return f": it expects another AS than {asn}" if _is_about_as(received) else ""
 
 
 def has_reason(failure: Failure) -> bool:
@@ -160,7 +165,7 @@ def has_reason(failure: Failure) -> bool:
     )
 
 
-def describe_failure(failure: Failure, *, asn: int) -> FailureCause:
+def describe_failure(failure: Failure, *, asn: int, password_flaw: str = "") -> FailureCause:
     """Classify and describe a BGP session's failure; `asn` is our AS as sent to the router."""
     kind, router_asn = SessionFailure.OTHER, 0
     match failure:
@@ -172,14 +177,21 @@ def describe_failure(failure: Failure, *, asn: int) -> FailureCause:
             kind = SessionFailure.WRONG_OWN_AS
         case SessionEnded(received=None, sent=Notification() as sent) if _is_about_as(sent):
             kind, router_asn = SessionFailure.WRONG_PEER_AS, failure.peer_asn
+        case SessionEnded() if _is_about_id(failure.received or failure.sent):
+            kind = SessionFailure.BAD_ROUTER_ID
         case Unanswered() | SessionEnded(received=Notification()):
             kind = SessionFailure.REJECTED
         case SessionEnded(was_established=False, sent=None):
             kind = SessionFailure.REJECTED
         case _:
             pass
-    return FailureCause(cause_of(failure, asn=asn), kind, router_asn, has_reason(failure))
+    text = cause_of(failure, asn=asn, password_flaw=password_flaw)
+    return FailureCause(text, kind, router_asn, has_reason(failure))
 
 
 def _is_about_as(notification: Notification) -> bool:
     return notification.is_about(ErrorCode.OPEN, OpenError.BAD_PEER_AS)
+
+
+def _is_about_id(said: Notification | None) -> bool:
+    return said is not None and said.is_about(ErrorCode.OPEN, OpenError.BAD_IDENTIFIER)

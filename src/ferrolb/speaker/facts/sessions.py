@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.config import SessionFacts
+from ferrolb.decisions.config import SessionFacts, password_flaw
 from ferrolb.platform.net import ForeignSocket, foreign_sockets
 from ferrolb.speaker.facts.onsets import Onsets
 
@@ -96,5 +96,6 @@ class SessionObserver:
             has_rival=any(sock.remote and sock.remote == router.address for sock in self._foreign),
             bfd="" if bfd is None else "up" if bfd.is_up else "down",
             bfd_fault=self._bfd.faults.get(router.peer.name, "")[:MAX_MESSAGE_CHARS],
+            password_flaw="" if is_up else password_flaw(router.peer.password),
             lacks_restart=router.machine.lacks_restart,
         )

@@ -49,6 +49,11 @@ NOT_REACHED = Entry(
 NOT_REACHED_WITH_PASSWORD = NOT_REACHED.variant(
     NOT_REACHED.text + ", or has another password", *NOT_REACHED.do
 )
+NOT_REACHED_WITH_FLAWED_PASSWORD = NOT_REACHED.variant(
+    NOT_REACHED.text + ", and the BGPPeer's password {flaw}",
+    "set the password again; for a Secret use --from-literal, as echo and editors add a line feed",
+    NOT_REACHED.do[0],
+)
 
 WRONG_OWN_AS = Entry(
     "wrongOwnAS",
@@ -83,6 +88,10 @@ REJECTED_FROM_SOURCE = REJECTED.variant(
     REJECTED.text,
     "check that the router has {source}, from which {node} connects, as an enabled neighbor",
     "or set sourceAddress to the address that it knows. If that is right, read its log",
+)
+BAD_ROUTER_ID = REJECTED.variant(
+    "the session with the router {router} fails because of a router ID: {message}",
+    ByHand("remove or change routerID: it is the node's own ID, and must differ from the router's"),
 )
 
 NO_SESSION = Entry(

@@ -193,6 +193,22 @@ PEER_FIELD_APPLIES = Entry(
     remedy="Remove it, or prepare the router.",
 )
 
+HOLD_TIME_ZERO = Entry(
+    "holdTimeZero",
+    Severity.ERROR,
+    (Kind.PEER,),
+    (
+        "MetalLB before 0.14.9 reads the zero in the timers of BGPPeer {peer:short} as a hold time "
+        "of 90 s; FerroLB switches the timer off, so the router would keep a dead node's routes"
+    ),
+    (Run(),),
+    meaning=(
+        "A hold time of `0s`, which means 90 s to MetalLB before 0.14.9, would switch the timer "
+        "off. It is a warning if the release is not known."
+    ),
+    remedy="Write `holdTime: 90s`.",
+)
+
 BFD_MINIMUM_TTL = Entry(
     "bfdMinimumTtl",
     Severity.WARNING,

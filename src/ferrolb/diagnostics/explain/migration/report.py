@@ -34,6 +34,7 @@ _CHECKS: Final = (
     (services.configuration, (POOL_KIND,)),
     (routing.frr_mode, ()),
     (routing.peer_fields, ()),
+    (routing.hold_time, ()),
     (routing.minimum_ttl, ()),
     (routing.same_routers, ()),
     (routing.definition, ()),

@@ -15,6 +15,7 @@ from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_migration
 from ferrolb.diagnostics.explain.migration.installed import ref_to
 from ferrolb.diagnostics.explain.migration.switching import patch
+from ferrolb.diagnostics.report import Severity
 from ferrolb.model import BGP_PORT, array_at, object_at, text_at
 
 if TYPE_CHECKING:
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
     from ferrolb.model import Json, JsonObject
 
 _FRR_CONTAINERS: Final = ("frr", "reloader", "frr-metrics")
+
+_ZERO_IS_OFF_SINCE: Final = (14, 9)
+"""The first release of MetalLB for which a timer of zero does not mean the default."""
 
 
 def frr_mode(migration: Migration) -> Iterator[Finding]:
@@ -74,6 +78,21 @@ def peer_fields(migration: Migration) -> Iterator[Finding]:
                 fields=" and ".join(fields),
                 fix=kubectl.patch_spec(ref, dict.fromkeys(fields)),
             )
+
+
+def hold_time(migration: Migration) -> Iterator[Finding]:
+    """Yield a finding for each hold time of zero that the installed MetalLB may read as 90 s."""
+    if migration.version and migration.version >= _ZERO_IS_OFF_SINCE:
+        return
+    for obj in migration.snapshot.own(PEER_KIND):
+        peer = read_peer(obj)[0]
+        if peer.hold_time_s == 0:
+            timers: JsonObject = {"holdTime": "90s"}
+            if not peer.keepalive_time_s:
+                timers["keepaliveTime"] = "30s"
+            fix = kubectl.patch_spec(ref_to(PEER_KIND, obj), timers)
+            found = of_migration.HOLD_TIME_ZERO(peer=peer.name, fix=fix)
+            yield found if migration.version else found.rated(Severity.WARNING)
 
 
 def minimum_ttl(migration: Migration) -> Iterator[Finding]:

@@ -1,0 +1,82 @@
+"""What `ferrolb plan` says about BGP sessions and their Secrets."""
+
+import json
+
+import pytest
+from tests.unit.cli.test_plan import PEER, ROUTED, THEN, Saved
+
+from ferrolb.decisions.config import SessionFacts
+
+pytestmark = pytest.mark.rule("PLAN-2")
+
+
+def peer(**spec):
+    return PEER | {"spec": PEER["spec"] | spec}
+
+
+def secret(namespace="metallb-system", **fields):
+    head = {"apiVersion": "v1", "kind": "Secret", "type": "kubernetes.io/basic-auth"}
+    return head | {"metadata": {"name": "rack", "namespace": namespace}} | fields
+
+
+@pytest.fixture
+def saved(tmp_path):
+    saved = Saved(tmp_path)
+    saved.objects += [ROUTED, peer(holdTime="90s", passwordSecret={"name": "rack"})]
+    return saved
+
+
+def answer(saved, *objects):
+    return json.loads(saved.plan("-ojson", *objects)[1])
+
+
+def test_new_timers_restart_the_sessions_that_are_not_down(saved):
+    status, text = saved.plan(peer(holdTime="9s"), "--fail-on=warning")
+    assert (status, text.partition(":")[0]) == (1, "BGPPeer/router would restart sessions")
+    down = SessionFacts(peer="router", address="192.0.2.1", my_asn=1, is_up=False, since=THEN)
+    saved.report("n1", sessions=(down,))
+    assert answer(saved, peer(holdTime="9s"))["restartedSessions"] == [
+        {"peer": "router", "nodes": ["n2"], "fields": ["holdTime"]}
+    ]
+
+
+@pytest.mark.parametrize(
+    "objects",
+    [
+        [peer(holdTime="1m30s")],
+        [peer(nodeSelectors=[{}])],
+        [peer(holdTime="1s")],
+        [peer(holdTime="9s"), secret(type="Opaque")],
+    ],
+)
+def test_the_same_settings_and_invalid_ones_restart_nothing(saved, objects):
+    assert answer(saved, *objects)["restartedSessions"] == []
+
+
+@pytest.mark.parametrize(
+    ("written", "code", "words"),
+    [
+        (secret(stringData={"password": "zebra"}), "noChange", "restarts sessions"),
+        (secret(data={"password": "emVicmE=\n"}), "noChange", "restarts sessions"),
+        (secret(data={"password": "emVicmEK"}), "configurationRemark", "ends with a line feed"),
+        (secret(stringData={"password": "zebra" * 17}), "configurationRemark", "80 bytes"),
+        (secret("default"), "configurationRemark", "only in the namespace metallb-system"),
+        (secret(type="Opaque"), "invalidConfiguration", "type mismatch"),
+        (secret(stringData={"pass": "zebra"}), "invalidConfiguration", "password not specified"),
+        (secret(data={"password": "zebra"}), "refused", "not base64"),
+        (secret(stringData={"password": 1234}), "refused", "in quotes"),
+        (secret(data={"password": "ENC[zebra]"}, sops={}), "noChange", "kinds Secret"),
+    ],
+)
+def test_a_secret_in_the_input_is_checked_and_never_shown(saved, written, code, words):
+    found = answer(saved, written)
+    assert found["code"] == code
+    assert words in str(found)
+    assert "zebra" not in str(found)
+    assert "emVicmE" not in str(found)
+
+
+def test_a_secret_outside_the_input_is_named_as_unchecked(saved):
+    found = answer(saved, peer(passwordSecret={"name": "rakc"}), secret())
+    assert 'Secret "rakc" exists and has a password (unchecked' in found["unknown"][0]
+    assert "Secret" not in str(answer(saved, ROUTED))

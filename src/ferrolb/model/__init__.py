@@ -58,10 +58,12 @@ from ferrolb.model.pool import (
     AddressEntry,
     Pool,
     PoolSet,
+    Reserved,
     ServiceAllocation,
     Withheld,
 )
-from ferrolb.model.pool_rules import NO_RULES, PoolRule, PoolRules
+from ferrolb.model.pool_ranges import PoolRanges
+from ferrolb.model.pool_rules import NO_RULES, PoolRule, PoolRules, Reservation
 from ferrolb.model.selector import LabelSelector, Operator, Requirement, label_keys
 from ferrolb.model.service import (
     ADDRESS_ASSIGNED,
@@ -128,6 +130,7 @@ __all__ = [
     "Operator",
     "Pool",
     "PoolName",
+    "PoolRanges",
     "PoolRule",
     "PoolRules",
     "PoolSet",
@@ -136,6 +139,8 @@ __all__ = [
     "Reason",
     "RequestedAddress",
     "Requirement",
+    "Reservation",
+    "Reserved",
     "Route",
     "Service",
     "ServiceAllocation",

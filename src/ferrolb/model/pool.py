@@ -6,13 +6,13 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model.pool_rules import NO_RULES, PoolRules
+from ferrolb.model.pool_rules import NO_RULES, PoolRules, Reservation
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ferrolb.model.address import IPAddress, IPNetwork
-    from ferrolb.model.names import Namespace, PoolName
+    from ferrolb.model.names import Namespace, PoolName, ServiceKey
     from ferrolb.model.selector import LabelSelector
 
 TAKEAWAY_DELAY_S: Final = 5.0
@@ -64,6 +64,8 @@ class Pool:
     legacy: bool = False
     """True for an AddressPool; it has no status of its own."""
     rules: PoolRules = NO_RULES
+    reservations: tuple[Reservation, ...] = ()
+    """The reservations in effect: only addresses of this pool, with its current IPv6 prefix."""
 
     @property
     def prefixes(self) -> tuple[IPNetwork, ...]:
@@ -85,6 +87,14 @@ class Withheld:
     why: str
 
 
+@dataclass(frozen=True, slots=True)
+class Reserved:
+    """The addresses that are reserved for a Service, and their pool, which may be invalid."""
+
+    pool: PoolName
+    ips: tuple[IPAddress, ...]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PoolSet:
     """The address pools in effect, plus the invalid pools and the unassignable addresses.
@@ -100,6 +110,8 @@ class PoolSet:
     """Addresses in pool objects that cannot be assigned; used only to explain refusals."""
     is_incomplete: bool = False
     """Whether pools may be missing only because the IPAddressPool CRD was deleted."""
+    reserved: Mapping[ServiceKey, Reserved] = field(default_factory=lambda: MappingProxyType({}))
+    """What the pools' `ferrolb.io/reserve` annotations give to each Service."""
 
     @property
     def is_frozen(self) -> bool:

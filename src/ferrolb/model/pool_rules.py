@@ -11,6 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ferrolb.model.address import IPAddress, IPNetwork
+    from ferrolb.model.names import ServiceKey
 
 
 class PoolRule(StrEnum):
@@ -23,12 +24,27 @@ class PoolRule(StrEnum):
     CLASSES = "ferrolb.io/classes"
     EXTERNAL_IPS = "ferrolb.io/external-ips"
     ANNOUNCE_CLASSES = "ferrolb.io/announce-classes"
+    RESERVE = "ferrolb.io/reserve"
 
 
 _BANS: Final = frozenset(
-    {PoolRule.EXCLUDE, PoolRule.MAX_PER_NAMESPACE, PoolRule.RETIRED, PoolRule.CLASSES}
+    {
+        PoolRule.EXCLUDE,
+        PoolRule.MAX_PER_NAMESPACE,
+        PoolRule.RETIRED,
+        PoolRule.CLASSES,
+        PoolRule.RESERVE,
+    }
 )
 """The pool annotations that can forbid assigning an address."""
+
+
+@dataclass(frozen=True, slots=True)
+class Reservation:
+    """The addresses that `ferrolb.io/reserve` keeps for one Service."""
+
+    service: ServiceKey
+    ips: tuple[IPAddress, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -47,6 +63,8 @@ class PoolRules:
     """Whether a Service can request an address of the pool through `spec.externalIPs`."""
     announced_classes: frozenset[str] = frozenset()
     """Other loadBalancerClasses whose addresses we announce; their controllers assign them."""
+    reservations: tuple[Reservation, ...] = ()
+    """As written, one for each Service; `Pool.reservations` has those in effect."""
     written: frozenset[PoolRule] = frozenset()
     """The `ferrolb.io/` annotations in effect on the pool.
 

@@ -29,6 +29,7 @@ from ferrolb.decisions.config.pools import (
 )
 from ferrolb.decisions.config.reading import creation_time, object_name
 from ferrolb.decisions.config.remarks import CONFIG_MAP_KIND, config_map_remarks, pool_remarks
+from ferrolb.decisions.config.reserved_pools import with_reservations
 from ferrolb.decisions.config.special import never_given_in
 from ferrolb.model import (
     NO_RULES,
@@ -125,23 +126,28 @@ def parse_pools(objects: PoolObjects, *, accepted: AcceptedPools) -> PoolConfig:
     candidates = _pool_candidates(objects, aliases)
     pools = resolve_conflicts(candidates, accepted.pools, PoolLedger)
     in_force, rule_errors = _with_rules(pools.in_force, objects, accepted)
-    return PoolConfig(
-        pools=PoolSet(
+    pool_set, named_twice, outside = with_reservations(
+        PoolSet(
             pools=MappingProxyType(_resolved(in_force.values(), objects.namespaces)),
             invalid=_invalid(candidates, pools),
             withheld=tuple(islice(_withheld(candidates, pools), MAX_WITHHELD)),
         ),
+        objects.pools,
+    )
+    return PoolConfig(
+        pools=pool_set,
         communities=MappingProxyType(aliases),
         errors=(
             *_errors(community_candidates, communities),
             *_errors(candidates, pools),
             *rule_errors,
+            *named_twice,
         ),
         accepted=AcceptedPools(
             pools=MappingProxyType(in_force),
             communities=MappingProxyType(dict(communities.in_force)),
         ),
-        remarks=tuple(_remarks(objects, candidates, in_force)),
+        remarks=(*_remarks(objects, candidates, in_force), *outside),
     )
 
 

@@ -16,6 +16,7 @@ from ferrolb.decisions.config.durations import read_seconds
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.overlap import PrefixIndex
 from ferrolb.decisions.config.path_annotations import own_annotations
+from ferrolb.decisions.config.reservations import read_reservations
 from ferrolb.decisions.config.slips import plain
 from ferrolb.model import (
     NO_CLASS,
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from ferrolb.decisions.config.pools import PoolDraft
-    from ferrolb.model import IPNetwork, Json
+    from ferrolb.model import IPNetwork, Json, Reservation
 
 MAX_EXCLUDED_PREFIXES: Final = 65_536
 """Most prefixes in `ferrolb.io/exclude`, as for a pool: one IPv6 range can need 254."""
@@ -55,7 +56,9 @@ def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules
     for rule, (name, read) in _READERS.items():
         if rule not in annotations:
             continue
-        value = read(plain(str(annotations[rule])).strip())
+        text = str(annotations[rule])
+        # `plain` would join lines
+        value = read(text if rule is PoolRule.RESERVE else plain(text).strip())
         if isinstance(value, _Unreadable):
             message = f"annotation {rule} cannot be read: {value.cause}"
             issues.append(Issue(rule_path(rule), message))
@@ -113,6 +116,11 @@ def _excluded(text: str) -> tuple[IPNetwork, ...] | _Unreadable:
     return tuple(prefixes)
 
 
+def _reservations(text: str) -> tuple[Reservation, ...] | _Unreadable:
+    read = read_reservations(text)
+    return _Unreadable(read) if isinstance(read, str) else read
+
+
 def _seconds(text: str) -> float | _Unreadable:
     seconds = 0.0 if read_boolean(text) is False else read_seconds(text)
     if seconds is None:
@@ -154,5 +162,6 @@ _READERS: Final[Mapping[PoolRule, tuple[str, Callable[[str], object]]]] = {
     PoolRule.CLASSES: ("classes", _classes),
     PoolRule.EXTERNAL_IPS: ("takes_external_ips", _word("request", "ignore")),
     PoolRule.ANNOUNCE_CLASSES: ("announced_classes", _classes),
+    PoolRule.RESERVE: ("reservations", _reservations),
 }
 """For each annotation, its field of `PoolRules` and its parser."""

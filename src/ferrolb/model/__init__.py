@@ -27,6 +27,7 @@ from ferrolb.model.bgp import (
     BgpPeer,
     Community,
     DynamicAsn,
+    RangeLength,
     Route,
 )
 from ferrolb.model.classes import (
@@ -136,6 +137,7 @@ __all__ = [
     "PoolSet",
     "PoolVerdict",
     "Port",
+    "RangeLength",
     "Reason",
     "RequestedAddress",
     "Requirement",

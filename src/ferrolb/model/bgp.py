@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from bisect import bisect_right
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from typing_extensions import override
 
@@ -100,6 +101,10 @@ class BgpPeer:
         """Whether the session is iBGP."""
         return self.peer_asn in (self.shown_asn, DynamicAsn.INTERNAL)
 
+    def is_twin_of(self, other: BgpPeer) -> bool:
+        """Return whether two BGPPeers differ in nothing but their names."""
+        return replace(self, name=other.name) == other
+
     def carries(self, version: int) -> bool:
         """Return whether the router is sent prefixes of this IP version."""
         return self.is_dual_stack or self.address is None or self.address.version == version
@@ -123,6 +128,15 @@ class BfdProfile:
     is_passive: bool = False
 
 
+class RangeLength(NamedTuple):
+    """The length of the routes to one range of a pool; None if it gets no route."""
+
+    version: int
+    first: IPAddress
+    last: IPAddress
+    length: int | None
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BgpAdvertisement:
     """One BGPAdvertisement as written; no selectors mean no restriction."""
@@ -143,6 +157,10 @@ class BgpAdvertisement:
     """MULTI_EXIT_DISC; None: it is not sent."""
     prepend: int = 0
     """How many extra copies of our AS number are prepended to the AS_PATH for eBGP peers."""
+    community_names: tuple[tuple[str, Community], ...] = field(default=(), compare=False)
+    """Each text of `spec.communities` with its value, so that an alias can be looked up again."""
+    exceptions: tuple[RangeLength, ...] = ()
+    """The ranges to which it cannot apply as written; sorted and disjoint."""
 
     def selects(self, labels: Mapping[str, str]) -> bool:
         """Return whether it applies to a Service with these labels."""
@@ -156,6 +174,16 @@ class BgpAdvertisement:
     def length(self, version: int) -> int:
         """Return the aggregation length of an IP version."""
         return self.aggregation_length if version == 4 else self.aggregation_length_v6
+
+    def length_for(self, address: IPAddress) -> int | None:
+        """Return the length of the route to an address of its pools; None if it gives none."""
+        place: tuple[int, IPAddress] = (address.version, address)
+        after = bisect_right(self.exceptions, place, key=lambda one: one[:2])
+        if after:
+            version, _, last, length = self.exceptions[after - 1]
+            if version == address.version and int(address) <= int(last):
+                return length
+        return self.length(address.version)
 
     def is_at(self, labels: Mapping[str, str]) -> bool:
         """Return whether the advertisement applies to a node with these labels."""

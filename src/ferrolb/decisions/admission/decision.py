@@ -8,8 +8,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.admission.harm import harm_warnings
 from ferrolb.decisions.admission.reviews import Decision, Refusal
-from ferrolb.decisions.config import ConfigurationObjects, own_annotations, stray_annotations
+from ferrolb.decisions.config import (
+    ConfigurationObjects,
+    label_map,
+    own_annotations,
+    stray_annotations,
+)
 from ferrolb.decisions.ipam import Allocator
 from ferrolb.model import BadAddress, ServiceKey, object_at, parse_address, quote_some
 
@@ -51,7 +57,11 @@ def decide(
         kind: [raw for raw in objects if kind != rule.kind or not _is_named(raw, review.name)]
         for kind, objects in existing.items()
     }
-    decision = rule.check(_youngest(review.new), others)
+    is_checked = review.operation == "CREATE" or _may_invalidate(review)
+    decision = rule.check(_youngest(review.new), others) if is_checked else _ALLOWED
+    if rule.may_harm and decision.is_allowed:
+        after = {**others, rule.kind: [*others.get(rule.kind, ()), review.new]}
+        decision = replace(decision, warnings=(*decision.warnings, *harm_warnings(existing, after)))
     if review.is_dry_run and not decision.is_allowed:
         decision = _conflicts_as_warnings(decision, alone=rule.check(review.new, {}))
     strays = [
@@ -85,7 +95,8 @@ def _decide_alone(rule: Rule, review: Review, namespace: str) -> Decision | None
         return Decision(refusals=(Refusal("metadata.namespace", text),))
     is_validated = {
         "CREATE": True,
-        "UPDATE": _may_invalidate(review),
+        "UPDATE": _may_invalidate(review)
+        or (rule.may_harm and label_map(review.new) != label_map(review.old)),
         "DELETE": rule.check_deletion is not None,
     }
     # objects of other namespaces are never read, so they may be tidied up

@@ -24,6 +24,7 @@ from ferrolb.decisions.config import (
     ConfigurationObjects,
     conflicting_peer,
     label_map,
+    missing_names,
     peer_remarks,
     pool_issues,
     read_bfd_profile,
@@ -31,6 +32,7 @@ from ferrolb.decisions.config import (
     read_ip_address_pool,
     read_path_annotations,
     read_peer,
+    twin_remark,
 )
 from ferrolb.model import Json, JsonObject, object_at
 
@@ -58,6 +60,8 @@ class Rule:
     """The kinds of existing objects that a created or updated object is validated against."""
     check: Check
     """Validates an object that is created or updated."""
+    may_harm: bool = False
+    """Whether a valid object, or its labels, can cause an error in a BGPAdvertisement."""
     users: tuple[str, ...] = ()
     """Kinds whose objects may need an object that is to be deleted."""
     check_deletion: Check | None = None
@@ -81,12 +85,16 @@ def _check_l2_advertisement(new: Json, _existing: Existing) -> Decision:
 
 def _check_peer(new: Json, existing: Existing) -> Decision:
     peer, issues = read_peer(new)
+    remarks = peer_remarks(peer)
     if not issues:
-        others = (read_peer(raw) for raw in existing.get(PEER_KIND, ()))
+        others = [
+            other for other, wrong in map(read_peer, existing.get(PEER_KIND, ())) if not wrong
+        ]
         nodes = [label_map(raw) for raw in existing.get(NODE_KIND, ())]
-        found = conflicting_peer(peer, [other for other, wrong in others if not wrong], nodes)
+        found = conflicting_peer(peer, others, nodes)
         issues = [] if found is None else [found]
-    warnings = [f"{remark.path}: {remark.message}" for remark in peer_remarks(peer) if not issues]
+        remarks += [twin_remark(other) for other in others if peer.is_twin_of(other)][:1]
+    warnings = [f"{remark.path}: {remark.message}" for remark in remarks if not issues]
     if _spec(new).get("disableMP") is True:
         warnings.append(_DISABLE_MP)
     return replace(_refusing(issues), warnings=tuple(warnings))
@@ -105,7 +113,14 @@ def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
     valid = [other for other, wrong in others if all(issue.transient for issue in wrong)]
     nodes = [label_map(raw) for raw in existing.get(NODE_KIND, ())]
     issues += pool_issues(advertisement, valid, pools, nodes)
-    return _refusing([*issues, *read_path_annotations(new).invalid])
+    peers = frozenset(map(_name, existing.get(PEER_KIND, ())))
+    missing = missing_names(advertisement.peers, peers, kind=PEER_KIND, path="spec.peers")
+    return replace(
+        _refusing([*issues, *read_path_annotations(new).invalid]),
+        warnings=tuple(
+            f"{issue.path}: {issue.message}" for issue in missing if PEER_KIND in existing
+        ),
+    )
 
 
 def _check_bfd_profile(new: Json, _existing: Existing) -> Decision:
@@ -168,7 +183,8 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
     {
         _path("v1beta1", POOL_KIND): Rule(
             kind=POOL_KIND,
-            others=(POOL_KIND, LEGACY_POOL_KIND),
+            others=(POOL_KIND, LEGACY_POOL_KIND, COMMUNITY_KIND, BGP_ADVERTISEMENT_KIND, NODE_KIND),
+            may_harm=True,
             check=partial(_check_with_pools, POOL_KIND),
         ),
         _path("v1beta1", LEGACY_POOL_KIND): Rule(
@@ -181,7 +197,8 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
         ),
         _path("v1beta1", COMMUNITY_KIND): Rule(
             kind=COMMUNITY_KIND,
-            others=(COMMUNITY_KIND,),
+            others=(COMMUNITY_KIND, BGP_ADVERTISEMENT_KIND, NODE_KIND),
+            may_harm=True,
             check=partial(_check_with_pools, COMMUNITY_KIND),
         ),
         _path("v1beta2", PEER_KIND): Rule(
@@ -189,7 +206,7 @@ RULES: Final[Mapping[str, Rule]] = MappingProxyType(
         ),
         _path("v1beta1", BGP_ADVERTISEMENT_KIND): Rule(
             kind=BGP_ADVERTISEMENT_KIND,
-            others=(BGP_ADVERTISEMENT_KIND, POOL_KIND, NODE_KIND),
+            others=(BGP_ADVERTISEMENT_KIND, POOL_KIND, PEER_KIND, NODE_KIND),
             check=_check_bgp_advertisement,
         ),
         _path("v1beta1", BFD_PROFILE_KIND): Rule(

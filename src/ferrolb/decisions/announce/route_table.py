@@ -42,6 +42,12 @@ class RouteTable:
             self._announced[key] = routes
         return [(peer, prefix, self._route(peer, prefix)) for peer, prefix in changed]
 
+    def rename(self, old: str, new: str) -> None:
+        """Move a router's routes to the new name of its BGPPeer."""
+        for key, routes in list(self._announced.items()):
+            others = {peer: own for peer, own in routes.items() if peer not in (old, new)}
+            self.set(key, others | {new: routes[old]} if old in routes else others)
+
     def routes_of(self, peer: str) -> Iterator[Route]:
         """Return all routes for a router."""
         for users in self._routes.get(peer, {}).values():

@@ -69,7 +69,11 @@ def decide_routes(
     pool = view.pool_of(service, addresses)
     if pool is None:
         return Withhold(reason=WithholdReason.IP_NOT_ALLOWED)
-    pool_advertisements = bgp.advertisements_of(pool)
+    pool_advertisements = [
+        advertisement
+        for advertisement in bgp.advertisements_of(pool)
+        if any(advertisement.length_for(address) is not None for address in addresses)
+    ]
     matching = tuple(
         advertisement
         for advertisement in pool_advertisements
@@ -177,9 +181,8 @@ def _advertisement_reason(
         return WithholdReason.NOT_OWNER
     if not matching:
         return WithholdReason.NO_MATCHING_ADVERTISEMENT
-    versions: set[int] = {address.version for address in addresses}
     if any(
-        _contradict(advertisement, other, versions)
+        _contradict(advertisement, other, addresses)
         for advertisement, other in combinations(matching, 2)
     ):
         return WithholdReason.CONFLICTING_ADVERTISEMENTS
@@ -187,14 +190,18 @@ def _advertisement_reason(
 
 
 def _contradict(
-    advertisement: BgpAdvertisement, other: BgpAdvertisement, versions: set[int]
+    advertisement: BgpAdvertisement, other: BgpAdvertisement, addresses: Sequence[IPAddress]
 ) -> bool:
     """Return whether two BGPAdvertisements may give one route different local preferences."""
     if advertisement.local_pref == other.local_pref:
         return False
     if advertisement.peers and other.peers and advertisement.peers.isdisjoint(other.peers):
         return False
-    return any(advertisement.length(version) == other.length(version) for version in versions)
+    return any(
+        advertisement.length(address.version) == other.length(address.version)
+        for address in addresses
+        if None not in (advertisement.length_for(address), other.length_for(address))
+    )
 
 
 def _node_reason(view: View, node: NodeName) -> WithholdReason | None:
@@ -235,7 +242,9 @@ def _routes(
     found: dict[IPNetwork, Route] = {}
     for advertisement in advertisements:
         for address in addresses:
-            prefix = ip_network((address, advertisement.length(address.version)), strict=False)
+            if (length := advertisement.length_for(address)) is None:
+                continue
+            prefix = ip_network((address, length), strict=False)
             route = Route(
                 prefix=prefix,
                 communities=advertisement.communities,

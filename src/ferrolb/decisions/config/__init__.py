@@ -21,7 +21,7 @@ from ferrolb.decisions.config.annotations import (
     stray_annotations,
 )
 from ferrolb.decisions.config.bfd_profiles import BFD_PROFILE_KIND, read_bfd_profile
-from ferrolb.decisions.config.bgp import AcceptedBgp, BgpConfig, BgpObjects, parse_bgp
+from ferrolb.decisions.config.bgp import BgpConfig, parse_bgp
 from ferrolb.decisions.config.bgp_advertisements import (
     BGP_ADVERTISEMENT_KIND,
     pool_issues,
@@ -36,6 +36,7 @@ from ferrolb.decisions.config.bgp_conditions import (
     without_bfd,
 )
 from ferrolb.decisions.config.bgp_coverage import pools_with_bgp
+from ferrolb.decisions.config.bgp_objects import AcceptedBgp, BgpObjects
 from ferrolb.decisions.config.communities import (
     BadCommunity,
     CommunityDraft,
@@ -81,7 +82,7 @@ from ferrolb.decisions.config.passwords import (
     password_flaw,
 )
 from ferrolb.decisions.config.path_annotations import own_annotations, read_path_annotations
-from ferrolb.decisions.config.peers import PEER_KIND, conflicting_peer, read_peer
+from ferrolb.decisions.config.peers import PEER_KIND, conflicting_peer, read_peer, twin_remark
 from ferrolb.decisions.config.placement import NODES, PLACEMENT, read_placement
 from ferrolb.decisions.config.pool_rules import rule_path
 from ferrolb.decisions.config.pools import (
@@ -92,6 +93,7 @@ from ferrolb.decisions.config.pools import (
     read_ip_address_pool,
 )
 from ferrolb.decisions.config.reading import label_map, unreadable_object
+from ferrolb.decisions.config.references import missing_names
 from ferrolb.decisions.config.remarks import CONFIG_MAP_NAME, is_former_configuration, peer_remarks
 from ferrolb.decisions.config.review import BgpReach, Review, review_configuration
 from ferrolb.decisions.config.selectors import InvalidSelector, ParsedSelectors, parse_selectors
@@ -206,6 +208,7 @@ __all__ = [
     "intended_prefixes",
     "is_former_configuration",
     "label_map",
+    "missing_names",
     "names_password",
     "native_condition",
     "nearest_name",
@@ -245,6 +248,7 @@ __all__ = [
     "speaker_condition",
     "speakers_without",
     "stray_annotations",
+    "twin_remark",
     "unknown_condition",
     "unreadable_object",
     "used_addresses_condition",

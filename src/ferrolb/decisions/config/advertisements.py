@@ -14,7 +14,8 @@ from ferrolb.decisions.config.advertisement_drafts import AdvertisementDraft, re
 from ferrolb.decisions.config.errors import ConfigError, errors_of
 from ferrolb.decisions.config.failback import asks_for_failback, read_failback
 from ferrolb.decisions.config.placement import read_placement
-from ferrolb.decisions.config.reading import label_map, object_name
+from ferrolb.decisions.config.pool_selection import PoolSelection
+from ferrolb.decisions.config.reading import object_name
 from ferrolb.decisions.config.references import LabelIndex
 from ferrolb.model import (
     Json,
@@ -30,6 +31,7 @@ from ferrolb.model import (
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from ferrolb.decisions.config.pools import PoolDraft
     from ferrolb.model import LabelSelector
 
 L2_ADVERTISEMENT_KIND: Final = "L2Advertisement"
@@ -50,6 +52,8 @@ class AdvertisementObjects:
     legacy_pools: Sequence[Json] = ()
     """AddressPools; every node announces those with the protocol `layer2`, on all interfaces."""
     nodes: Mapping[NodeName, Node] = field(default_factory=lambda: MappingProxyType({}))
+    pool_drafts: Iterable[PoolDraft] = ()
+    """The pools in force; an invalid AddressPool keeps the protocol that it has here."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,6 +132,7 @@ def parse_advertisements(
         elif ref in accepted.l2:
             l2[ref] = accepted.l2[ref]
     protocols = _legacy_protocols(objects.legacy_pools, accepted.legacy_protocols)
+    protocols |= {pool.name: pool.protocol for pool in objects.pool_drafts if pool.legacy}
     drafts = tuple(l2.values())
     config = AdvertisementConfig(
         by_pool=MappingProxyType({}),
@@ -185,27 +190,13 @@ def _drafts_by_pool(
     drafts: _Drafts, pools: Sequence[Json], protocols: Mapping[PoolName, str]
 ) -> dict[PoolName, _Drafts]:
     """Return for each pool its advertisements, in name order."""
-    general: list[int] = []
-    named: dict[PoolName, set[int]] = {}
-    for index, draft in enumerate(drafts):
-        if draft.selects_every_pool or draft.pool_selectors:
-            general.append(index)
-        for name in draft.pools:
-            named.setdefault(name, set()).add(index)
-    found: dict[PoolName, _Drafts] = {}
+    selection = PoolSelection(pools)
     # an advertisement never applies to an AddressPool, which brings its own
-    for name, protocol in protocols.items():
-        found[name] = (AdvertisementDraft(name=name),) if protocol == _LAYER2 else ()
-    everywhere = {index for index in general if drafts[index].selects_every_pool}
-    for name, indexes in named.items():
-        if name not in found:
-            found[name] = tuple(drafts[index] for index in sorted(indexes | everywhere))
-    for raw in pools:
-        name, labels = PoolName(object_name(raw)[1]), label_map(raw)
-        selecting = {index for index in general if drafts[index].selects_pool(labels)}
-        selecting |= named.get(name, set())
-        found[name] = tuple(drafts[index] for index in sorted(selecting))
-    return found
+    return selection.group(drafts) | {
+        name: (AdvertisementDraft(name=name),) if protocol == _LAYER2 else ()
+        for name, protocol in protocols.items()
+        if name not in selection.index.names
+    }
 
 
 class _Resolver:
@@ -216,11 +207,11 @@ class _Resolver:
         self._matching: dict[LabelSelector, frozenset[NodeName]] = {}
         # by identity: drafts are compared and hashed by all their fields, which takes long
         self._advertisements: dict[int, L2Advertisement] = {}
-        self._merged: dict[tuple[int, ...], tuple[L2Advertisement, ...]] = {}
+        self._merged: dict[int, tuple[L2Advertisement, ...]] = {}
 
     def resolve(self, drafts: _Drafts) -> tuple[L2Advertisement, ...]:
         """Return parsed L2Advertisements with the nodes that they select, without duplicates."""
-        key = tuple(map(id, drafts))
+        key = id(drafts)  # pools with the same advertisements share the tuple
         if key not in self._merged:
             self._merged[key] = _merge(self._resolve_draft(draft) for draft in drafts)
         return self._merged[key]

@@ -26,7 +26,7 @@ def aggregation_issues(
     """
     issues: list[Issue] = []
     for entry in entries:
-        shortest = min(prefix.prefixlen for prefix in entry.prefixes)
+        shortest = shortest_length(entry)
         version = entry.prefixes[0].version
         if lengths[version] < shortest:
             text = (
@@ -35,3 +35,8 @@ def aggregation_issues(
             )
             issues.append(Issue(f"{path}.{LENGTH_KEYS[version]}", text))
     return issues
+
+
+def shortest_length(entry: AddressEntry) -> int:
+    """Return the shortest aggregation length that fits a range: that of its largest prefix."""
+    return min(prefix.prefixlen for prefix in entry.prefixes)

@@ -10,7 +10,16 @@ from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.path_annotations import read_path_annotations
 from ferrolb.decisions.config.reading import Reader, label_map, object_name
 from ferrolb.decisions.config.selectors import parse_selectors
-from ferrolb.model import BgpAdvertisement, Community, Json, JsonObject, PoolName, quote
+from ferrolb.model import (
+    BgpAdvertisement,
+    Community,
+    Json,
+    JsonObject,
+    PoolName,
+    array_at,
+    quote,
+    text_at,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -50,7 +59,8 @@ def read_bgp_advertisement(
         aggregation_length=lengths[4],
         aggregation_length_v6=lengths[6],
         local_pref=reader.number(spec, "localPref", (0, _MAX_LOCAL_PREF)) or 0,
-        communities=frozenset(values),
+        communities=frozenset(values.values()),
+        community_names=tuple(sorted(values.items())),
         peers=frozenset(peers),
         pools=frozenset(PoolName(pool) for pool in pools),
         pool_selectors=pool_selectors,
@@ -60,6 +70,20 @@ def read_bgp_advertisement(
         prepend=annotated.prepend,
     )
     return advertisement, reader.issues
+
+
+def legacy_advertisements(
+    pool: Json, communities: Mapping[str, Community]
+) -> tuple[BgpAdvertisement, ...]:
+    """Return the valid advertisements inside an AddressPool; `parse_pools` reports the others."""
+    if text_at(pool, "spec", "protocol") != "bgp":
+        return ()
+    metadata: JsonObject = {"name": object_name(pool)[1]}
+    read = (
+        read_bgp_advertisement({"metadata": metadata, "spec": entry}, communities)
+        for entry in array_at(pool, "spec", "bgpAdvertisements") or [{}]
+    )
+    return tuple(advertisement for advertisement, issues in read if not issues)
 
 
 def pool_issues(
@@ -89,14 +113,21 @@ def pool_issues(
         for other in competing:
             is_same_length = any(other.length(version) == lengths[version] for version in versions)
             if is_same_length and selects_pool(other, pool.name, labels):
-                text = (
-                    f"invalid local preference {advertisement.local_pref}: local preferernce "
-                    f"{other.local_pref} was already set for the same type of BGP update. Check "
-                    "existing BGP advertisements with common pools and aggregation lengths"
-                )
-                cause = f"{BGP_ADVERTISEMENT_KIND} {other.name} has it, for pool {pool.name}"
-                issues.append(Issue("spec.localPref", text, cause=cause))
+                issues.append(preference_issue(advertisement, other, pool.name))
     return list(dict.fromkeys(issues))
+
+
+def preference_issue(
+    advertisement: BgpAdvertisement, other: BgpAdvertisement, pool: PoolName
+) -> Issue:
+    """Return the issue that `other` gives the routes of a pool another local preference."""
+    text = (
+        f"invalid local preference {advertisement.local_pref}: local preferernce "
+        f"{other.local_pref} was already set for the same type of BGP update. Check "
+        "existing BGP advertisements with common pools and aggregation lengths"
+    )
+    cause = f"{BGP_ADVERTISEMENT_KIND} {other.name} has it, for pool {pool}"
+    return Issue("spec.localPref", text, cause=cause)
 
 
 def selects_pool(
@@ -165,8 +196,8 @@ def _lengths(spec: JsonObject, name: str, reader: Reader) -> dict[int, int]:
 
 def _communities(
     references: Mapping[str, str], known: Mapping[str, Community], reader: Reader
-) -> list[Community]:
-    found: list[Community] = []
+) -> dict[str, Community]:
+    found: dict[str, Community] = {}
     for text, where in references.items():
         value = resolve_community(text, known)
         if isinstance(value, BadCommunity):
@@ -178,5 +209,5 @@ def _communities(
                 cause=explain_community(text, known),
             )
         else:
-            found.append(value)
+            found[text] = value
     return found

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.config.reading import Reader, label_map, object_name
+from ferrolb.decisions.config.pool_selection import PoolSelection
+from ferrolb.decisions.config.reading import Reader, object_name
 from ferrolb.decisions.config.selectors import parse_selectors
 from ferrolb.model import Json, PoolName, object_at
 
@@ -39,15 +40,10 @@ def pools_with_bgp(
         selectors += parsed.selectors
         is_unreadable = bool(reader.issues or parsed.invalid)
         is_everywhere |= is_unreadable or not (names or parsed.selectors)
-    for raw in pools:
-        name, labels = object_name(raw)[1], label_map(raw)
-        if (
-            is_everywhere
-            or name in named
-            or any(selector.matches(labels) for selector in selectors)
-        ):
-            found.add(PoolName(name))
-    return frozenset(found)
+    index = PoolSelection(pools).index
+    if selectors:
+        found |= index.select(list(set(selectors)))
+    return (index.names if is_everywhere else index.names & named) | found
 
 
 def _protocol(raw: Json) -> Json:

@@ -7,7 +7,7 @@ None raises, whatever the objects look like, and the order of the objects does n
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config.advertisements import (
@@ -17,9 +17,10 @@ from ferrolb.decisions.config.advertisements import (
     parse_advertisements,
 )
 from ferrolb.decisions.config.bfd_profiles import BFD_PROFILE_KIND
-from ferrolb.decisions.config.bgp import AcceptedBgp, BgpObjects, parse_bgp
+from ferrolb.decisions.config.bgp import parse_bgp
 from ferrolb.decisions.config.bgp_advertisements import BGP_ADVERTISEMENT_KIND
 from ferrolb.decisions.config.bgp_coverage import pools_with_bgp
+from ferrolb.decisions.config.bgp_objects import AcceptedBgp, BgpObjects
 from ferrolb.decisions.config.parse import COMMUNITY_KIND, AcceptedPools, PoolObjects, parse_pools
 from ferrolb.decisions.config.peers import PEER_KIND
 from ferrolb.decisions.config.pools import LEGACY_POOL_KIND, POOL_KIND
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.config.advertisements import AdvertisementConfig
     from ferrolb.decisions.config.bgp import BgpConfig
+    from ferrolb.decisions.config.errors import ConfigError
     from ferrolb.decisions.config.parse import PoolConfig
     from ferrolb.model import Json, Namespace, Node, NodeName, PoolName
 
@@ -81,7 +83,11 @@ class ConfigurationObjects:
         return parse_pools(objects, accepted=accepted or AcceptedPools())
 
     def load_advertisements(
-        self, accepted: AcceptedAdvertisements | None = None, *, nodes: Mapping[NodeName, Node]
+        self,
+        accepted: AcceptedAdvertisements | None = None,
+        *,
+        nodes: Mapping[NodeName, Node],
+        pools: PoolConfig | None = None,
     ) -> AdvertisementConfig:
         """Return the layer-2 advertisements of each pool, with the nodes that they select."""
         objects = AdvertisementObjects(
@@ -89,6 +95,7 @@ class ConfigurationObjects:
             pools=self.pools,
             legacy_pools=self.legacy_pools,
             nodes=nodes,
+            pool_drafts=pools.accepted.pools.values() if pools else (),
         )
         return parse_advertisements(objects, accepted=accepted or AcceptedAdvertisements())
 
@@ -103,7 +110,30 @@ class ConfigurationObjects:
         names_secrets: bool = False,
     ) -> BgpConfig:
         """Return one node's peers and advertisements; `BgpObjects` describes the arguments."""
-        objects = BgpObjects(
+        objects = replace(
+            self.for_bgp(pools),
+            secrets=secrets,
+            names_secrets=names_secrets,
+            node_labels=node_labels,
+            is_frr=is_frr,
+        )
+        return parse_bgp(objects, accepted=accepted or AcceptedBgp())
+
+    def load_cluster_bgp(
+        self,
+        accepted: AcceptedBgp | None = None,
+        *,
+        pools: PoolConfig,
+        nodes: Mapping[NodeName, Mapping[str, str]],
+    ) -> tuple[AcceptedBgp, tuple[ConfigError, ...]]:
+        """Return the versions that are valid on all nodes with these labels, and the errors."""
+        objects = replace(self.for_bgp(pools), all_nodes=nodes)
+        config = parse_bgp(objects, accepted=accepted or AcceptedBgp())
+        return config.accepted, config.errors
+
+    def for_bgp(self, pools: PoolConfig) -> BgpObjects:
+        """Return the inputs of the BGP configuration that are the same on every node."""
+        return BgpObjects(
             peers=self.peers,
             advertisements=self.bgp_advertisements,
             bfd_profiles=self.bfd_profiles,
@@ -111,12 +141,7 @@ class ConfigurationObjects:
             legacy_pools=self.legacy_pools,
             pool_drafts=pools.accepted.pools,
             communities=pools.communities,
-            secrets=secrets,
-            names_secrets=names_secrets,
-            node_labels=node_labels,
-            is_frr=is_frr,
         )
-        return parse_bgp(objects, accepted=accepted or AcceptedBgp())
 
     def routed_pools(self) -> frozenset[PoolName]:
         """Return the pools that some node may announce by BGP."""

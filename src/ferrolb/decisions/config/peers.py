@@ -100,11 +100,13 @@ def conflicting_peer(
 ) -> Issue | None:
     """Return an issue if another BGPPeer connects one of the same nodes to the same router.
 
+    One with the same spec does not count, since both share a session.
     `nodes` has each Node's labels. If it is empty, all BGPPeers are assumed to share a node.
     """
     known = list(nodes)
     for other in others:
-        if other.endpoint == peer.endpoint and _share_node(peer, other, known):
+        is_rival = other.endpoint == peer.endpoint and not peer.is_twin_of(other)
+        if is_rival and _share_node(peer, other, known):
             text = (
                 f"peer {_shown(peer)} already exists, FRR mode doesn't support duplicate BGPPeers "
                 "selecting the same node"
@@ -112,6 +114,15 @@ def conflicting_peer(
             path = "spec.interface" if peer.address is None else "spec.peerAddress"
             return Issue(path, text, cause=f"it is that of BGPPeer {other.name}")
     return None
+
+
+def twin_remark(twin: BgpPeer) -> Issue:
+    """Return the warning for a BGPPeer that has the same spec as `twin`."""
+    text = (
+        f"it has the same spec as BGPPeer {twin.name}, so both share one session and its routes; "
+        "delete the one that you no longer need"
+    )
+    return Issue("spec", text)
 
 
 def contradicting_peer(

@@ -9,6 +9,7 @@ from typing_extensions import override
 
 from ferrolb.decisions.config.addresses import BadEntry, parse_entry
 from ferrolb.decisions.config.aggregation import LENGTH_KEYS, MAX_LENGTH, aggregation_issues
+from ferrolb.decisions.config.bgp_advertisements import legacy_advertisements
 from ferrolb.decisions.config.communities import BadCommunity, resolve_community
 from ferrolb.decisions.config.diagnosis import explain_line
 from ferrolb.decisions.config.errors import MAX_ERRORS_PER_OBJECT, Issue
@@ -19,6 +20,7 @@ from ferrolb.decisions.config.special import without_never_given
 from ferrolb.model import (
     NO_RULES,
     AddressEntry,
+    BgpAdvertisement,
     Community,
     IPNetwork,
     Json,
@@ -31,6 +33,7 @@ from ferrolb.model import (
     PoolRules,
     ServiceAllocation,
     quote,
+    text_at,
 )
 
 if TYPE_CHECKING:
@@ -70,6 +73,10 @@ class PoolDraft:
     avoid_buggy_ips: bool = False
     allocation: AllocationDraft | None = None
     legacy: bool = False
+    protocol: str = ""
+    """`spec.protocol` of an AddressPool."""
+    advertisements: tuple[BgpAdvertisement, ...] = ()
+    """The BGP advertisements inside an AddressPool."""
     rules: PoolRules = field(default=NO_RULES, compare=False)
     """Allocation limits from the pool's annotations.
 
@@ -114,7 +121,7 @@ def read_ip_address_pool(raw: Json) -> tuple[PoolDraft, list[Issue]]:
 def read_address_pool(
     raw: Json, communities: Mapping[str, Community]
 ) -> tuple[PoolDraft, list[Issue]]:
-    """Parse one legacy AddressPool; its protocol and advertisements are only validated."""
+    """Parse one legacy AddressPool; return its valid parts and the issues."""
     reader = Reader()
     spec = _spec(raw, reader)
     auto_assign = reader.boolean(spec.get("autoAssign"), "spec.autoAssign", default=True)
@@ -126,6 +133,8 @@ def read_address_pool(
         entries=entries,
         auto_assign=auto_assign,
         legacy=True,
+        protocol=text_at(spec, "protocol"),
+        advertisements=legacy_advertisements(raw, communities),
         lines=lines,
         bad_lines=_bad_lines(spec, lines),
     )

@@ -15,19 +15,26 @@ from ferrolb.decisions.config.annotations import stray_annotations
 from ferrolb.decisions.config.bfd_profiles import BFD_PROFILE_KIND, read_bfd_profile
 from ferrolb.decisions.config.bgp_advertisements import (
     BGP_ADVERTISEMENT_KIND,
-    pool_issues,
     read_bgp_advertisement,
-    selects_pool,
 )
+from ferrolb.decisions.config.bgp_objects import AcceptedBgp
 from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, Issue, errors_of, remarks_of
 from ferrolb.decisions.config.failback import read_failback
 from ferrolb.decisions.config.path_annotations import own_annotations, read_path_annotations
-from ferrolb.decisions.config.peers import PEER_KIND, conflicting_peer, missing_profile, read_peer
+from ferrolb.decisions.config.peers import (
+    PEER_KIND,
+    conflicting_peer,
+    missing_profile,
+    read_peer,
+    twin_remark,
+)
 from ferrolb.decisions.config.placement import read_placement
+from ferrolb.decisions.config.pool_selection import PoolSelection
 from ferrolb.decisions.config.pools import POOL_KIND
-from ferrolb.decisions.config.reading import creation_time, label_map, object_name
+from ferrolb.decisions.config.reading import creation_time, object_name
 from ferrolb.decisions.config.references import LabelIndex, impossible_interfaces, missing_names
 from ferrolb.decisions.config.remarks import peer_remarks
+from ferrolb.decisions.config.routes_in_force import routes_in_force
 from ferrolb.model import NodeName, ObjectRef, PoolName, object_at, quote_some
 
 if TYPE_CHECKING:
@@ -35,7 +42,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.config.advertisement_drafts import AdvertisementDraft
     from ferrolb.decisions.config.loader import ConfigurationObjects
-    from ferrolb.decisions.config.pools import PoolDraft
+    from ferrolb.decisions.config.parse import PoolConfig
     from ferrolb.model import BgpAdvertisement, BgpPeer, Json
 
 _POOLS_PATH: Final = "spec.ipAddressPools"
@@ -74,13 +81,17 @@ def review_configuration(
     *,
     node_labels: Mapping[NodeName, Mapping[str, str]],
     incomplete_kinds: Container[str] = (),
+    pools: PoolConfig | None = None,
+    accepted: AcceptedBgp | None = None,
 ) -> Review:
     """Find invalid or ineffective advertisements, BGPPeers and BFDProfiles. Never raises.
 
     Empty `node_labels` mean that the nodes are unknown. No BGPPeer or BFDProfile is reported as
-    missing if its kind is among the `incomplete_kinds`.
+    missing if its kind is among the `incomplete_kinds`. `pools` and `accepted` are the versions in
+    force, if known; they decide at which object a conflict is reported.
     """
-    return _Reviewer(objects, node_labels, incomplete_kinds).review()
+    reviewer = _Reviewer(objects, node_labels, incomplete_kinds, accepted or AcceptedBgp())
+    return reviewer.review(pools)
 
 
 class _Reviewer:
@@ -91,13 +102,16 @@ class _Reviewer:
         objects: ConfigurationObjects,
         node_labels: Mapping[NodeName, Mapping[str, str]],
         incomplete_kinds: Container[str],
+        accepted: AcceptedBgp,
     ) -> None:
+        self._accepted = accepted
+        self._node_labels = node_labels
+        self._twins: dict[str, str] = {}
         self._objects = objects
         self._knows_all_peers = PEER_KIND not in incomplete_kinds
         self._profiles = None if BFD_PROFILE_KIND in incomplete_kinds else objects.bfd_profiles
         self._nodes = LabelIndex("Node", node_labels)
-        self._pool_labels = {PoolName(object_name(raw)[1]): label_map(raw) for raw in objects.pools}
-        self._pools = LabelIndex(POOL_KIND, self._pool_labels)
+        self._pools = PoolSelection(objects.pools)
         self._pool_names = _names([*objects.pools, *objects.legacy_pools])
         self._peer_names = _names(objects.peers)
         # the selected nodes of each peer that may be in force
@@ -105,7 +119,7 @@ class _Reviewer:
         self._errors: list[ConfigError] = []
         self._remarks: list[ConfigRemark] = []
 
-    def review(self) -> Review:
+    def review(self, pools: PoolConfig | None) -> Review:
         """Return the errors and warnings for all advertisements, BGPPeers and BFDProfiles.
 
         Call it only once, as they accumulate in this object.
@@ -119,15 +133,12 @@ class _Reviewer:
         for raw in _oldest_first(self._profiles or ()):
             self._add(BFD_PROFILE_KIND, raw, errors=read_bfd_profile(raw)[1], remarks=[])
         self._review_peers()
-        reaches = list(self._review_bgp()) if self._objects.bgp_advertisements else []
+        reaches = {entry.advertisement.name: entry for entry in self._review_bgp(pools)}
+        by_pool = self._pools.group([entry.advertisement for entry in reaches.values()])
         reach = {
-            name: selecting
-            for name, labels in self._pool_labels.items()
-            if (
-                selecting := tuple(
-                    entry for entry in reaches if selects_pool(entry.advertisement, name, labels)
-                )
-            )
+            name: tuple(reaches[advertisement.name] for advertisement in selecting)
+            for name, selecting in by_pool.items()
+            if selecting and name in self._pools.index.names
         }
         return Review(
             errors=tuple(self._errors),
@@ -147,7 +158,7 @@ class _Reviewer:
         missing = missing_names(
             advertisement.pools, self._pool_names, kind=POOL_KIND, path=_POOLS_PATH
         )
-        return missing + self._pools.unmatched(
+        return missing + self._pools.index.unmatched(
             advertisement.pool_selectors, "ipAddressPoolSelectors"
         )
 
@@ -161,8 +172,10 @@ class _Reviewer:
         profile_names = _names(profiles or ())
         # each node has one session per address, port and VRF
         sessions: dict[tuple[str, int, str], dict[NodeName, BgpPeer]] = {}
-        for raw in _oldest_first(self._objects.peers):
-            peer, issues = read_peer(raw)
+        running = set(self._accepted.peers.values())
+        read = [(raw, *read_peer(raw)) for raw in _oldest_first(self._objects.peers)]
+        for raw, peer, wrong in sorted(read, key=lambda one: one[1] not in running):
+            issues = list(wrong)
             nodes = self._nodes.names if issues else self._nodes.select(peer.node_selectors)
             if not _was_never_valid(raw, issues):
                 self._peer_nodes[peer.name] = nodes
@@ -172,29 +185,31 @@ class _Reviewer:
             others_here = [taken[node] for node in sorted(nodes) if node in taken]
             if not issues and (conflict := conflicting_peer(peer, others_here, ())):
                 issues.append(replace(conflict, transient=True))
-            if not issues:
-                taken.update(dict.fromkeys(nodes, peer))
             remarks = self._node_remarks(peer) + peer_remarks(peer)
+            if not issues and others_here:
+                self._twins[peer.name] = others_here[0].name
+                remarks.append(twin_remark(others_here[0]))
+            elif not issues:
+                taken.update(dict.fromkeys(nodes, peer))
             self._add(PEER_KIND, raw, errors=issues, remarks=remarks)
 
-    def _review_bgp(self) -> Iterator[BgpReach]:
+    def _review_bgp(self, pools: PoolConfig | None) -> Iterator[BgpReach]:
         objects = self._objects
-        config = replace(objects, legacy_pools=()).load_pools()
-        raws = {object_name(raw)[1]: raw for raw in objects.pools}
-        pools = [(draft, raws[ref.name]) for ref, draft in config.accepted.pools.items()]
-        valid: list[tuple[BgpAdvertisement, frozenset[NodeName]]] = []
+        if not objects.bgp_advertisements:
+            return
+        pools = pools or replace(objects, legacy_pools=()).load_pools()
+        inputs = replace(objects.for_bgp(pools), all_nodes=self._node_labels)
+        conflicts: dict[str, list[Issue]] = {}
+        for error in routes_in_force(inputs, self._accepted, self._twins).errors:
+            issue = Issue(error.path, error.message, transient=True, cause=error.cause)
+            conflicts.setdefault(error.object.name, []).append(issue)
         for raw in _oldest_first(objects.bgp_advertisements):
-            advertisement, issues = read_bgp_advertisement(raw, config.communities)
+            advertisement, issues = read_bgp_advertisement(raw, pools.communities)
             nodes = self._nodes.select(advertisement.node_selectors)
-            if not issues:
-                issues = _conflicts(
-                    advertisement, [other for other, at in valid if not nodes.isdisjoint(at)], pools
-                )
-            if issues:
+            if issues := issues or conflicts.get(advertisement.name, []):
                 self._add(BGP_ADVERTISEMENT_KIND, raw, errors=issues, remarks=[])
                 yield _reach_of_invalid(advertisement, raw, issues)
                 continue
-            valid.append((advertisement, nodes))
             reach, remarks = self._reach(advertisement, nodes)
             remarks += [*self._pool_remarks(advertisement), *read_path_annotations(raw).invalid]
             self._add(BGP_ADVERTISEMENT_KIND, raw, errors=[], remarks=remarks)
@@ -228,24 +243,6 @@ class _Reviewer:
                 "correct the nodeSelectors of one of them"
             )
         return BgpReach(advertisement, obstacle=text), [*missing, Issue(_PEERS_PATH, text)]
-
-
-def _conflicts(
-    advertisement: BgpAdvertisement,
-    others: list[BgpAdvertisement],
-    pools: list[tuple[PoolDraft, Json]],
-) -> list[Issue]:
-    """Return a BGPAdvertisement's conflicts of aggregation length and local preference.
-
-    `others` are the advertisements that are known to share a node with it.
-    """
-    differing = [
-        replace(other, node_selectors=())
-        for other in others
-        if other.local_pref != advertisement.local_pref
-    ]
-    issues = pool_issues(replace(advertisement, node_selectors=()), differing, pools, [{}])
-    return [replace(issue, transient=True) for issue in issues]
 
 
 def _reach_of_invalid(advertisement: BgpAdvertisement, raw: Json, issues: list[Issue]) -> BgpReach:

@@ -97,7 +97,11 @@ class BgpConfiguration:
         """
         peers, left = self._peers, self._watches.frr_configurations
         extras = contents(self._watches.bgp_extras)
-        advertisements = tuple(self._accepted.advertisements.values())
+        advertisements = [
+            version
+            for version in self._accepted.advertisements.values()
+            if version.is_at(self._labels or {})
+        ]
         if self._options.is_frr_k8s:
             condition = frr_k8s_condition(
                 peers,

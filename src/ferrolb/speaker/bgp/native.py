@@ -103,7 +103,20 @@ class NativeBgp:
         """Have a session with each of these routers, and with no other."""
         # which other nodes a peer selects does not affect its session
         self._peers = {peer.name: replace(peer, node_selectors=()) for peer in peers}
+        self._follow_renames()
         self._changed.set()
+
+    def _follow_renames(self) -> None:
+        """Hand a session and its routes over to a BGPPeer with the same spec and another name."""
+        new = {
+            peer.endpoint: peer for name, peer in self._peers.items() if name not in self._routers
+        }
+        for name, router in list(self._routers.items()):
+            peer = new.get(router.peer.endpoint)
+            if peer is not None and peer.is_twin_of(router.peer):
+                self._routers[peer.name] = self._routers.pop(name)
+                self._table.rename(name, peer.name)
+                router.rename(peer, partial(self._table.routes_of, peer.name))
 
     def set_links(self, links: Mapping[int, Link]) -> None:
         """Use these interfaces for next hops and unnumbered peers."""

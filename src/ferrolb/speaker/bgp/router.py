@@ -162,6 +162,15 @@ class Router:
                 for wait in pending:
                     wait.cancel()
 
+    def rename(self, peer: BgpPeer, routes: Callable[[], Iterable[Route]]) -> None:
+        """Continue the session for a BGPPeer that differs only in its name."""
+        if self.record.session is not None:
+            self._host.record(self.peer.name, "closed", f"BGPPeer {peer.name} continues it")
+            self._host.record(peer.name, "up", "")
+        self.peer, self._routes = peer, routes
+        self._log = get_logger(peer=self.name, name=peer.name)
+        self._host.changed()
+
     def told(self) -> Iterator[Route]:
         """Return the routes that are advertised to the router, or are about to be."""
         return (route for route in self._routes() if route.prefix.version in self.versions)

@@ -69,6 +69,12 @@ def refusal(new: Any, *existing: dict[str, Any], **request: Any) -> str:
     return str(status["message"])
 
 
+def warning(new: Any, *existing: dict[str, Any], **request: Any) -> str:
+    response = judged(new, *existing, **request)
+    assert response["allowed"], response
+    return "\n".join(response.get("warnings", ()))
+
+
 def is_allowed(new: Any, *existing: dict[str, Any], **request: Any) -> bool:
     return bool(judged(new, *existing, **request)["allowed"])
 
@@ -205,7 +211,7 @@ def test_two_peers_of_one_address_are_refused_where_a_node_has_both() -> None:
         return made("BGPPeer", name, **PEER, nodeSelectors=[{"matchLabels": {"host": host}}])
 
     assert is_allowed(peer("b", "n2"), peer("a", "n1"), *nodes)
-    assert "peer 192.0.2.1 already exists" in refusal(peer("b", "n1"), peer("a", "n1"), *nodes)
+    assert "same spec as BGPPeer a" in warning(peer("b", "n1"), peer("a", "n1"), *nodes)
     everywhere = made("BGPPeer", "b", **PEER)
     assert "peer 192.0.2.1 already exists" in refusal(everywhere, peer("a", "n1"), *nodes)
 
@@ -279,3 +285,29 @@ def test_an_annotation_without_effect_is_warned_of_once(kind: str) -> None:
     [warning] = response["warnings"]
     assert response["allowed"]
     assert warning.endswith('"ferrolb.io/maintenance" has no effect here: set it on the Node')
+
+
+def test_a_pool_is_admitted_with_a_warning_that_names_the_advertisement_it_harms() -> None:
+    selectors = [{"matchLabels": {"public": "yes"}}]
+    summary = made(
+        "BGPAdvertisement", "sum", aggregationLength=24, ipAddressPoolSelectors=selectors
+    )
+    private, public = pool("dns", "10.0.0.53/32"), pool("dns", "10.0.0.53/32", public="yes")
+    assert warning(private, summary) == ""
+    assert "makes BGPAdvertisement sum invalid" in warning(public, summary)
+    assert "pool dns gets no route" in warning(public, summary, private, old=private)
+    assert warning(pool("other", "10.1.0.0/16", public="yes"), summary, public) == ""
+
+
+def test_removing_an_alias_that_is_in_use_gives_a_warning() -> None:
+    old = made("Community", communities=[{"name": "edge", "value": "1:2"}])
+    user = made("BGPAdvertisement", "user", communities=["edge"])
+    assert "BGPAdvertisement user" in warning(made("Community"), user, old, old=old)
+
+
+def test_a_peer_that_does_not_exist_is_named_in_a_warning() -> None:
+    router = made("BGPPeer", "router", **PEER)
+    assert warning(made("BGPAdvertisement", peers=["router"]), router) == ""
+    assert '"ruoter", which does not exist' in warning(
+        made("BGPAdvertisement", peers=["ruoter"]), router
+    )

@@ -45,7 +45,7 @@ def test_what_is_meant_for_other_nodes_is_no_error_here() -> None:
 
 @pytest.mark.rule("S-94", "B-62")
 def test_a_node_has_one_session_to_a_router() -> None:
-    first, second = peer_object("a"), peer_object("b")
+    first, second = peer_object("a"), peer_object("b", holdTime="9s")
     found = parse_routing(first, second)
     assert names(found) == ["a"]
     assert [name for name, _ in paths(found)] == ["b"]
@@ -59,7 +59,8 @@ def test_a_node_has_one_session_to_a_router() -> None:
 
 @pytest.mark.rule("B-64")
 def test_a_node_has_one_session_by_an_interface() -> None:
-    peers = [peer_object(name, "", interface=wire) for name, wire in zip("abc", "xyx", strict=True)]
+    wires = enumerate(zip("abc", "xyx", strict=True), 1)
+    peers = [peer_object(name, "", interface=wire, myASN=asn) for asn, (name, wire) in wires]
     found = parse_routing(*peers)
     assert names(found) == ["a", "b"]
     assert [name for name, _ in paths(found)] == ["c"]

@@ -359,6 +359,27 @@ def test_alerts_fire_under_any_release_name_and_with_frr_k8s(changed, tmp_path):
     run("promtool", "test", "rules", tmp_path / "test")
 
 
+@pytest.mark.parametrize(
+    ("settings", "absent"),
+    [
+        ("speaker.enabled=true", set()),
+        ("speaker.enabled=false", {"NoSpeaker", "ServicesSilent"}),
+        (
+            "speaker.enabled=false,prometheus.prometheusRule.noSpeaker.enabled=true",
+            {"ServicesSilent"},
+        ),
+        ("controller.enabled=false", {"NoLeader"}),
+        ("controller.webhookMode=onlywebhook", {"NoLeader"}),
+        ("prometheus.metricsPort=0", {"NoLeader"}),
+    ],
+)
+def test_no_alert_waits_for_what_is_not_installed(settings, absent):
+    objects = helm.render(f"--set=prometheus.prometheusRule.enabled=true,{settings}")
+    [group] = objects["PrometheusRule/metallb"]["spec"]["groups"]
+    names = {rule["alert"].removeprefix("FerroLB") for rule in group["rules"]}
+    assert {"NoSpeaker", "ServicesSilent", "NoLeader"} - names == absent
+
+
 def test_dashboard(changed):
     found = changed["ConfigMap/lb-dashboard"]
     assert found["metadata"]["namespace"] == "default"

@@ -2,6 +2,14 @@
 {{- $settings := .Values.prometheus.prometheusRule }}
 {{- if $settings.enabled }}
 {{- $inUse := "metallb_allocator_addresses_in_use_total" }}
+{{- /* Alerts about a program that is not installed are off by default: some would fire for ever. */}}
+{{- $off := list }}
+{{- if not .Values.speaker.enabled }}
+{{- $off = list "noSpeaker" "servicesSilent" "bgpSessionDown" "bfdSessionDown" "gracefulRestartRefused" "twoNodesAnswer" "addressClaimed" "addressFlaps" "gossipSplit" }}
+{{- end }}
+{{- if or (not .Values.controller.enabled) (eq .Values.controller.webhookMode "onlywebhook") (not (int .Values.prometheus.metricsPort)) }}
+{{- $off = concat $off (list "noLeader" "servicesPending") }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 {{ include "ferrolb.metadata" (dict "root" . "suffix" "" "labels" $settings.additionalLabels "annotations" $settings.annotations) }}
@@ -11,7 +19,7 @@ spec:
       rules:
         {{- range $key, $rule := .Files.Get "generated/alerts.yaml" | fromYaml }}
         {{- $own := get $settings $key | default dict }}
-        {{- if dig "enabled" true $own }}
+        {{- if dig "enabled" (not (has $key $off)) $own }}
         {{- $_ := mergeOverwrite $rule.labels (include "ferrolb.strings" $own.labels | fromYaml) }}
         {{- with $own.excludePools }}
         {{- $_ := set $rule "expr" (replace $inUse (printf "%s{pool!~%q}" $inUse .) $rule.expr) }}

@@ -39,6 +39,21 @@ def parse_entry(text: str) -> AddressEntry | BadEntry:
     return AddressEntry(text=text, prefixes=(prefix,))
 
 
+def count_prefixes(text: str) -> int:
+    """Return how many prefixes an entry has, without making them; an invalid one counts as 1."""
+    left, is_range, right = text.partition("-")
+    if not is_range:
+        return 1
+    start, end = parse_address(left.strip()), parse_address(right.strip())
+    if isinstance(start, BadAddress) or isinstance(end, BadAddress) or int(start) > int(end):
+        return 1
+    first, beyond = int(start), int(end) + 1
+    # prefixes grow up to the most aligned address of the range, and shrink after it
+    shift = (first ^ beyond).bit_length() - 1
+    peak = beyond >> shift << shift
+    return (peak - first).bit_count() + (beyond - peak).bit_count()
+
+
 def _parse_range(text: str) -> AddressEntry | BadEntry:
     left, _, right = text.partition("-")
     problem = f"invalid IP range {quote(text)}: "

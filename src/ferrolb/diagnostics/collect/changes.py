@@ -244,6 +244,8 @@ class _Draft:
         if resource.group == _GROUP:
             plan.check_fields(written, _definition(resource))
             written = plan.convert_version(written, resource.api_version)
+        else:
+            plan.check_fields(written)
         content = plan.apply_object(live, written)
         if resource is kube.SERVICES:
             content = plan.complete_service(

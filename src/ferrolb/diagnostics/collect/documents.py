@@ -5,46 +5,38 @@ from __future__ import annotations
 import json
 import re
 import unicodedata
+from functools import partial
 from typing import TYPE_CHECKING, Final
-
-import msgspec
-import yaml
 
 from ferrolb.diagnostics.collect.inputs import MAX_INPUT_BYTES
 from ferrolb.diagnostics.collect.source import SurveyError
 from ferrolb.model import array_at, object_at, text_at
+from ferrolb.platform.kube import YamlError, decode_text, load_yaml_stream, parse_number
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ferrolb.model import Json, JsonObject
 
-_LOADER: Final = yaml.CSafeLoader if yaml.__with_libyaml__ else yaml.SafeLoader
-
 _NOT_SPACE: Final = re.compile(r"\S")
 
 _LINE_END: Final = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
 """Matches the line breaks that the YAML parser counts (YAML 1.1 section 4.1.4)."""
 
-_ODD: Final = "\xa0\xad\u1680\u2000-\u200f\u202f\u205f\u2060\u3000"
+_ODD: Final = "\xa0\xad\u1680\u2000-\u200f\u202f\u205f\u2060\u3000\ufeff"
 """Unicode characters that look like a space or are invisible, but that YAML reads as letters."""
 
 _FOR_SPACE: Final = re.compile(rf"""[ -]*+(?:"?[\w./-]++"?: *+)??([\t{_ODD}])""")
 """Matches a tab or a space look-alike in the indentation, after a dash, or after a key."""
 
-_MAX_DEPTH: Final = 200
-"""The deepest YAML nesting accepted. The C loader has no limit; a CRD has about 30 levels."""
-
-_MAX_ALIASED: Final = 1_000_000
-"""Values that YAML aliases may add to a file; nested aliases grow exponentially."""
-
-
-class _OddSpaceError(ValueError):
-    """A character that only looks like a space changes the meaning of `line`, counted from 0."""
-
-    def __init__(self, line: int) -> None:
-        super().__init__(line)
-        self.line = line
+_COMPRESSED: Final = {
+    b"\x1f\x8b": "gzip",
+    b"PK\x03\x04": "zip",
+    b"BZh9": "bzip2",
+    b"\xfd7zXZ": "xz",
+    b"\x28\xb5\x2f\xfd": "zstd",
+}
+"""Compressed formats, by their first bytes."""
 
 
 def parse_documents(data: bytes, name: str, *, is_typed: bool = False) -> list[JsonObject]:
@@ -56,104 +48,69 @@ def parse_documents(data: bytes, name: str, *, is_typed: bool = False) -> list[J
     Raises:
         SurveyError: the data cannot be parsed.
     """
+    for magic, method in _COMPRESSED.items():
+        if data.startswith(magic):
+            raise SurveyError("badFile", f"{name} is compressed with {method}: unpack it first.")
     try:
-        documents = _parse(data, is_typed=is_typed)
-    except _OddSpaceError as error:
-        raise SurveyError("badFile", _describe(data, name, line=error.line)) from error
+        documents = _parse(decode_text(data), is_typed=is_typed)
+    except YamlError as error:
+        raise SurveyError("badFile", f"{name} {_describe(decode_text(data), error)}.") from error
     except MemoryError:
         raise SurveyError("badFile", f"{name} does not fit into the memory.") from None
-    except (
-        yaml.YAMLError,
-        ValueError,
-        TypeError,
-        LookupError,
-        AttributeError,
-        RecursionError,
-    ) as error:
-        # PyYAML raises built-in errors for a value that does not fit its tag;
-        # the library's text quotes the line, which may hold a password
-        mark = getattr(error, "problem_mark", None)
-        text = _describe(data, name, line=mark.line if mark else None)
-        raise SurveyError("badFile", text) from error
     return [obj for document in documents for obj in _flatten(document)]
 
 
-def _describe(data: bytes, name: str, *, line: int | None) -> str:
-    """Return the message for a syntax error in `line`, counted from 0.
+def _describe(text: str, error: YamlError) -> str:
+    """Return what is wrong with a file, without its name.
 
-    It names a tab or space lookalike in that line or the one before, because the parser may notice
-    such a character one line late.
+    For a syntax error, name a tab or space lookalike in its line or the one before, because the
+    parser may notice such a character one line late.
     """
-    if line is None:
-        return f"{name} is not valid YAML or JSON."
-    if data.lstrip().startswith(b"```"):
-        return f"{name} begins with a Markdown fence: remove the lines with ```."
-    found = _odd_spaces(data)
-    for number in (line, line - 1):
-        if odd := found.get(number):
+    if error.problem:
+        return f"has {error.problem} (line {error.line})"
+    if text.lstrip().startswith("```"):
+        return "begins with a Markdown fence: remove the lines with ```"
+    found = _odd_spaces(text)
+    for line in (error.line, error.line - 1):
+        if odd := found.get(line):
             what = f"the character {unicodedata.name(odd, '')} (U+{ord(odd):04X})"
-            return (
-                f"{name} has {'a tab' if odd == chr(9) else what} in line {number + 1}: "
-                "YAML takes only ordinary spaces there."
-            )
-    return f"{name} is not valid YAML or JSON (line {line + 1})."
+            what = "a tab" if odd == "\t" else what
+            return f"has {what} in line {line}: YAML takes only ordinary spaces there"
+    return f"is not valid YAML or JSON (line {error.line})"
 
 
-def _odd_spaces(data: bytes) -> dict[int, str]:
+def _odd_spaces(text: str) -> dict[int, str]:
     """Return by line number the tabs and space look-alikes where YAML may need a space."""
-    text = data.decode(json.detect_encoding(data), errors="replace")
     if not re.search(f"[\t{_ODD}]", text):
         return {}
-    matches = enumerate(map(_FOR_SPACE.match, _LINE_END.split(text)))
-    return {number: found[1] for number, found in matches if found}
+    matches = enumerate(map(_FOR_SPACE.match, _LINE_END.split(text)), start=1)
+    return {line: found[1] for line, found in matches if found}
 
 
-def _parse(data: bytes, *, is_typed: bool) -> list[Json]:
+def _parse(text: str, *, is_typed: bool) -> list[Json]:
     try:
-        return _parse_json(data.decode(json.detect_encoding(data)))
-    except ValueError:
-        if len(data) > MAX_INPUT_BYTES:  # only JSON may be this large
-            raise
-        _check_yaml(data, _odd_spaces(data) if is_typed else {})
-        documents: list[Json] = msgspec.to_builtins(
-            list(yaml.load_all(data, _LOADER)), str_keys=True
-        )
-        return documents
+        return _parse_json(text)
+    except (ValueError, RecursionError) as error:
+        if len(text) > MAX_INPUT_BYTES:  # only JSON may be this large
+            raise YamlError(getattr(error, "lineno", 1), "an error in its JSON") from None
+    odd_spaces = _odd_spaces(text) if is_typed else {}
+    return load_yaml_stream(text, partial(_check_scalar, odd_spaces) if odd_spaces else None)
 
 
 def _parse_json(text: str) -> list[Json]:
     """Parse one JSON value, or several in a row as jq writes them."""
-    documents, end, decoder = [], 0, json.JSONDecoder()
+    documents, end, decoder = [], 0, json.JSONDecoder(parse_float=parse_number)
     while start := _NOT_SPACE.search(text, end):
         document, end = decoder.raw_decode(text, start.start())
         documents.append(document)
     return documents
 
 
-def _check_yaml(data: bytes, odd_spaces: Mapping[int, str]) -> None:
-    """Raise `ValueError` for YAML that would be misread, or exhaust the stack or the memory."""
-    sizes: dict[str | None, int] = {}
-    opened: list[tuple[str | None, int]] = []
-    aliased = 0
-    for count, event in enumerate(yaml.parse(data, _LOADER)):
-        if isinstance(event, yaml.CollectionStartEvent):
-            opened.append((event.anchor, count + aliased))
-        elif isinstance(event, yaml.CollectionEndEvent):
-            anchor, start = opened.pop()
-            sizes[anchor] = count + aliased - start
-        elif isinstance(event, yaml.AliasEvent):
-            aliased += sizes.get(event.anchor, 1)
-        elif odd_spaces and isinstance(event, yaml.ScalarEvent) and event.start_mark:
-            _check_scalar(event, event.start_mark.line, odd_spaces)
-        if len(opened) > _MAX_DEPTH or aliased > _MAX_ALIASED:
-            raise ValueError("nested too deeply")
-
-
-def _check_scalar(event: yaml.ScalarEvent, line: int, odd_spaces: Mapping[int, str]) -> None:
-    """Raise `_OddSpaceError` if a YAML scalar contains its line's space look-alike."""
+def _check_scalar(odd_spaces: Mapping[int, str], line: int, scalar: str) -> None:
+    """Raise `YamlError` if a scalar contains its line's space look-alike."""
     odd = odd_spaces.get(line, "\t")
-    if odd != "\t" and odd in event.value:
-        raise _OddSpaceError(line)
+    if odd != "\t" and odd in scalar:
+        raise YamlError(line)
 
 
 def _flatten(document: Json) -> list[JsonObject]:

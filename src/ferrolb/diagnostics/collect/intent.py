@@ -20,7 +20,7 @@ from ferrolb.diagnostics.collect.inputs import (
 from ferrolb.diagnostics.collect.source import SurveyError
 from ferrolb.diagnostics.collect.spelling import did_you_mean
 from ferrolb.diagnostics.plan import Target
-from ferrolb.model import quote_short, text_at
+from ferrolb.model import object_at, quote_short, text_at
 from ferrolb.platform import kube
 
 if TYPE_CHECKING:
@@ -183,6 +183,9 @@ def _problem(obj: JsonObject) -> str:
     kind, version = text_at(obj, "kind"), text_at(obj, "apiVersion")
     if kind == "Kustomization" and version.startswith("kustomize.config."):
         return "is a Kustomization: name its folder with -k"
+    for field in ("name", "namespace"):
+        if isinstance(object_at(obj, "metadata").get(field), int | float):
+            return f"needs quotes around its metadata.{field}"
     for field in ("kind", "apiVersion", "metadata.name"):
         if not text_at(obj, *field.split(".")):
             return f"has no {field}"

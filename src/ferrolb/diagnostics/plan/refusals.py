@@ -1,4 +1,4 @@
-"""Why the API server would refuse a custom resource: its version, its fields, or the webhooks."""
+"""Why the API server would refuse an object: its version, its fields, or the webhooks."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.admission import RULES, Review, convert_review, decide
 from ferrolb.diagnostics.plan.applying import RefusedError
+from ferrolb.diagnostics.plan.schemas import BUILT_IN, METADATA
 from ferrolb.model import array_at, object_at, quote_short, text_at
 
 if TYPE_CHECKING:
@@ -16,28 +17,49 @@ if TYPE_CHECKING:
     from ferrolb.model import Json, JsonObject
 
 
-def check_fields(written: JsonObject, definition: Json) -> None:
-    """Raise `RefusedError` if the CustomResourceDefinition lacks the version or a field."""
+def check_fields(written: JsonObject, definition: Json = None) -> None:
+    """Raise `RefusedError` for an unknown version or field, or for text that lacks its quotes.
+
+    `definition` is the CustomResourceDefinition; None for one of Kubernetes' own kinds.
+    """
+    if definition is None:
+        _check_object(written, BUILT_IN[text_at(written, "kind")])
+        return
     schemas = {
         f"metallb.io/{text_at(version, 'name')}": object_at(version, "schema", "openAPIV3Schema")
         for version in array_at(definition, "spec", "versions")
     }
     if (version := text_at(written, "apiVersion")) not in schemas:
         raise RefusedError(f"apiVersion must be {' or '.join(schemas)}")
-    _check_names(written | {"status": None}, schemas[version], "")
+    _check_object(written, schemas[version])
 
 
-def _check_names(value: Json, schema: JsonObject, path: str) -> None:
-    for item in array_at(value) if "items" in schema else ():
-        _check_names(item, object_at(schema, "items"), path)
+def _check_object(written: JsonObject, schema: JsonObject) -> None:
+    _check_value(written | {"status": None}, schema, "")
+    _check_value(written.get("metadata"), METADATA, "metadata.")
+
+
+def _check_value(value: Json, schema: JsonObject, path: str) -> None:
+    if isinstance(value, int | float) and schema.get("type") == "string":
+        kind = "a boolean" if isinstance(value, bool) else "a number"
+        raise RefusedError(f"{quote_short(path[:-1])} is read as {kind}: put its value in quotes")
+    if isinstance(value, list) and (of_items := object_at(schema, "items")):
+        for item in value:
+            _check_value(item, of_items, path)
+    elif isinstance(value, dict):
+        _check_members(value, schema, path)
+
+
+def _check_members(value: JsonObject, schema: JsonObject, path: str) -> None:
     known = object_at(schema, "properties")
-    for name, part in object_at(value).items() if known else ():
-        if name not in known and part is not None:
+    for name, part in value.items():
+        if known and name not in known and part is not None:
             hint = "".join(
                 f"; did you mean {similar}?" for similar in get_close_matches(name, known, n=1)
             )
             raise RefusedError(f"unknown field {quote_short(path + name)}{hint}")
-        _check_names(part, object_at(known, name), f"{path}{name}.")
+        if own := object_at(known, name) or object_at(schema, "additionalProperties"):
+            _check_value(part, own, f"{path}{name}.")
 
 
 def convert_version(written: JsonObject, api_version: str) -> JsonObject:

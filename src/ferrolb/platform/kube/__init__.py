@@ -61,6 +61,8 @@ from ferrolb.platform.kube.decoding.speaker_objects import (
     endpoints_from,
     node_from,
 )
+from ferrolb.platform.kube.decoding.yaml_documents import YamlError, decode_text, load_yaml_stream
+from ferrolb.platform.kube.decoding.yaml_scalars import parse_number
 from ferrolb.platform.kube.errors import (
     AlreadyExistsError,
     ApiError,
@@ -281,6 +283,7 @@ __all__ = [
     "UserInfo",
     "WatchOptions",
     "WrittenField",
+    "YamlError",
     "allocated_from",
     "announced_service_from",
     "condition_from",
@@ -299,6 +302,7 @@ __all__ = [
     "decode_pod",
     "decode_raw",
     "decode_service",
+    "decode_text",
     "each_page",
     "each_pod",
     "endpoints_from",
@@ -314,9 +318,11 @@ __all__ = [
     "list_pods",
     "load_access",
     "load_key_pair",
+    "load_yaml_stream",
     "may_get",
     "new_lane",
     "node_from",
+    "parse_number",
     "parse_object",
     "refused_right",
     "review_token",

@@ -150,7 +150,7 @@ def test_absent_file_is_named(tmp_path):
         ("", "current-context is not set"),
         ("- 1", "not a mapping"),
         (f"users:\n  - token: {HIDDEN}: x", "not YAML in line 2"),
-        ("\x00", "not YAML"),
+        ("\x00", "a control character in line 1"),
         ({}, "current-context is not set"),
         ({"current-context": "x"}, "there is no context 'x'"),
         ({**document(), "clusters": 7}, "there is no cluster 'c'"),

@@ -12,9 +12,9 @@ from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 import msgspec
-import yaml
 
 from ferrolb.model import array_at
+from ferrolb.platform.kube.decoding.yaml_documents import YamlError, decode_text, load_yaml
 from ferrolb.platform.kube.errors import ConfigError
 
 if TYPE_CHECKING:
@@ -182,14 +182,12 @@ def _entries(documents: Sequence[tuple[Path, JsonObject]]) -> dict[str, dict[str
 
 def _read(path: Path) -> JsonObject:
     try:
-        content = yaml.safe_load(read_small_file(path))
+        content = load_yaml(decode_text(read_small_file(path)))
     except OSError as error:
         raise ConfigError(f"kubeconfig {path}: {error.strerror}") from error
-    except (yaml.YAMLError, ValueError, LookupError, AttributeError, RecursionError) as error:
-        # the error's own text quotes the line, which may hold a token
-        mark = getattr(error, "problem_mark", None)
-        where = f" in line {mark.line + 1}" if mark is not None else ""
-        raise ConfigError(f"kubeconfig {path}: not YAML{where}") from None
+    except YamlError as error:
+        problem = error.problem or "not YAML"
+        raise ConfigError(f"kubeconfig {path}: {problem} in line {error.line}") from None
     if content is None:
         return {}
     if not isinstance(content, dict):

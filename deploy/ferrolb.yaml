@@ -137,7 +137,7 @@ rules:
     resources: ["configurationstates/status"]
     resourceNames: ["controller"]
     verbs: ["patch"]
-  # the key that the speakers' gossip is encrypted with
+  # the key that the speakers' gossip is encrypted with, and the last valid configuration
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["create"]
@@ -179,6 +179,11 @@ rules:
   - apiGroups: [""]
     resources: ["secrets"]
     resourceNames: ["metallb-webhook-cert"]
+    verbs: ["list", "watch", "patch"]
+  # to save the last valid version of each configuration object
+  - apiGroups: [""]
+    resources: ["secrets"]
+    resourceNames: ["ferrolb-last-valid"]
     verbs: ["list", "watch", "patch"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -289,7 +294,7 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["bfdprofiles"]
     verbs: ["list", "watch"]
-  # passwords of BGP sessions; read once a BGPPeer has a `passwordSecret`
+  # the last valid configuration; other Secrets once a BGPPeer has a `passwordSecret`
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["list", "watch"]

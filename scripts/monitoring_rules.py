@@ -30,6 +30,15 @@ ALERTS: Final = (
         "`kubectl get configurationstates -A` names the object.",
     ),
     Alert(
+        "FerroLBConfigNotSaved",
+        "warning",
+        "1m",
+        "max by (namespace, pod) (ferrolb_config_unsaved_objects) > 0",
+        "A restart of a speaker will end routes or announcements.",
+        "{{ $labels.pod }} has the last valid version of an invalid object only in its memory. "
+        "`ferrolb status` names the object; correct it before a restart.",
+    ),
+    Alert(
         "MetalLBConfigNotLoaded",
         "warning",
         "1m",

@@ -10,6 +10,14 @@ groups:
     annotations:
       summary: The load balancer's configuration has errors.
       description: '{{ $labels.pod }} rejected a part of the configuration. `kubectl get configurationstates -A` names the object.'
+  - alert: FerroLBConfigNotSaved
+    expr: max by (namespace, pod) (ferrolb_config_unsaved_objects) > 0
+    for: 1m
+    labels:
+      severity: warning
+    annotations:
+      summary: A restart of a speaker will end routes or announcements.
+      description: '{{ $labels.pod }} has the last valid version of an invalid object only in its memory. `ferrolb status` names the object; correct it before a restart.'
   - alert: MetalLBConfigNotLoaded
     expr: min by (namespace, pod) (metallb_k8s_client_config_loaded_bool) == 0
     for: 1m

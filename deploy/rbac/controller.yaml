@@ -124,7 +124,7 @@ rules:
     resources: ["configurationstates/status"]
     resourceNames: ["controller"]
     verbs: ["patch"]
-  # the key that the speakers' gossip is encrypted with
+  # the key that the speakers' gossip is encrypted with, and the last valid configuration
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["create"]
@@ -166,6 +166,11 @@ rules:
   - apiGroups: [""]
     resources: ["secrets"]
     resourceNames: ["metallb-webhook-cert"]
+    verbs: ["list", "watch", "patch"]
+  # to save the last valid version of each configuration object
+  - apiGroups: [""]
+    resources: ["secrets"]
+    resourceNames: ["ferrolb-last-valid"]
     verbs: ["list", "watch", "patch"]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -75,7 +75,7 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["bfdprofiles"]
     verbs: ["list", "watch"]
-  # passwords of BGP sessions; read once a BGPPeer has a `passwordSecret`
+  # the last valid configuration; other Secrets once a BGPPeer has a `passwordSecret`
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["list", "watch"]

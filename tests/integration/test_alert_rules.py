@@ -38,6 +38,7 @@ HEALTHY = {
 }
 
 FAULTS = [
+    ("FerroLBConfigNotSaved", {'ferrolb_config_unsaved_objects{pod="n1"}': "1x20"}),
     ("MetalLBStaleConfig", {'metallb_k8s_client_config_stale_bool{pod="n1"}': "1x20"}),
     ("MetalLBConfigNotLoaded", {'metallb_k8s_client_config_loaded_bool{pod="n1"}': "0x20"}),
     ("MetalLBAddressPoolExhausted", {IN_USE: "2x20"}),

@@ -51,6 +51,24 @@ def test_clients_reach_a_service_through_the_router(cluster: RoutedCluster) -> N
     cluster.wait_led(ip)
 
 
+def test_a_renamed_peer_keeps_its_session(cluster: RoutedCluster) -> None:
+    def told() -> set[str]:
+        statuses = cluster.get("servicebgpstatuses", "-n=metallb-system")["items"]
+        return {name for one in statuses for name in one.get("status", {}).get("peers", ())}
+
+    cluster.apply(web("renamed"))
+    ip = cluster.wait_address("renamed")
+    cluster.wait_led(ip, "n1", "n2")
+    before = cluster.sessions()
+    for old, new in (("router", "twin"), ("twin", "router")):
+        cluster.apply(peer_object(new, ROUTER, myASN=64513, peerASN=64512))
+        cluster.kubectl("delete", "bgppeer", old, "-n=metallb-system")
+        wait_until(f"{new} has the routes", lambda name=new: told() == {name})
+        assert (cluster.sessions(), cluster.nodes_leading_to(ip)) == (before, {"n1", "n2"})
+    cluster.kubectl("delete", "service", "renamed")
+    cluster.wait_led(ip)
+
+
 @pytest.mark.rule("B-78")
 def test_a_missing_secret_is_told_from_one_of_another_type(cluster: RoutedCluster) -> None:
     def wait_summary(text: str) -> None:

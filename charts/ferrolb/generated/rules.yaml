@@ -249,6 +249,16 @@ controller:
     - list
     - watch
     - patch
+  - apiGroups:
+    - ''
+    resources:
+    - secrets
+    resourceNames:
+    - ferrolb-last-valid
+    verbs:
+    - list
+    - watch
+    - patch
 speaker:
   cluster:
   - apiGroups:

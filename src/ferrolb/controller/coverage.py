@@ -86,7 +86,7 @@ class CoverageReporter:
             turn=turn,
         )
         self._has_work = self._warner.has_work
-        self._accepted = AcceptedAdvertisements()
+        self._accepted: AcceptedAdvertisements | None = None
         self._nodes = NodeIndex(watches.nodes, with_readiness=False, on_change=self._reload)
         self._view = view
         self._pools = PoolSet()
@@ -183,7 +183,8 @@ class CoverageReporter:
             self._warner.forget_all()
             return
         objects = watches.configuration_objects()
-        config = objects.load_advertisements(self._accepted, nodes={})
+        accepted = self._accepted or watches.restored(L2_ADVERTISEMENT_KIND).layer2
+        config = objects.load_advertisements(accepted, nodes={})
         nodes = self._nodes.nodes(config.node_labels)
         config = config.for_nodes(nodes)
         self._accepted = config.accepted

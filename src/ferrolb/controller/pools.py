@@ -7,6 +7,9 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.controller.left_webhooks import left_webhook_remarks
 from ferrolb.decisions.config import (
+    COMMUNITY_KIND,
+    LEGACY_POOL_KIND,
+    POOL_KIND,
     AcceptedPools,
     PoolConfig,
     definitions_condition,
@@ -111,7 +114,7 @@ class PoolReconciler:
         self._metrics = metrics
         self._signals = signals
         self._in_force = in_force
-        self._accepted = AcceptedPools()
+        self._accepted: AcceptedPools | None = None
         self._said = ConfigurationLog(get_logger(controller="PoolReconciler"), metrics)
 
     async def reconcile(self, _key: str) -> RequeueAfter | None:
@@ -125,7 +128,8 @@ class PoolReconciler:
         """Parse the cached pools, pass them to the allocator, and return the result."""
         self._metrics.updates.inc()
         config = self._watches.configuration_objects().load_pools(
-            self._accepted,
+            self._accepted
+            or self._watches.restored(POOL_KIND, LEGACY_POOL_KIND, COMMUNITY_KIND).pools,
             namespaces={
                 Namespace(obj.metadata.name): obj.metadata.labels or {}
                 for obj in self._watches.namespaces.values()

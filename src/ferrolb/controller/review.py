@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from ferrolb.controller.misplaced import misplaced_remarks
 from ferrolb.decisions.config import (
     BFD_PROFILE_KIND,
+    BGP_ADVERTISEMENT_KIND,
     PEER_KIND,
     ConfigRemark,
     review_configuration,
@@ -128,6 +129,7 @@ class ConfigurationReviewer:
             incomplete_kinds={
                 kind for kind, cache in optional.items() if cache.is_absent or cache.is_polled
             },
+            accepted=watches.restored(PEER_KIND, BGP_ADVERTISEMENT_KIND).bgp,
         )
         review = replace(review, remarks=(*review.remarks, *misplaced_remarks(watches)))
         self._node_labels = review.node_labels

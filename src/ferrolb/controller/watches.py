@@ -54,9 +54,9 @@ class Watches(ConfigurationCaches):
     """The controller's caches of API objects.
 
     Custom resources come from the controller's namespace, except in `elsewhere`. Advertisements,
-    BGPPeers and BFDProfiles are read only to report problems in Kubernetes events, so start-up does
-    not wait for them. If RBAC forbids reading advertisements, no Service is reported as
-    unannounced.
+    BGPPeers and BFDProfiles are read only to report problems and to save their valid versions, so
+    start-up does not wait for them. If RBAC forbids reading advertisements, no Service is reported
+    as unannounced.
     """
 
     namespace: str
@@ -135,8 +135,8 @@ class Watches(ConfigurationCaches):
         follow(CONFIGURATION_STATES, self.speaker_states, decode_raw, speakers)
         return follower
 
-    def sources(self) -> list[tuple[Resource, Cache[RawObject]]]:
-        """Return the caches of the configuration objects about which we emit Kubernetes events."""
+    def configuration(self) -> list[tuple[Resource, Cache[RawObject]]]:
+        """Return the caches of the custom resources that configure this installation."""
         return [
             (IP_ADDRESS_POOLS, self.pools),
             (ADDRESS_POOLS, self.legacy_pools),
@@ -145,6 +145,12 @@ class Watches(ConfigurationCaches):
             (BGP_ADVERTISEMENTS, self.bgp_advertisements),
             (BGP_PEERS, self.bgp_peers),
             (BFD_PROFILES, self.bfd_profiles),
+        ]
+
+    def sources(self) -> list[tuple[Resource, Cache[RawObject]]]:
+        """Return the caches of the configuration objects about which we emit Kubernetes events."""
+        return [
+            *self.configuration(),
             (CONFIG_MAPS, self.former_configuration),
             (VALIDATING_WEBHOOK_CONFIGURATIONS, self.left_webhooks),
             *self.elsewhere.items(),
@@ -166,6 +172,7 @@ class Watches(ConfigurationCaches):
             "ipaddresspools": self.pools.synced,
             "addresspools": self.legacy_pools.synced,
             "communities": self.communities.synced,
+            "last valid configuration": self.last_valid.synced,
             "nodes": self.nodes.synced,
         }
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
@@ -70,6 +70,8 @@ class PoolRules:
 
     That includes malformed ones that keep their last valid value.
     """
+    texts: tuple[tuple[PoolRule, str], ...] = field(default=(), compare=False, repr=False)
+    """The last valid text of each of these annotations."""
     unreadable: frozenset[PoolRule] = frozenset()
     """The malformed annotations that have no earlier valid value to fall back on."""
 

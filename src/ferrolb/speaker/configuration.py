@@ -10,12 +10,17 @@ from ferrolb.decisions.announce import Former, View, guests_of, has_guest_pools,
 from ferrolb.decisions.config import NODES as NODES_ANNOTATION
 from ferrolb.decisions.config import (
     PLACEMENT,
-    AcceptedAdvertisements,
-    AcceptedPools,
     definitions_condition,
     field_condition,
     speaker_condition,
     used_addresses_condition,
+)
+from ferrolb.decisions.last_valid import (
+    Accepted,
+    EarlierVersion,
+    earlier_condition,
+    earlier_versions,
+    restore,
 )
 from ferrolb.model import Fitness, NodeName, PoolRule, PoolSet
 from ferrolb.platform.kube import (
@@ -30,7 +35,12 @@ from ferrolb.platform.telemetry import get_logger
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
 
-    from ferrolb.decisions.config import AdvertisementConfig, Condition, ConfigError
+    from ferrolb.decisions.config import (
+        AdvertisementConfig,
+        Condition,
+        ConfigError,
+        ConfigurationObjects,
+    )
     from ferrolb.model import IPAddress, MacAddress, PoolName
     from ferrolb.platform.kube import AnnouncedServiceObject, Change, OwnState, RequeueAfter
     from ferrolb.speaker.bgp.configuration import BgpConfiguration
@@ -101,8 +111,9 @@ class ConfigurationReconciler:
         self._file_errors = file_errors
         self._used_addresses = used_addresses
         self._has_had_pools = self._has_had_advertisements = False
-        self._accepted_pools = AcceptedPools()
-        self._accepted_advertisements = AcceptedAdvertisements()
+        self._accepted: Accepted | None = None
+        self.earlier: list[EarlierVersion] = []
+        """The versions that are in force in place of invalid objects."""
         self._pools = PoolSet()
         self._advertisements: AdvertisementConfig | None = None
         self._members: frozenset[NodeName] | None = None
@@ -147,28 +158,49 @@ class ConfigurationReconciler:
         of_bgp = None if self._bgp is None else self._bgp.condition()
         if of_bgp is not None:
             conditions.append(of_bgp)
+        if self.earlier:
+            conditions.append(earlier_condition(self.earlier))
         return conditions
 
     def load(self) -> tuple[ConfigError, ...]:
         """Load and apply the cached pools, advertisements and BGP objects; return the errors."""
         self._metrics.updates.inc()
         objects = self._watches.configuration_objects()
-        pools = objects.load_pools(self._accepted_pools)
-        self._accepted_pools = pools.accepted
+        before = self._accepted or self._restore(objects)
+        pools = objects.load_pools(before.pools)
         self._set_pools(pools.pools)
         self._has_had_advertisements |= bool(
             self._watches.l2_advertisements or objects.legacy_pools
         )
-        advertisements = objects.load_advertisements(self._accepted_advertisements, nodes={})
-        self._accepted_advertisements = advertisements.accepted
+        advertisements = objects.load_advertisements(before.layer2, nodes={}, pools=pools)
+        self._accepted = Accepted(pools.accepted, advertisements.accepted)
         self._remember_what_goes(advertisements)
         errors = (*pools.errors, *advertisements.errors, *self._file_errors)
         if self._bgp is not None:
             errors += self._bgp.load(objects, pools)
-            self._routed_pools = objects.routed_pools()
+            self._accepted = replace(self._accepted, bgp=self._bgp.accepted)
+            self._routed_pools = objects.routed_pools(self._bgp.accepted, pools)
+        self.earlier = []
+        if errors:
+            self.earlier = earlier_versions(
+                self._accepted,
+                errors,
+                objects=objects.by_ref(),
+                saved=self._watches.saved_versions(),
+                passwords=self._bgp.passwords() if self._bgp else None,
+            )
+        self._metrics.config_unsaved.set(sum(not version.is_saved for version in self.earlier))
         self._said.loaded(errors)
         self._put(self._for_nodes(advertisements))
         return errors
+
+    def _restore(self, objects: ConfigurationObjects) -> Accepted:
+        """Start from the last valid versions that the controller has saved."""
+        versions = self._watches.saved_versions().for_speakers()
+        accepted = restore(versions, objects.by_ref(), self._bgp.passwords() if self._bgp else None)
+        if self._bgp is not None:
+            self._bgp.accepted = accepted.bgp
+        return accepted
 
     def nodes_changed(self) -> bool:
         """Apply the changes of the cached Nodes; return True if a full `load` is needed instead.

@@ -322,6 +322,7 @@ class _Speaker:
         for cache in watches.configuration():
             cache.subscribe(self._on_configuration)
         watches.own_state.subscribe(lambda change: self._state.on_change(change, self._reload))
+        watches.last_valid.subscribe(self._on_last_valid)
         self._rights.subscribe(self._reload)
         watches.definitions.subscribe(self._reload)
 
@@ -403,6 +404,10 @@ class _Speaker:
 
     def _on_configuration(self, change: Change[RawObject]) -> None:
         if is_selected_anew(change):
+            self._reload()
+
+    def _on_last_valid(self, _change: Change[RawObject]) -> None:
+        if self._configuration.earlier:  # the report says whether they are saved
             self._reload()
 
     def _on_view(self, view: View, nodes: Collection[NodeName] | None) -> None:

@@ -168,10 +168,11 @@ class Watches(ConfigurationCaches):
             follower.follow(FRR_NODE_STATES, self.frr_node_states, decode_frr_node_state, named)
 
     async def _follow_passwords(self, follower: Follower, namespace: str) -> None:
-        """Start watching Secrets once a BGPPeer names one."""
+        """Start watching Secrets once a BGPPeer, or its last valid version, names one."""
         is_named = self._on_peer(names_password)
         await self.bgp_peers.synced.wait()
-        if not is_named.is_set():
+        await self.last_valid.synced.wait()
+        if not (is_named.is_set() or self._saved_peer_names_password()):
             self.passwords_known.set()
             await is_named.wait()
         with_passwords = ReflectorOptions(
@@ -180,6 +181,9 @@ class Watches(ConfigurationCaches):
         follower.follow(SECRETS, self.secrets, decode_password_secret, with_passwords)
         await self.secrets.synced.wait()
         self.passwords_known.set()
+
+    def _saved_peer_names_password(self) -> bool:
+        return any(map(names_password, self.saved_versions().for_speakers().values()))
 
     async def _follow_extras(self, follower: Follower, namespace: str) -> None:
         """Start watching the ConfigMap with raw FRR configuration once there is a BGPPeer."""
@@ -239,6 +243,7 @@ class Watches(ConfigurationCaches):
             "ipaddresspools": self.pools.synced,
             "addresspools": self.legacy_pools.synced,
             "communities": self.communities.synced,
+            "last valid configuration": self.last_valid.synced,
             "l2advertisements": self.l2_advertisements.synced,
             "servicel2statuses": self.l2_statuses.synced,
             **of_bgp,

@@ -41,6 +41,7 @@ from ferrolb.decisions.config.communities import (
     BadCommunity,
     CommunityDraft,
     parse_community,
+    read_community,
     resolve_community,
 )
 from ferrolb.decisions.config.diagnosis import explain_address, intended_prefixes
@@ -81,15 +82,22 @@ from ferrolb.decisions.config.passwords import (
     names_password,
     password_flaw,
 )
-from ferrolb.decisions.config.path_annotations import own_annotations, read_path_annotations
+from ferrolb.decisions.config.path_annotations import (
+    MED,
+    PREPEND,
+    own_annotations,
+    read_path_annotations,
+)
 from ferrolb.decisions.config.peers import PEER_KIND, conflicting_peer, read_peer, twin_remark
+from ferrolb.decisions.config.peers_in_force import Passwords
 from ferrolb.decisions.config.placement import NODES, PLACEMENT, read_placement
-from ferrolb.decisions.config.pool_rules import rule_path
+from ferrolb.decisions.config.pool_rules import read_pool_rules, rule_path
 from ferrolb.decisions.config.pools import (
     LEGACY_POOL_KIND,
     POOL_KIND,
     AllocationDraft,
     PoolDraft,
+    read_address_pool,
     read_ip_address_pool,
 )
 from ferrolb.decisions.config.reading import label_map, unreadable_object
@@ -101,6 +109,7 @@ from ferrolb.decisions.config.slips import plain
 from ferrolb.decisions.config.speaker_features import SEVERAL_ADDRESSES, speakers_without
 from ferrolb.decisions.config.state import (
     FIELD_CONDITION,
+    MAX_CONDITION_CHARS,
     POOL_CONDITION,
     REMARK_CONDITION,
     SPEAKER_CONDITION,
@@ -136,13 +145,16 @@ __all__ = [
     "FIELD_CONDITION",
     "L2_ADVERTISEMENT_KIND",
     "LEGACY_POOL_KIND",
+    "MAX_CONDITION_CHARS",
     "MAX_FACTS",
+    "MED",
     "NODES",
     "PASSWORD_TYPE",
     "PEER_KIND",
     "PLACEMENT",
     "POOL_CONDITION",
     "POOL_KIND",
+    "PREPEND",
     "REMARK_CONDITION",
     "SECOND",
     "SEVERAL_ADDRESSES",
@@ -180,6 +192,7 @@ __all__ = [
     "KeptFacts",
     "NodeFacts",
     "ParsedSelectors",
+    "Passwords",
     "PoolConfig",
     "PoolDraft",
     "PoolObjects",
@@ -226,8 +239,10 @@ __all__ = [
     "pool_condition",
     "pool_issues",
     "pools_with_bgp",
+    "read_address_pool",
     "read_bfd_profile",
     "read_bgp_advertisement",
+    "read_community",
     "read_conditions",
     "read_facts",
     "read_failback",
@@ -236,6 +251,7 @@ __all__ = [
     "read_path_annotations",
     "read_peer",
     "read_placement",
+    "read_pool_rules",
     "read_seconds",
     "read_used_addresses",
     "remark_condition",

@@ -23,7 +23,10 @@ from ferrolb.decisions.config.bgp_coverage import pools_with_bgp
 from ferrolb.decisions.config.bgp_objects import AcceptedBgp, BgpObjects
 from ferrolb.decisions.config.parse import COMMUNITY_KIND, AcceptedPools, PoolObjects, parse_pools
 from ferrolb.decisions.config.peers import PEER_KIND
+from ferrolb.decisions.config.pool_selection import PoolSelection
 from ferrolb.decisions.config.pools import LEGACY_POOL_KIND, POOL_KIND
+from ferrolb.decisions.config.reading import object_name
+from ferrolb.model import ObjectRef
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -60,6 +63,19 @@ class ConfigurationObjects:
             peers=objects_of(PEER_KIND),
             bfd_profiles=objects_of(BFD_PROFILE_KIND),
         )
+
+    def by_ref(self) -> dict[ObjectRef, Json]:
+        """Return the objects of all kinds."""
+        kinds = {
+            POOL_KIND: self.pools,
+            LEGACY_POOL_KIND: self.legacy_pools,
+            COMMUNITY_KIND: self.communities,
+            L2_ADVERTISEMENT_KIND: self.l2_advertisements,
+            BGP_ADVERTISEMENT_KIND: self.bgp_advertisements,
+            PEER_KIND: self.peers,
+            BFD_PROFILE_KIND: self.bfd_profiles,
+        }
+        return {ObjectRef(kind, *object_name(raw)): raw for kind in kinds for raw in kinds[kind]}
 
     def load_pools(
         self,
@@ -143,8 +159,17 @@ class ConfigurationObjects:
             communities=pools.communities,
         )
 
-    def routed_pools(self) -> frozenset[PoolName]:
-        """Return the pools that some node may announce by BGP."""
-        return pools_with_bgp(
+    def routed_pools(
+        self, accepted: AcceptedBgp | None = None, pools: PoolConfig | None = None
+    ) -> frozenset[PoolName]:
+        """Return the pools that some node may announce by BGP, also by these versions in force."""
+        written = pools_with_bgp(
             self.bgp_advertisements, pools=self.pools, legacy_pools=self.legacy_pools
+        )
+        selection = PoolSelection(self.pools)
+        selected = set(map(selection.of, accepted.advertisements.values() if accepted else ()))
+        drafts = pools.accepted.pools.values() if pools else ()
+        return written.union(
+            *(names & selection.index.names for names in selected),
+            (pool.name for pool in drafts if pool.advertisements),
         )

@@ -24,7 +24,7 @@ from ferrolb.decisions.config.reading import creation_time, object_name
 from ferrolb.model import ObjectRef
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from ferrolb.decisions.config.bgp_objects import AcceptedBgp, BgpObjects
     from ferrolb.decisions.config.references import LabelIndex
@@ -47,7 +47,7 @@ def peers_in_force(objects: BgpObjects, accepted: AcceptedBgp) -> PeersInForce:
     """Resolve the BGPPeers and BFDProfiles; an invalid one keeps its last valid version."""
     profiles, profile_errors = _profiles(objects, accepted)
     profile_names = {ref.name for ref in profiles}
-    nodes, passwords = objects.nodes(), Passwords(objects)
+    nodes, passwords = objects.nodes(), Passwords(objects.secrets, reads=not objects.names_secrets)
     before = {ref: passwords.complete(ref, peer)[0] for ref, peer in accepted.peers.items()}
     raws = {ObjectRef(PEER_KIND, *object_name(raw)): raw for raw in objects.peers}
     candidates: list[Candidate[BgpPeer]] = []
@@ -107,10 +107,10 @@ def _twins(peers: Mapping[ObjectRef, BgpPeer], raws: Mapping[ObjectRef, Json]) -
 class Passwords:
     """Looks up the Secrets that BGPPeers name."""
 
-    def __init__(self, objects: BgpObjects) -> None:
-        listed = objects.secrets
+    def __init__(self, listed: Sequence[Json] | None, *, reads: bool = True) -> None:
+        """With None for `listed`, nothing is checked; without `reads`, no password is copied."""
         self._secrets = None if listed is None else {object_name(raw)[1]: raw for raw in listed}
-        self._reads = not objects.names_secrets
+        self._reads = reads
 
     def complete(self, ref: ObjectRef, peer: BgpPeer) -> tuple[BgpPeer, list[Issue]]:
         """Return the peer with its Secret's password, or unchanged with what is wrong."""

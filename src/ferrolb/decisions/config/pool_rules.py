@@ -65,7 +65,8 @@ def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules
             if rule not in last.written:
                 rules = replace(rules, unreadable=rules.unreadable | {rule})
                 continue
-            value = getattr(last, name)
+            value, text = getattr(last, name), dict(last.texts).get(rule, text)
+        rules = replace(rules, texts=(*rules.texts, (rule, text)))
         rules = replace(rules, written=rules.written | {rule}, **{name: value})  # type: ignore[arg-type]
     return rules, issues
 

@@ -56,11 +56,19 @@ def routes_in_force(
             draft, wrong = read_bgp_advertisement(raw, known)
         candidates.append(Candidate(ref=ref, draft=draft, issues=wrong, created=creation_time(raw)))
     scope = _Scope(objects, twins, [*before.values(), *(one.draft for one in candidates)])
-    running = frozenset(before.values())
+    served = {
+        ref: accepted.served_pools.get(ref, scope.selection.of(version))
+        for ref, version in before.items()
+        if scope.nodes_of(version)
+    }
+    running = {
+        ref.name: (version, scope.selection.of(version).difference(served.get(ref, ())))
+        for ref, version in before.items()
+    }
     found = resolve_conflicts(candidates, before, lambda: _Ledger(scope, running))
     by_age = sorted(candidates, key=lambda one: (not one.created, one.created))
     versions = {one.ref: found.in_force[one.ref] for one in by_age if one.ref in found.in_force}
-    ranges = _Ranges(scope, versions, accepted)
+    ranges = _Ranges(scope, versions, before=accepted.advertisements, served=served)
     errors: list[ConfigError] = []
     for candidate, rejections in zip(candidates, found.issues, strict=True):
         ref = candidate.ref
@@ -157,16 +165,21 @@ class _Preferences:
 class _Ledger:
     """Rejects new and edited advertisements that contradict an accepted local preference."""
 
-    def __init__(self, scope: _Scope, running: frozenset[BgpAdvertisement]) -> None:
+    def __init__(
+        self, scope: _Scope, running: Mapping[str, tuple[BgpAdvertisement, frozenset[PoolName]]]
+    ) -> None:
+        """`running` has each last valid version, with its pools that it has not served so far."""
         self._scope = scope
         self._running = running
         self._preferences = _Preferences(scope)
         self._added: list[BgpAdvertisement] = []
 
     def conflicts(self, draft: BgpAdvertisement) -> list[Issue]:
-        if draft in self._running:  # something else has changed, which is left to `_Ranges`
+        # a conflict that no edit caused, or that costs no route, is left to `_Ranges`
+        version, unserved = self._running.get(draft.name, (None, frozenset()))
+        if draft == version:
             return []
-        places = self._scope.contested(draft)
+        places = (place for place in self._scope.contested(draft) if place[0] not in unserved)
         return [issue for place in places for issue in self._preferences.conflicts(draft, *place)]
 
     def add(self, draft: BgpAdvertisement, place: int) -> None:
@@ -187,15 +200,17 @@ class _Ranges:
     """Finds the ranges to which advertisements in force, oldest first, cannot apply as written."""
 
     def __init__(
-        self, scope: _Scope, versions: Mapping[ObjectRef, BgpAdvertisement], accepted: AcceptedBgp
+        self,
+        scope: _Scope,
+        versions: Mapping[ObjectRef, BgpAdvertisement],
+        *,
+        before: Mapping[ObjectRef, BgpAdvertisement],
+        served: Mapping[ObjectRef, frozenset[PoolName]],
     ) -> None:
         self._scope = scope
         self._versions = versions
-        self._before = accepted.advertisements
-        self._served_before = {
-            ref: accepted.served_pools.get(ref, scope.selection.of(version))
-            for ref, version in self._before.items()
-        }
+        self._before = before
+        self._served_before = served
         self.issues: dict[ObjectRef, list[Issue]] = {ref: [] for ref in versions}
         self._lengths: dict[ObjectRef, dict[AddressEntry, int | None]] = {
             ref: {} for ref in versions

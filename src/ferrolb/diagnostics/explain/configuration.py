@@ -17,6 +17,7 @@ from ferrolb.decisions.config import (
     intended_prefixes,
     nearest_name,
     parse_entry,
+    reported_errors,
 )
 from ferrolb.diagnostics.explain import kubectl, segment
 from ferrolb.diagnostics.explain.catalogue import Finding, of_pools
@@ -109,6 +110,23 @@ def invalid(errors: Iterable[ConfigError], *kinds: str, name: str = "") -> Findi
     return None
 
 
+def served_by_earlier(decisions: Decisions, ref: ObjectRef) -> Finding | None:
+    """Return a finding if speakers use the last valid version of this object."""
+    versions = decisions.earlier_versions.get(ref, {})
+    if not versions:
+        return None
+    reported = reported_errors(decisions.snapshot.state(f"speaker-{min(versions)}"), ref)
+    errors = (*decisions.pools.errors, *decisions.review.errors, *reported)
+    error = next((error for error in errors if error.object == ref), None)
+    if error is None:
+        return None
+    unsaved = [node for node, version in versions.items() if not version.is_saved]
+    if ref.kind == POOL_KIND and not unsaved:
+        return invalid_pool(decisions, ref.name)
+    entry = of_pools.EARLIER_NOT_SAVED if unsaved else of_pools.EARLIER_IN_FORCE
+    return entry(ref=ref, nodes=unsaved, why=error.text, path=error.path or "it")
+
+
 def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
     """Return a finding if this pool, or any, is invalid; with a correction if that is evident."""
     for error in decisions.pools.errors:
@@ -116,7 +134,8 @@ def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
             lines = error.path.startswith("spec.addresses") and _repaired(
                 decisions, error.object.name
             )
-            return of_pools.POOL_INVALID(
+            is_served = error.object in decisions.earlier_versions
+            return (of_pools.EARLIER_POOL_IN_FORCE if is_served else of_pools.POOL_INVALID)(
                 pool=error.object.name,
                 ref=error.object,
                 why=error.cause or error.message,
@@ -206,7 +225,11 @@ def advertisements_for(decisions: Decisions, pool: PoolName) -> set[ObjectRef]:
         *(kubectl.own_ref(snapshot, BGP_ADVERTISEMENT_KIND, name) for name in routed),
         *(error.object for error in review.errors if error.object.kind in _ADVERTISEMENTS),
     }
-    return {ref for ref in refs if _may_select(snapshot.find(ref.kind, ref.name), pool)}
+    return {ref for ref in refs if _may_select(snapshot.find(ref.kind, ref.name), pool)} | {
+        ref
+        for ref, versions in decisions.earlier_versions.items()
+        if ref.kind in _ADVERTISEMENTS and _may_select(versions[min(versions)].version, pool)
+    }
 
 
 def routed_inside_subnet(

@@ -11,7 +11,7 @@ from ferrolb.decisions.config import (
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Kind, of_answers, of_bgp
 from ferrolb.diagnostics.explain.catalogue.entry import names_in
-from ferrolb.diagnostics.explain.configuration import invalid, misplaced
+from ferrolb.diagnostics.explain.configuration import invalid, misplaced, served_by_earlier
 from ferrolb.diagnostics.explain.finding import answer_of, by_nodes, group_by_nodes, not_found
 from ferrolb.diagnostics.explain.sessions import session_state, shortfalls
 from ferrolb.diagnostics.report import Answer, Severity, count_of, name_some
@@ -36,9 +36,12 @@ def explain_peer(examination: Examination, name: str) -> Answer:
     """Return which nodes have a session with a router, and why the others have none."""
     decisions = examination.decisions
     snapshot, subject = decisions.snapshot, f"BGPPeer {quote(name)}"
-    if found := misplaced(snapshot, PEER_KIND, name) or invalid(
+    ref = kubectl.own_ref(snapshot, PEER_KIND, name)
+    earlier = served_by_earlier(decisions, ref)
+    found = misplaced(snapshot, PEER_KIND, name) or invalid(
         decisions.review.errors, PEER_KIND, name=name
-    ):
+    )
+    if found and not earlier:
         return answer_of(found, snapshot, "The")
     if snapshot.find(PEER_KIND, name) is None:
         return not_found(
@@ -50,9 +53,8 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         for node in sorted(snapshot.nodes)
         if node in speakers
         for peer in decisions.bgp(node).peers
-        if peer.name == name
+        if peer.name == decisions.bgp(node).twins.get(name, name)
     }
-    ref = kubectl.own_ref(snapshot, PEER_KIND, name)
     if not states:
         return answer_of(
             of_bgp.PEER_UNUSED(peer=name, ref=ref), snapshot, f"{subject} has no session:"
@@ -64,7 +66,7 @@ def explain_peer(examination: Examination, name: str) -> Answer:
         if node in decisions.facts
         for error in reported_errors(snapshot.state(f"speaker-{node}"), ref)
     )
-    if found := invalid(errors, PEER_KIND):
+    if found := earlier or invalid(errors, PEER_KIND):
         running = {node: state for node, state in states.items() if state.code != found.code}
         return answer_of(found, snapshot, "The", by_nodes(running))
     lacking = {node: finding for node in states for finding in shortfalls(decisions, node, name)}

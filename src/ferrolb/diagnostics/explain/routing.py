@@ -181,8 +181,9 @@ class Routing:
         decisions, kind = self._decisions, BGP_ADVERTISEMENT_KIND
         config = decisions.bgp(node)
         own = config.advertisements_of(self._pool)
+        others = config.other_by_pool.get(self._pool)
         match reason:
-            case WithholdReason.NOT_OWNER if others := config.other_by_pool.get(self._pool):
+            case WithholdReason.NOT_OWNER if others and not own:
                 found = exclusions.not_selected(decisions, [node], self._ref(kind, others[0].name))
             case WithholdReason.NOT_OWNER:
                 meant = advertisements_for(decisions, self._pool)

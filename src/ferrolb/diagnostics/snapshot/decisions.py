@@ -24,14 +24,28 @@ from ferrolb.decisions.config import (
     speakers_without,
 )
 from ferrolb.decisions.election import MARK, fitness_of
+from ferrolb.decisions.last_valid import (
+    Accepted,
+    EarlierVersion,
+    Saved,
+    earlier_versions,
+    read_earlier_versions,
+    reported_accepted,
+)
 from ferrolb.diagnostics.snapshot.assigning import Assigner
 from ferrolb.diagnostics.snapshot.guests import refused_guests
 from ferrolb.model import NodeName, ObjectRef, ServiceKey, text_at
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
-    from ferrolb.decisions.config import AdvertisementConfig, BgpConfig, PoolConfig, Review
+    from ferrolb.decisions.config import (
+        AdvertisementConfig,
+        BgpConfig,
+        ConfigError,
+        PoolConfig,
+        Review,
+    )
     from ferrolb.decisions.ipam import Breach
     from ferrolb.diagnostics.snapshot.cluster import Snapshot
     from ferrolb.model import Service
@@ -54,6 +68,7 @@ class Decisions:
 
         An invalid object is replaced by its last valid version, if known. That comes from
         `accepted_pools` for pools, and from `earlier` for advertisements and BGP configuration.
+        Without them it comes from the speakers' reports.
         """
         self._earlier = earlier
         self._accepted_pools = accepted_pools
@@ -63,6 +78,46 @@ class Decisions:
     @cached_property
     def _objects(self) -> ConfigurationObjects:
         return ConfigurationObjects.by_kind(self.snapshot.own)
+
+    @cached_property
+    def earlier_versions(self) -> dict[ObjectRef, dict[NodeName, EarlierVersion]]:
+        """The versions that running speakers report to use in place of invalid objects."""
+        found: dict[ObjectRef, dict[NodeName, EarlierVersion]] = {}
+        for node in sorted(self.facts):
+            for version in read_earlier_versions(self.snapshot.state(f"speaker-{node}")):
+                found.setdefault(version.ref, {})[node] = version
+        return found
+
+    @cached_property
+    def _accepted(self) -> Accepted:
+        """The last valid versions, each from the first speaker that reports one."""
+        if self._earlier:
+            return self._earlier.in_force
+        return self._reported_by({min(nodes) for nodes in self.earlier_versions.values()})
+
+    @cached_property
+    def in_force(self) -> Accepted:
+        """The version of each object that applies, judged for all nodes together."""
+        bgp, _ = self._objects.load_cluster_bgp(
+            self._accepted.bgp, pools=self.pools, nodes=self._node_labels
+        )
+        return Accepted(self.pools.accepted, self.advertisements.accepted, bgp)
+
+    def served_by_earlier(self, errors: Iterable[ConfigError]) -> set[ObjectRef]:
+        """Return those objects with these errors for which a last valid version applies."""
+        found = earlier_versions(
+            self.in_force, errors, objects=self._objects.by_ref(), saved=Saved()
+        )
+        return {version.ref for version in found}
+
+    def _reported_by(self, nodes: Iterable[NodeName]) -> Accepted:
+        states = (self.snapshot.state(f"speaker-{node}") for node in sorted(nodes))
+        reporting = [state for state in states if read_earlier_versions(state)]
+        return reported_accepted(reporting, self._objects.by_ref()) if reporting else Accepted()
+
+    @property
+    def _node_labels(self) -> dict[NodeName, Mapping[str, str]]:
+        return {name: node.labels for name, node in self.snapshot.nodes.items()}
 
     @cached_property
     def pools(self) -> PoolConfig:
@@ -76,6 +131,8 @@ class Decisions:
         Of two overlapping pools, the controller keeps the one that it accepted first. Only its
         ConfigurationState shows which one that is.
         """
+        if self.earlier_versions:
+            return self._accepted.pools
         state, namespace = self.snapshot.state("controller"), self.snapshot.installation.namespace
         valid = [
             pool
@@ -91,8 +148,9 @@ class Decisions:
     @cached_property
     def advertisements(self) -> AdvertisementConfig:
         """The L2Advertisements, and their errors."""
-        accepted = self._earlier.advertisements.accepted if self._earlier else None
-        return self._objects.load_advertisements(accepted, nodes=self.snapshot.nodes)
+        return self._objects.load_advertisements(
+            self._accepted.layer2, nodes=self.snapshot.nodes, pools=self.pools
+        )
 
     @cached_property
     def assigner(self) -> Assigner:
@@ -145,7 +203,9 @@ class Decisions:
             pools=self.pools.pools,
             advertisements=self.advertisements.by_pool,
             default_advertisements=self.advertisements.defaults,
-            routed_pools=self._objects.routed_pools(),
+            routed_pools=self._objects.routed_pools(
+                self.in_force.bgp if self._accepted.bgp.advertisements else None, self.pools
+            ),
             nodes=self.snapshot.nodes,
             members=self.running_speakers if installation.has_gossip else None,
             lost_interfaces={
@@ -207,16 +267,19 @@ class Decisions:
         """The advertisements and BGPPeers that are invalid or have no effect."""
         return review_configuration(
             self._objects,
-            node_labels={name: node.labels for name, node in self.snapshot.nodes.items()},
+            node_labels=self._node_labels,
+            pools=self.pools,
+            accepted=self._accepted.bgp,
             incomplete_kinds=self.snapshot.unread,
         )
 
     def bgp(self, node: NodeName) -> BgpConfig:
         """Return the BGP configuration of a node. Secrets are not read."""
         if node not in self._bgp:
-            accepted = None
             if self._earlier and node in self._earlier.snapshot.nodes:
                 accepted = self._earlier.bgp(node).accepted
+            else:
+                accepted = (self._reported_by([node]) if node in self.facts else self._accepted).bgp
             self._bgp[node] = self._objects.load_bgp(
                 accepted,
                 pools=self.pools,

@@ -16,6 +16,7 @@ from ferrolb.model.rbac.manifest import (
 )
 from ferrolb.model.rbac.rights import Right, right_of
 from ferrolb.model.rbac.rules import (
+    LAST_VALID_NAME,
     LEASE_NAME,
     RULES,
     RULES_OF_FRR_K8S,
@@ -27,6 +28,7 @@ from ferrolb.model.rbac.rules import (
 )
 
 __all__ = [
+    "LAST_VALID_NAME",
     "LEASE_NAME",
     "RULES",
     "RULES_OF_FRR_K8S",

@@ -16,6 +16,8 @@ LEASE_NAME: Final = "ferrolb-controller"
 Under MetalLB's RBAC roles, which allow no Leases, a Secret of this name is used instead. A
 controller with a loadBalancerClass appends a hash of the class.
 """
+LAST_VALID_NAME: Final = "ferrolb-last-valid"
+"""The name of the Secret in which the controller saves the last valid configuration."""
 _COORDINATION: Final = "coordination.k8s.io"
 _FOLLOW: Final = ("list", "watch")
 _ELECT: Final = ("create", "get", *_FOLLOW, "update")
@@ -239,7 +241,7 @@ RULES: Final = (
         "secrets",
         "create",
         group="",
-        use="the key that the speakers' gossip is encrypted with",
+        use="the key that the speakers' gossip is encrypted with, and the last valid configuration",
         without="the secret is not created, the controller not ready; addresses are assigned",
     ),
     Rule(
@@ -311,6 +313,14 @@ RULES: Final = (
         verbs=(*_FOLLOW, "patch"),
         use="to keep the webhooks' certificate",
         without="each start brings a new certificate",
+    ),
+    Rule(
+        program=Program.CONTROLLER,
+        resource="secrets",
+        names=(LAST_VALID_NAME,),
+        verbs=(*_FOLLOW, "patch"),
+        use="to save the last valid version of each configuration object",
+        without="an invalid object is served only until the speakers restart, which they report",
     ),
     Rule(
         program=Program.CONTROLLER,
@@ -386,7 +396,7 @@ RULES: Final = (
         "secrets",
         *_FOLLOW,
         group="",
-        use="passwords of BGP sessions; read once a BGPPeer has a `passwordSecret`",
+        use="the last valid configuration; other Secrets once a BGPPeer has a `passwordSecret`",
         without="there is no session with a router that has a password",
     ),
     Rule(
@@ -542,6 +552,8 @@ def is_spare(program: Program, right: Right) -> bool:
     if is_controller and right.resource in _ALSO_ELSEWHERE and not right.namespace:
         return True
     if is_controller and right.resource == "secrets" and right.name.startswith(LEASE_NAME):
+        return True
+    if right.resource == "secrets" and right.name == LAST_VALID_NAME:
         return True
     return _key(right) in _SPARE or (is_controller and _key(right) in _SPARE_OF_CONTROLLER)
 

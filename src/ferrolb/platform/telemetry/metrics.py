@@ -127,6 +127,11 @@ class ClientMetrics:
             "1 if running on a stale configuration, because the latest config failed to load",
             registry=registry,
         )
+        self.config_unsaved = Gauge(
+            "ferrolb_config_unsaved_objects",
+            "Invalid objects whose last valid version this speaker would lose in a restart",
+            registry=registry,
+        )
         self.writes = Counter(
             "ferrolb_api_writes_total",
             "Number of writes to the API, by resource and outcome",

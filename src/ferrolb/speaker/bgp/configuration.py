@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ferrolb.decisions.config import (
     AcceptedBgp,
     ConfigurationObjects,
+    Passwords,
     frr_endpoints,
     frr_k8s_condition,
     names_password,
@@ -43,7 +44,8 @@ class BgpConfiguration:
         self._options = options
         self._watches = watches
         self._put_in_force = put_in_force
-        self._accepted = AcceptedBgp()
+        self.accepted = AcceptedBgp()
+        """The last valid version of each BGP object."""
         self._labels: Mapping[str, str] | None = None  # of the last load
         self._peers: tuple[BgpPeer, ...] = ()
         self._said = ""
@@ -62,14 +64,14 @@ class BgpConfiguration:
         """Load and apply BGPPeers, BGPAdvertisements and related objects; return the errors."""
         self._labels = self._node_labels()
         config = replace(objects, peers=self._known_peers(objects.peers)).load_bgp(
-            self._accepted,
+            self.accepted,
             pools=pools,
             node_labels=self._labels,
             is_frr=self._options.is_frr_k8s,
             secrets=self._secrets(),
             names_secrets=self._options.names_secrets,
         )
-        self._accepted = config.accepted
+        self.accepted = config.accepted
         self._peers, self.node_labels = config.peers, config.node_labels
         if not self._options.is_frr_k8s:
             config = replace(config, peers=self._own_peers(config.peers))
@@ -99,7 +101,7 @@ class BgpConfiguration:
         extras = contents(self._watches.bgp_extras)
         advertisements = [
             version
-            for version in self._accepted.advertisements.values()
+            for version in self.accepted.advertisements.values()
             if version.is_at(self._labels or {})
         ]
         if self._options.is_frr_k8s:
@@ -126,6 +128,10 @@ class BgpConfiguration:
             get_logger().warning("BGP is not served as configured", reason=message)
         self._said = message
         return condition
+
+    def passwords(self) -> Passwords:
+        """Return the lookup for the Secrets that BGPPeers name."""
+        return Passwords(self._secrets(), reads=not self._options.names_secrets)
 
     def _secrets(self) -> list[Json] | None:
         """Return the Secrets with BGP passwords; None if reading them is left to frr-k8s."""

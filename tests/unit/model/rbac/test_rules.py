@@ -21,7 +21,7 @@ BROAD = {"*", "update", "deletecollection", "escalate", "bind", "impersonate"}
 
 def test_no_right_is_granted_twice_and_each_says_for_what_and_what_without():
     granted = [
-        (rule.program, rule.group, rule.resource, verb, rule.is_namespaced)
+        (rule.program, rule.group, rule.resource, verb, rule.is_namespaced, rule.names)
         for rule in RULES
         for verb in rule.verbs
     ]

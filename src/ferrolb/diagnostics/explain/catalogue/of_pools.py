@@ -196,6 +196,9 @@ POOL_INVALID = Entry(
     meaning="A pool has an error, or overlaps another.",
     remedy="Correct the named field.",
 )
+EARLIER_POOL_IN_FORCE = POOL_INVALID.variant(
+    "pool {pool:q} is invalid, and its last valid version is in force: {why}", *POOL_INVALID.do
+)
 
 NODE_IN_POOL = Entry(
     "nodeInPool",
@@ -228,9 +231,30 @@ INVALID = Entry(
     ),
     remedy="Correct the named field.",
 )
+EARLIER_IN_FORCE = INVALID.variant(
+    "{ref.kind} {ref.name:q} is invalid, and its last valid version is in force: {why}",
+    ByHand("correct {path}"),
+)
 SPEAKER_REJECTS = INVALID.variant("the speaker reports: {message}", Run(), concerns=(Kind.NODE,))
 CONTROLLER_REJECTS = INVALID.variant(
     "the controller reports: {message}", concerns=(Kind.CONTROLLER,)
+)
+
+EARLIER_NOT_SAVED = Entry(
+    "lastValidNotSaved",
+    Severity.ERROR,
+    (Kind.OBJECT,),
+    (
+        "{ref.kind} {ref.name:q} is invalid, and a restart of the speaker on {nodes:some} will end "
+        "what its last valid version announces: {why}"
+    ),
+    (ByHand("correct {path} before any speaker restarts"),),
+    meaning=(
+        "The last valid version of an invalid object is in force, but only in a speaker's memory: "
+        "the Secret `ferrolb-last-valid` lacks it, or its password is gone."
+    ),
+    remedy="Correct the object before any speaker restarts.",
+    impairs=True,
 )
 
 REMARK = Entry(

@@ -21,7 +21,12 @@ from ferrolb.diagnostics.explain.catalogue import (
     of_programs,
 )
 from ferrolb.diagnostics.explain.checks.check import Check, may_use_layer2
-from ferrolb.diagnostics.explain.configuration import invalid, invalid_pool, misplaced
+from ferrolb.diagnostics.explain.configuration import (
+    invalid,
+    invalid_pool,
+    misplaced,
+    served_by_earlier,
+)
 from ferrolb.diagnostics.explain.finding import on_nodes
 from ferrolb.diagnostics.explain.programs import (
     class_differs,
@@ -78,16 +83,18 @@ def _speaker(decisions: Decisions, node: NodeName) -> Finding | None:
         return _as_warning(found) if pod and pod.problem in _STARTING else found
     found = speaker_complaint(decisions.snapshot, node)
     if found and found.entry is of_pools.SPEAKER_REJECTS:
-        is_reported = decisions.pools.errors or decisions.review.errors
+        is_reported = (
+            decisions.pools.errors or decisions.review.errors or decisions.earlier_versions
+        )
         return None if is_reported else found
     return _as_warning(found)
 
 
 def _configuration(decisions: Decisions) -> Iterator[Finding | None]:
     errors = (*decisions.pools.errors, *decisions.review.errors)
-    for ref in dict.fromkeys(error.object for error in errors):
+    for ref in dict.fromkeys([*decisions.earlier_versions, *(error.object for error in errors)]):
         is_pool = ref.kind == POOL_KIND
-        yield (
+        yield served_by_earlier(decisions, ref) or (
             invalid_pool(decisions, ref.name)
             if is_pool
             else invalid(errors, ref.kind, name=ref.name)

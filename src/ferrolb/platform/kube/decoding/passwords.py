@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import PASSWORD_TYPE
-from ferrolb.model.rbac import LEASE_NAME
+from ferrolb.model.rbac import LAST_VALID_NAME, LEASE_NAME
 from ferrolb.platform.kube.decoding.objects import RawObject, decode_raw
 
 if TYPE_CHECKING:
@@ -13,12 +13,14 @@ if TYPE_CHECKING:
 
     from ferrolb.model import JsonObject
 
-PASSWORD_CANDIDATES: Final = f"type!=helm.sh/release.v1,metadata.name!={LEASE_NAME}"
+PASSWORD_CANDIDATES: Final = (
+    f"type!=helm.sh/release.v1,metadata.name!={LEASE_NAME},metadata.name!={LAST_VALID_NAME}"
+)
 """The field selector for the Secrets that may hold BGP passwords.
 
 It does not require the type for passwords, so that a BGPPeer's error can say "wrong type" instead
 of "not found". It excludes only Helm's release Secrets, which are large, and the controllers'
-leader-election Secret, which changes constantly.
+own Secrets, which change often.
 """
 
 

@@ -6,12 +6,15 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import ConfigurationObjects, own_annotations, unreadable_object
+from ferrolb.decisions.last_valid import Accepted, Saved, restore, unpack
+from ferrolb.model.rbac import LAST_VALID_NAME
 from ferrolb.platform.kube.decoding.objects import RawObject, decode_raw
 from ferrolb.platform.kube.resource import (
     ADDRESS_POOLS,
     COMMUNITIES,
     CONFIGURATION_STATES,
     IP_ADDRESS_POOLS,
+    SECRETS,
 )
 from ferrolb.platform.kube.watch.cache import Cache
 from ferrolb.platform.kube.watch.definitions import Definitions, Keep, Need, Policy
@@ -41,6 +44,8 @@ class ConfigurationCaches:
     bfd_profiles: Cache[RawObject] = field(default_factory=Cache)
     own_state: Cache[RawObject] = field(default_factory=Cache)
     """The cache of this program's ConfigurationState; start-up does not wait for it."""
+    last_valid: Cache[RawObject] = field(default_factory=Cache)
+    """The Secret with the last valid versions; empty if RBAC forbids reading it."""
     definitions: Definitions = field(default_factory=Definitions)
 
     def configuration_objects(self) -> ConfigurationObjects:
@@ -55,10 +60,21 @@ class ConfigurationCaches:
             bfd_profiles=contents(self.bfd_profiles),
         )
 
+    def saved_versions(self) -> Saved:
+        """Return the last valid versions that the controller has saved."""
+        secrets = (obj for obj in self.last_valid.values() if obj.metadata.name == LAST_VALID_NAME)
+        return unpack(next((obj.content for obj in secrets), None))
+
+    def restored(self, *kinds: str) -> Accepted:
+        """Return the saved versions of the cached objects of these kinds."""
+        versions = self.saved_versions().versions
+        wanted = {ref: version for ref, version in versions.items() if ref.kind in kinds}
+        return restore(wanted, self.configuration_objects().by_ref())
+
     def follow_configuration(
         self, follower: Follower, *, namespace: str, state_name: str, keep: Keep = Keep.NOTHING
     ) -> None:
-        """Start watching address pools, Communities and this program's ConfigurationState."""
+        """Start watching pools, Communities, saved versions and our ConfigurationState."""
         own = ReflectorOptions(namespace=namespace)
         optional = ReflectorOptions(namespace=namespace, optional=True)
         state = ReflectorOptions(
@@ -70,6 +86,8 @@ class ConfigurationCaches:
         follower.follow(ADDRESS_POOLS, self.legacy_pools, decode_raw, optional)
         self.follow_kind(follower, COMMUNITIES, self.communities, own, Policy(Need.OPTIONAL, keep))
         follower.follow(CONFIGURATION_STATES, self.own_state, decode_raw, state)
+        saved = replace(optional, field_selector=f"metadata.name={LAST_VALID_NAME}")
+        follower.follow(SECRETS, self.last_valid, decode_raw, saved)
 
     def follow_kind(
         self,

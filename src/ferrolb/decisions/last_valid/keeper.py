@@ -1,0 +1,99 @@
+"""Decides which versions the controller saves."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.config import FIELD_CONDITION, read_conditions, reports_error
+from ferrolb.decisions.last_valid.reports import read_earlier_versions
+from ferrolb.decisions.last_valid.restoring import restore
+from ferrolb.decisions.last_valid.store import Saved
+from ferrolb.decisions.last_valid.versions import Accepted, uid_of
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Mapping
+
+    from ferrolb.decisions.config import ConfigurationObjects
+    from ferrolb.model import Json, JsonObject, NodeName, ObjectRef
+
+_RECENT_VERSIONS: Final = 4
+"""Versions remembered of each BGPPeer; several edits may pass before a speaker's report comes."""
+
+
+class Keeper:
+    """Follows the last valid version of each object, for all nodes.
+
+    The controller reads no password and does not know FRR's limits, so speakers may reject a
+    BGPPeer that it accepts. It then also holds the version that they report, but only if it has
+    itself accepted that version: no content of a report is ever saved.
+    """
+
+    def __init__(self, saved: Saved) -> None:
+        self.saved = saved
+        self.invalid: frozenset[ObjectRef] = frozenset()
+        self._accepted: Accepted | None = None
+        self._recent: dict[ObjectRef, list[JsonObject]] = {}  # the newest first
+
+    def update(
+        self,
+        objects: ConfigurationObjects,
+        *,
+        nodes: Mapping[NodeName, Mapping[str, str]],
+        states: Mapping[NodeName, Json],
+        unread: Container[str] = (),
+    ) -> None:
+        """Bring `saved` and `invalid` up to date; versions of `unread` kinds stay as they are.
+
+        `nodes` has the labels of each node, and `states` the ConfigurationState of its speaker.
+        """
+        current, before, last = objects.by_ref(), self._accepted, self.saved.versions
+        if before is None or any(uid_of(current.get(ref)) != uid_of(last[ref]) for ref in last):
+            before = restore(last, current)
+        pools = objects.load_pools(before.pools)
+        layer2 = objects.load_advertisements(before.layer2, nodes={})
+        bgp, errors = objects.load_cluster_bgp(before.bgp, pools=pools, nodes=nodes)
+        accepted = Accepted(pools.accepted, layer2.accepted, bgp)
+        untouched = {ref: version for ref, version in last.items() if ref.kind in unread}
+        versions = untouched | accepted.written(current)
+        self._accepted = None if untouched else accepted
+        self._recent = {ref: self._with_version(ref, versions[ref]) for ref in bgp.peers}
+        # a speaker that restarts has no report for a while, which must not release a version
+        held = {
+            ref: version
+            for ref, version in self.saved.held.items()
+            if ref in bgp.peers
+            and not any(
+                _accepts(states.get(node), ref)
+                for node, labels in nodes.items()
+                if bgp.peers[ref].is_at(labels)
+            )
+        }
+        held |= self._in_use(states)
+        self.saved = Saved(
+            versions, {ref: version for ref, version in held.items() if version != versions[ref]}
+        )
+        self.invalid = frozenset(error.object for error in (*pools.errors, *layer2.errors, *errors))
+
+    def _with_version(self, ref: ObjectRef, newest: JsonObject) -> list[JsonObject]:
+        known = self._recent.get(ref) or [self.saved.versions.get(ref, newest)]
+        return [newest, *(version for version in known if version != newest)][:_RECENT_VERSIONS]
+
+    def _in_use(self, states: Mapping[NodeName, Json]) -> dict[ObjectRef, JsonObject]:
+        """Return for each BGPPeer the newest of our versions that a speaker reports."""
+        reported: dict[ObjectRef, list[Json]] = {}
+        for state in states.values():
+            for earlier in read_earlier_versions(state):
+                reported.setdefault(earlier.ref, []).append(earlier.version)
+        held = self.saved.held
+        return {
+            ref: version
+            for ref, used in reported.items()
+            if ref in self._recent
+            for version in (held.get(ref), *reversed(self._recent[ref]))
+            if version is not None and version in used
+        }
+
+
+def _accepts(state: Json, ref: ObjectRef) -> bool:
+    has_reported = any(condition.type == FIELD_CONDITION for condition in read_conditions(state))
+    return has_reported and not reports_error(state, ref)

@@ -1,0 +1,150 @@
+"""A controller and two speakers that only load the configuration, and can be restarted."""
+
+from copy import deepcopy
+from itertools import count
+from typing import Any
+
+from tests.support.announcing import ends
+from tests.support.builders import make_service
+
+from ferrolb.decisions.announce import Advertise, View, decide_routes
+from ferrolb.decisions.config import ConfigurationObjects, Passwords, field_condition
+from ferrolb.decisions.last_valid import (
+    Accepted,
+    Keeper,
+    Saved,
+    earlier_condition,
+    earlier_versions,
+    pack,
+    restore,
+    unpack,
+)
+from ferrolb.model import Node
+
+NODES = {"n1": {"rack": "1"}, "n2": {"rack": "2"}}
+
+
+def made(kind: str, name: str, *, labels=None, annotations=None, **spec: Any) -> dict[str, Any]:
+    metadata = {"name": name, "namespace": "metallb-system"}
+    metadata |= {"labels": labels or {}, "annotations": annotations or {}}
+    return {"kind": kind, "metadata": metadata, "spec": spec}
+
+
+def key_of(obj: dict[str, Any]) -> tuple[str, str]:
+    return obj["kind"], obj["metadata"]["name"]
+
+
+class Speaker:
+    def __init__(self, node: str, cluster: "Cluster") -> None:
+        self.node, self.cluster = node, cluster
+        versions, objects = unpack(cluster.secret).for_speakers(), cluster.configuration()
+        self.accepted = restore(versions, objects.by_ref(), Passwords(cluster.of_kind("Secret")))
+
+    def load(self) -> None:
+        objects, before = self.cluster.configuration(), self.accepted
+        nodes = {name: Node(name=name, labels=labels) for name, labels in NODES.items()}
+        pools = objects.load_pools(before.pools)
+        layer2 = objects.load_advertisements(before.layer2, nodes=nodes, pools=pools)
+        self.bgp = objects.load_bgp(
+            before.bgp,
+            pools=pools,
+            node_labels=NODES[self.node],
+            is_frr=False,
+            secrets=self.cluster.of_kind("Secret"),
+        )
+        self.accepted = Accepted(pools.accepted, layer2.accepted, self.bgp.accepted)
+        self.view = View(pools=pools.pools, advertisements=layer2.by_pool, nodes=nodes)
+        self.errors = (*pools.errors, *layer2.errors, *self.bgp.errors)
+
+    def earlier(self):
+        return earlier_versions(
+            self.accepted,
+            self.errors,
+            objects=self.cluster.configuration().by_ref(),
+            saved=unpack(self.cluster.secret),
+            passwords=Passwords(self.cluster.of_kind("Secret")),
+        )
+
+    def state(self) -> dict[str, Any]:
+        return state_with(field_condition(self.errors), earlier_condition(self.earlier()))
+
+    def seen(self, addresses):
+        """Yield what routers and neighbours see of this node; they know no names of objects."""
+        profiles = {profile.name: profile for profile in self.bgp.bfd_profiles}
+        for peer in self.bgp.peers:
+            yield (
+                "session",
+                peer.endpoint,
+                peer.hold_time_s,
+                peer.password,
+                profiles.get(peer.bfd_profile),
+            )
+        for address in addresses:
+            service = make_service(status=address)
+            decision = decide_routes(service, ends(self.node), self.view, self.bgp, node=self.node)
+            for peer in self.bgp.peers if isinstance(decision, Advertise) else ():
+                yield from (
+                    ("route", peer.endpoint, one) for one in decision.routes.get(peer.name, ())
+                )
+            pool = self.view.pool_of(service, service.addresses_in_status)
+            for one in self.view.advertisements_of_pool(pool):
+                if self.node in one.nodes:
+                    yield "layer2", address, one.interfaces, one.failback_s
+
+
+def state_with(*conditions) -> dict[str, Any]:
+    return {
+        "status": {"conditions": [{"type": one.type, "message": one.message} for one in conditions]}
+    }
+
+
+class Cluster:
+    def __init__(self, *objects: dict[str, Any]) -> None:
+        self.objects: dict[tuple[str, str], dict[str, Any]] = {}
+        self.secret: Any = None
+        self.keeper = Keeper(Saved())
+        self.speakers = [Speaker(node, self) for node in NODES]
+        self._serials = count()
+        self.apply(*objects)
+
+    def of_kind(self, kind: str) -> list[Any]:
+        return [obj for obj in self.objects.values() if obj["kind"] == kind]
+
+    def configuration(self) -> ConfigurationObjects:
+        return ConfigurationObjects.by_kind(self.of_kind)
+
+    def apply(self, *changes) -> None:
+        """Write objects and delete keys, before any program looks."""
+        for change in deepcopy(changes):
+            if isinstance(change, tuple):
+                del self.objects[change]
+                continue
+            old = self.objects.get(key_of(change))
+            uid = old["metadata"]["uid"] if old else f"{next(self._serials):05}"
+            change["metadata"] |= {"uid": uid, "creationTimestamp": uid}
+            self.objects[key_of(change)] = change
+        for speaker in self.speakers:
+            speaker.load()
+        self.save({speaker.node: speaker.state() for speaker in self.speakers})
+
+    def save(self, states) -> None:
+        self.keeper.update(self.configuration(), nodes=NODES, states=states)
+        self.secret = {"data": pack(self.keeper.saved)}
+
+    def restart(self) -> None:
+        """Replace all programs; the controller comes first, and finds no report."""
+        self.keeper = Keeper(unpack(self.secret))
+        self.save({})
+        self.speakers = [Speaker(node, self) for node in NODES]
+        self.apply()
+
+    def seen(self, *addresses: str) -> set[Any]:
+        return {(one.node, *fact) for one in self.speakers for fact in one.seen(addresses)}
+
+    def unsaved(self) -> set[str]:
+        return {
+            version.ref.name
+            for one in self.speakers
+            for version in one.earlier()
+            if not version.is_saved
+        }

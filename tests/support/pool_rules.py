@@ -6,7 +6,7 @@ from typing import Any
 from tests.support.builders import make_service
 
 from ferrolb.decisions.config import ConfigurationObjects
-from ferrolb.model import Pool, Service, parse_address
+from ferrolb.model import Pool, PoolSet, Service, parse_address
 
 
 def pool_object(name: str, *addresses: str, **rules: str) -> dict[str, Any]:
@@ -18,6 +18,11 @@ def pool_object(name: str, *addresses: str, **rules: str) -> dict[str, Any]:
         "metadata": {"name": name, "namespace": "metallb-system", "annotations": marks},
         "spec": {"addresses": list(addresses)},
     }
+
+
+def loaded(*pools: dict[str, Any]) -> PoolSet:
+    """Return what a starting controller reads from these IPAddressPools."""
+    return ConfigurationObjects(pools=pools).load_pools().pools
 
 
 def ruled_pool(name: str, *addresses: str, **rules: str) -> Pool:

@@ -88,8 +88,10 @@ class World:
 
     def set_pools(self, *pools: Pool, invalid: "Iterable[str]" = ()) -> "World":
         """Put pools in force; the first time this is the start of the controller."""
-        is_start = self.pools is None
-        self.pools = make_pools(*pools, invalid=invalid)
+        return self.configure(make_pools(*pools, invalid=invalid))
+
+    def configure(self, pools: PoolSet) -> "World":
+        is_start, self.pools = self.pools is None, pools
         concerned = self.engine.set_pools(self.pools)
         if is_start:
             self.engine.adopt(self.services.values())

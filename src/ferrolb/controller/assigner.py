@@ -279,10 +279,13 @@ class Assigner:
     async def _reconcile_counters(self, name: str) -> RequeueAfter | None:
         await self._checks.wait()
         await self._own_term().permit()
-        again = await self._counters.reconcile(name)
-        if again is None and self._rules.are_outdated():  # at the pace of the counters
+        if (again := await self._counters.reconcile(name)) is not None:
+            return again
+        if pause_s := self._rules.pause_s():
+            return RequeueAfter(pause_s)
+        if self._rules.are_outdated():
             self.reload()
-        return again
+        return None
 
     async def _reconcile_pools(self, key: str) -> RequeueAfter | None:
         if self._term is None:

@@ -170,7 +170,8 @@ def _describe(
     is_partial = (
         reason not in _REPEATABLE
         or requested.is_several
-        or bool(requested.source)
+        or bool(requested.source or requested.reserved)
+        or any(ip.version == 6 for ip in before)  # a new prefix keeps the Service in its pool
         or any(pool.rules != NO_RULES for pool in pools.pools.values())
         or max(sizes) > _MAX_LISTED
         or (reason is Reason.ADDRESS_IN_USE and not holders)

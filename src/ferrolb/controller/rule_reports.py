@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from math import inf
 from typing import TYPE_CHECKING
 
+from ferrolb.controller.pool_status import MIN_INTERVAL_S
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.config import (
     POOL_KIND,
@@ -35,10 +37,12 @@ class RuleReports:
         self._engine = engine
         self._is_leading = False
         self._has_delays = False
+        self._has_reservations = False
         # the object is deleted with the Pod of the leader, which is just when it is needed
         self._deleted_state: Json = None
         self._breaches: tuple[Breach, ...] = ()
         self._changes = 0
+        self._compared_at = -inf
 
     def stand_by(self) -> None:
         """Start tracking when addresses were freed, so that their reuse can be delayed.
@@ -49,7 +53,8 @@ class RuleReports:
         self._watches.services.subscribe(self._on_service)
 
     def set_pools(self, pools: PoolSet) -> None:
-        """Note whether any of these pools delays the reuse of freed addresses."""
+        """Note whether any of these pools delays the reuse of freed addresses, or reserves any."""
+        self._has_reservations = bool(pools.reserved)
         self._has_delays = any(pool.rules.reuse_after_s for pool in pools.pools.values())
 
     async def wait(self) -> None:
@@ -72,11 +77,19 @@ class RuleReports:
         for state in (self._deleted_state, *contents(self._watches.own_state)):
             self._engine.restore_freed(read_freed(state, wall=wall, now=now), now=now)
 
+    def pause_s(self) -> float:
+        """Return the seconds to wait before `are_outdated`, which may look at every Service."""
+        return max(self._compared_at + MIN_INTERVAL_S - clock.now(), 0.0)
+
     def are_outdated(self) -> bool:
         """Return whether freed addresses or pool-rule violations differ from the last report."""
         if self._engine.cooling.changes != self._changes:
             return True
-        return bool(self._breaches) and self._engine.breaches() != self._breaches
+        # only a reservation can become unmet without a change of its pool
+        if not (self._has_reservations or self._breaches):
+            return False
+        self._compared_at = clock.now()
+        return self._engine.breaches() != self._breaches
 
     def remarks(self) -> list[ConfigRemark]:
         """Return a warning for each pool annotation, such as a quota, that Services violate."""

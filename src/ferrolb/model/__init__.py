@@ -54,6 +54,12 @@ from ferrolb.model.layer2 import (
 )
 from ferrolb.model.names import Namespace, NodeName, ObjectRef, PoolName, ServiceKey
 from ferrolb.model.old_names import find_old_name, with_old_methods
+from ferrolb.model.other_products import (
+    OTHER_ANNOTATIONS,
+    OTHER_FINALIZERS,
+    OTHER_REQUESTS,
+    OTHER_SHARING_KEYS,
+)
 from ferrolb.model.pool import (
     TAKEAWAY_DELAY_S,
     AddressEntry,
@@ -96,6 +102,10 @@ __all__ = [
     "MAX_ADDRESS_COUNT",
     "NO_CLASS",
     "NO_RULES",
+    "OTHER_ANNOTATIONS",
+    "OTHER_FINALIZERS",
+    "OTHER_REQUESTS",
+    "OTHER_SHARING_KEYS",
     "SOURCE_RANGES_ANNOTATION",
     "TAKEAWAY_DELAY_S",
     "AddressCondition",

@@ -132,6 +132,9 @@ class Service:
     """Names of annotations that look like ours and are not among `Annotation`."""
     is_being_deleted: bool = False
     """It has a deletionTimestamp, and finalizers keep it from disappearing."""
+    finalizers: tuple[str, ...] = field(default=(), compare=False)
+    other_annotations: tuple[tuple[str, str], ...] = field(default=(), compare=False)
+    """Name and value of each request or sharing key that is meant for another load balancer."""
 
     def annotation_name(self, name: Annotation) -> str:
         """Return an annotation's full name, with the prefix that this Service uses.

@@ -40,6 +40,7 @@ class Reason(StrEnum):
     NO_SUITABLE_POOL = "noSuitablePool"
     MORE_PREFERRED = "morePreferred"
     EXCLUDED = "addressExcluded"
+    RESERVED = "addressReserved"
     POOL_RETIRED = "poolRetired"
     NAMESPACE_LIMIT = "namespaceLimit"
     CLASS_NOT_ADMITTED = "classNotAdmitted"

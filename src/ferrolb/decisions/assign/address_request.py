@@ -51,21 +51,34 @@ class AddressRequest:
     """
     is_several: bool = False
     """The request is for several addresses of a family, or is unreadable and might be."""
+    reserved: tuple[IPAddress, ...] = ()
+    """The addresses that a pool reserves for the Service.
+
+    They take the place of addresses that would be chosen for it, never of those that it holds.
+    """
+    is_count_open: bool = False
+    """The Service names neither addresses nor a count, so it takes all of `reserved`."""
+
+    def limit(self, version: int) -> int:
+        """Return up to how many addresses of an IP version the Service keeps."""
+        if not self.is_count_open:
+            return self.count
+        return max(self.count, sum(ip.version == version for ip in self.reserved))
 
     def fit(self, held: Sequence[IPAddress]) -> tuple[IPAddress, ...]:
         """Return which of the addresses that the Service holds it should keep.
 
-        It keeps those that it requests, and of the others the oldest, up to `count` per IP family.
+        It keeps those that it requests, then reserved ones, then the oldest, up to the `limit`.
         """
         if (self.error and self.is_several) or (len(held) < 2 and not self.ips):
             return tuple(held)
         used = Counter(ip.version for ip in self.ips)
         kept = []
-        for ip in dict.fromkeys(held):
+        for ip in sorted(dict.fromkeys(held), key=lambda ip: ip not in self.reserved):
             used[ip.version] += ip not in self.ips
-            if ip in self.ips or used[ip.version] <= self.count:
+            if ip in self.ips or used[ip.version] <= self.limit(ip.version):
                 kept.append(ip)
-        return tuple(kept)
+        return tuple(sorted(kept, key=held.index))
 
     def lacks_unnamed(self, held: Sequence[IPAddress], version: int) -> bool:
         """Return whether the Service needs more addresses of this IP version picked for it.
@@ -75,16 +88,56 @@ class AddressRequest:
         """
         return sum(ip.version == version for ip in {*held, *self.ips}) < self.count
 
+    def has_room(self, held: Sequence[IPAddress], version: int) -> bool:
+        """Return whether the Service would keep one more address of this IP version."""
+        return sum(ip.version == version for ip in {*held, *self.ips}) < self.limit(version)
+
 
 def address_request_of(
     service: Service, pools: PoolSet | None = None, *, is_patient: bool = False
 ) -> AddressRequest:
-    """Parse the addresses and the pool that a Service requests.
+    """Parse the addresses and the pool that a Service requests, and find its reservation.
 
     `spec.externalIPs` are a request only if they lie in one of `pools` that allows that. With
     `is_patient`, those that are already assigned stay requested although no pool contains them: the
     pool may be about to be created again.
     """
+    request = _own_request(service, pools, is_patient=is_patient)
+    if pools is None or request.error:
+        return request
+    is_count_open = not request.ips and ADDRESS_COUNT_ANNOTATION not in service.annotations
+    reserved = _reserved(service, pools, request.pool)
+    if is_count_open and not reserved:
+        reserved = _perhaps_reserved(service, pools, is_patient=is_patient)
+    if not reserved:
+        return request
+    is_several = request.is_several or (is_count_open and family_of(reserved) == Family.UNKNOWN)
+    return replace(request, reserved=reserved, is_count_open=is_count_open, is_several=is_several)
+
+
+def _reserved(service: Service, pools: PoolSet, wanted: PoolName | None) -> tuple[IPAddress, ...]:
+    """Return the reserved addresses of the Service's IP families, unless it names another pool."""
+    reserved = pools.reserved.get(service.key)
+    if reserved is None or (wanted and wanted != reserved.pool and pools.exists(wanted)):
+        return ()
+    versions = [ip.version for ip in service.cluster_ips if not isinstance(ip, BadAddress)]
+    return tuple(ip for ip in reserved.ips if ip.version in versions)
+
+
+def _perhaps_reserved(
+    service: Service, pools: PoolSet, *, is_patient: bool
+) -> tuple[IPAddress, ...]:
+    """Return the Service's several addresses of a family, while their pool cannot be read."""
+    if len(service.ingress) < 2 or not service.allocated_from:
+        return ()
+    shown = tuple(ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress))
+    is_unknown = _largest_family(shown) > 1 and _is_rule_unknown(
+        PoolRule.RESERVE, shown, pools, is_patient=is_patient
+    )
+    return shown if is_unknown else ()
+
+
+def _own_request(service: Service, pools: PoolSet | None, *, is_patient: bool) -> AddressRequest:
     request, marks = _metallb_request(service), service.annotations
     has_ours = ADDRESS_COUNT_ANNOTATION in marks or ADDRESSES_ANNOTATION in marks
     if not (has_ours or service.external_ips):
@@ -130,20 +183,23 @@ def _external_ips(service: Service, pools: PoolSet, *, is_patient: bool) -> tupl
     ips = [ip for ip in dict.fromkeys(service.external_ips) if not isinstance(ip, BadAddress)]
     shown = tuple(ip for ip in ips if ip in service.addresses_in_status)
     # a single address is kept also without a request
-    if _largest_family(shown) > 1 and _is_rule_unknown(shown, pools, is_patient=is_patient):
+    if _largest_family(shown) > 1 and _is_rule_unknown(
+        PoolRule.EXTERNAL_IPS, shown, pools, is_patient=is_patient
+    ):
         return shown
     return tuple(ip for ip in ips if any(ip in prefix for prefix in prefixes))
 
 
-def _is_rule_unknown(ips: Sequence[IPAddress], pools: PoolSet, *, is_patient: bool) -> bool:
-    """Return whether it is unknown if these addresses may be requested by `spec.externalIPs`.
+def _is_rule_unknown(
+    rule: PoolRule, ips: Sequence[IPAddress], pools: PoolSet, *, is_patient: bool
+) -> bool:
+    """Return whether it is unknown what the pool of these addresses says in an annotation.
 
-    That is so if their pool's annotation for it is malformed, or if they lie in no pool and that
-    may be temporary.
+    That is so if the annotation is malformed, or if they lie in no pool and that may be temporary.
     """
     for pool in pools.pools.values():
         if any(ip in prefix for prefix in pool.prefixes for ip in ips):
-            return PoolRule.EXTERNAL_IPS in pool.rules.unreadable
+            return rule in pool.rules.unreadable
     return is_patient or pools.is_frozen
 
 

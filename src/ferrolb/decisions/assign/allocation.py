@@ -2,12 +2,21 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.assign import events
+from ferrolb.decisions.assign.request import addresses_in
 from ferrolb.decisions.ipam import Assigned, Refused
-from ferrolb.model import Annotation, Family, PoolVerdict, Reason, families_of, quote_list
+from ferrolb.model import (
+    Annotation,
+    Family,
+    IPFamilyPolicy,
+    PoolVerdict,
+    Reason,
+    families_of,
+    quote_list,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -38,8 +47,61 @@ class RequestAllocator:
         if requested.ips:
             first = self._first_requested()
             return first if isinstance(first, Refused) else self.allocator.assign(claim, first)
-        if (former := self._allocate_former()) is not None:
-            return former
+        if requested.reserved:
+            return self._allocate_with(self._best_of(requested.reserved))
+        return self._allocate_renumbered() or self._allocate_former() or self._allocate_any()
+
+    def _allocate_with(self, ips: tuple[IPAddress, ...]) -> Assigned | Refused:
+        """Assign these addresses, and one of their pool for a required family that they lack."""
+        if refused := self.refusal_of(ips):
+            return refused
+        claim = self.request.claim
+        if self.request.may_hold_family_of(ips):
+            return self.allocator.assign(claim, ips)
+        for other in self.renumbered():
+            if other.version != ips[0].version and self.refusal_of((*ips, other)) is None:
+                return self.allocator.assign(claim, (*ips, other))
+        return self.allocator.assign_with_other_family(
+            claim, ips[0], avoids=self.situation.is_promised
+        )
+
+    def renumbered(self) -> list[IPAddress]:
+        """Return the Service's IPv6 addresses under its pool's new prefix, if it may have them."""
+        return [
+            ip
+            for ip in self.allocator.earmarked(self.request.claim.key)
+            if self.request.has_family_of(ip) and self.is_unused(ip) and not self.refusal_of([ip])
+        ]
+
+    def _allocate_renumbered(self) -> Assigned | None:
+        ips = self.renumbered()
+        given = self._allocate_with((ips[0],)) if ips else None
+        return given if isinstance(given, Assigned) else None
+
+    def move_for_first_family(self) -> Assigned | None:
+        """Move a PreferDualStack Service whose pool has lost its first family to one with both.
+
+        Return None if it stays: no pool has both, or a request or reservation binds it to its pool.
+        """
+        request, claim, requested = self.request, self.request.claim, self.request.requested
+        is_bound = requested.ips or requested.reserved or requested.pool in self.pools.pools
+        if is_bound or requested.error or not request.is_prefer_dual:
+            return None
+        held, version = (
+            self.allocator.allocations[claim.key],
+            6 if claim.primary == Family.IPV6 else 4,
+        )
+        pool = self.allocator.pool_covering(held.ips[0])
+        shown = addresses_in(request.status) if request.service.allocated_from else ()
+        has_lost = any(ip.version == version and self.allocator.is_uncovered([ip]) for ip in shown)
+        if not has_lost or pool is None or any(net.version == version for net in pool.prefixes):
+            return None
+        both = replace(claim, policy=IPFamilyPolicy.REQUIRE_DUAL_STACK)
+        given = self.allocator.allocate_anew(both, room_for=requested.count)
+        return given if isinstance(given, Assigned) else None
+
+    def _allocate_any(self) -> Assigned | Refused:
+        claim, requested = self.request.claim, self.request.requested
         if requested.pool is None or not self.pools.exists(requested.pool):
             return self.allocator.allocate(claim, room_for=requested.count)
         if requested.pool in self.pools.pools:
@@ -67,16 +129,18 @@ class RequestAllocator:
         return None if is_right else self.family_mismatch(ips)
 
     def _first_requested(self) -> tuple[IPAddress, ...] | Refused:
-        """Pick at most one requested address of each family to allocate first, or refuse.
-
-        Assignable addresses are preferred, and among them those already in the Service's status.
-        """
-        ips, status = self.request.requested.ips, self.request.status
-        if self.request.requested.is_several:
-            ips = _first_of_each(
-                sorted(ips, key=lambda ip: (self.refusal_of([ip]) is not None, ip not in status))
-            )
+        """Pick at most one requested address of each family to allocate first, or refuse."""
+        ips = self._best_of(self.request.requested.ips)
         return self.wrong_families() or self.refusal_of(ips) or ips
+
+    def _best_of(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
+        """Pick one address of each family: if possible one that is assignable and in the status."""
+        if len({ip.version for ip in ips}) == len(ips):
+            return ips
+        status = self.request.status
+        return _first_of_each(
+            sorted(ips, key=lambda ip: (self.refusal_of([ip]) is not None, ip not in status))
+        )
 
     def family_mismatch(self, ips: Sequence[IPAddress]) -> Refused:
         """Refuse requested addresses whose families are not the Service's."""
@@ -86,7 +150,10 @@ class RequestAllocator:
     def refusal_of(self, ips: Sequence[IPAddress]) -> Refused | None:
         """Return why these addresses, at most one per family, cannot be assigned; else None."""
         claim, requested = self.request.claim, self.request.requested
-        pool = self.allocator.check(claim, ips)
+        new = [ip for ip in ips if ip not in self.request.status]
+        pool = self.allocator.reservation_conflict(claim.key, new) or self.allocator.check(
+            claim, ips
+        )
         if isinstance(pool, Refused):
             return pool
         if (
@@ -98,14 +165,14 @@ class RequestAllocator:
             return Refused(
                 Reason.NOT_REQUESTED, text, (PoolVerdict(pool, Reason.NOT_REQUESTED, text),)
             )
-        new = [ip for ip in ips if ip not in self.request.status]
         return self.allocator.rule_conflict(claim, new) or self.allocator.foreign_conflict(
             claim, ips
         )
 
     def is_unused(self, ip: IPAddress) -> bool:
-        """Return whether the address is free of uses that we did not assign, like a Node's IP."""
-        return not self.allocator.foreign(self.request.claim.key, ip)
+        """Return whether the address is free of others' earmarks and of uses like a Node's IP."""
+        key, allocator = self.request.claim.key, self.allocator
+        return not (allocator.foreign(key, ip) or allocator.is_earmarked_for_others(key, ip))
 
     def _explain_family(self) -> str:
         if self.request.claim.family == Family.DUAL:

@@ -55,6 +55,7 @@ _MESSAGES: Final = {
     Reason.NOT_IN_POOL: "no address pool contains the requested address",
     Reason.NOT_REQUESTED: "the requested address is not in the requested pool",
     Reason.ADDRESS_IN_USE: "the requested address is in use",
+    Reason.RESERVED: "the requested address is reserved for another Service",
     Reason.BAD_REQUEST: "the request for an address is invalid",
     Reason.NOT_ENOUGH_CLUSTER_IPS: "the Service requires dual stack but has only one cluster IP",
 }

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ferrolb.decisions.assign.situation import Situation
-    from ferrolb.decisions.ipam import Allocator
+    from ferrolb.decisions.ipam import Allocator, Assigned
     from ferrolb.model import EventNote, IPAddress, PoolName, PoolSet, Service
 
 
@@ -146,11 +146,17 @@ class Pass:
             self._standing_events.append(events.no_family_of_cluster_ips(cluster_ips))
             text = events.family_error(cluster_ips)
             return self._decision(Reason.FAMILY_MISMATCH, text, is_untouched=True)
+        return self._keep_or_allocate()
+
+    def _keep_or_allocate(self) -> Decision:
+        request = self._request
         if self._keep():
             return self._decide_kept()
         if self._keep_for_now():
             return self._decision(Reason.KEPT_FOR_NOW, "")
         if self._keep_some():
+            if moved := self._request_allocator.move_for_first_family():
+                return self._decide_given(moved)
             return self._decide_kept()
         self._allocator.unassign(request.claim.key)
         if request.requested.error and request.may_hold_family_of(request.status):
@@ -338,21 +344,24 @@ class Pass:
         needs no second one.
         """
         request = self._request
-        if (
-            not request.is_prefer_dual
-            or request.requested.ips
-            or families_of(self._held()) == Family.DUAL
-        ):
+        if not request.is_prefer_dual or families_of(self._held()) == Family.DUAL:
             return ()
-        version = other_family(self._held()[0].version)
-        extra = self._allocator.allocate_another(
-            request.claim, version, avoids=self._situation.is_promised
-        )
+        version, filler = other_family(self._held()[0].version), Filler(self._request_allocator)
+        extra: Assigned | Refused | None = None
+        if filler.has_destined(version) and request.requested.has_room((), version):
+            extra = filler.add_other_family()
+        elif not request.requested.ips:
+            extra = self._allocator.allocate_another(
+                request.claim, version, avoids=self._situation.is_promised
+            )
+        if extra is None:
+            return ()
         if isinstance(extra, Refused) and extra.reason != Reason.NO_ADDRESS_OF_FAMILY:
             self._standing_events.append(
                 events.additional_assign_failed(self._explained(extra, ()))
             )
             self._waits = Waits(
+                addresses=frozenset(request.requested.reserved),
                 pools=frozenset({pool}),
                 sharing=request.claim.terms.sharing,
                 is_limited=extra.reason is Reason.NAMESPACE_LIMIT,
@@ -387,12 +396,16 @@ class Pass:
             return self._decision(Reason.NO_POOLS, text)
         given = self._request_allocator.allocate()
         if isinstance(given, Refused):
-            text = self._explained(given, self._request.requested.ips)
+            requested = self._request.requested
+            text = self._explained(given, requested.ips or requested.reserved)
             self._standing_events.append(events.allocation_failed(self._request.claim.key, text))
             self._explanation, self._cause = text, given.cause
             self._note_outside_pools(given)
             self._waits = waits_after(self._request, [given])
             return self._decision(given.reason, given.text, given.pools)
+        return self._decide_given(self._request_allocator.move_for_first_family() or given)
+
+    def _decide_given(self, given: Assigned) -> Decision:
         self._add_other_family(given.pool)
         self._fill()
         return self._decision(Reason.CHOSEN, "", given.pools)

@@ -14,6 +14,7 @@ from ferrolb.decisions.assign.known import AS_MARKED, NOTHING_KNOWN, Known, know
 from ferrolb.decisions.assign.memory import Former, MissingPools, Unconfirmed, Written
 from ferrolb.decisions.assign.outcome import Outcome, differs, untouched
 from ferrolb.decisions.assign.promises import Promises
+from ferrolb.decisions.assign.renumbering import Renumbering
 from ferrolb.decisions.assign.replacing import Replacer
 from ferrolb.decisions.assign.request import addresses_in
 from ferrolb.decisions.assign.situation import Situation
@@ -91,6 +92,7 @@ class Engine:
         self._missing_pools = MissingPools()
         self._replacer = Replacer(self._allocator)
         self._promises = Promises(self._allocator)
+        self._renumbering = Renumbering(self._allocator)
         self.cooling = Cooling(self._allocator)
         self._older_speakers: frozenset[NodeName] = frozenset()
         self._now = 0.0
@@ -116,6 +118,7 @@ class Engine:
         # with a delay, the pass over each Service decides when it loses its addresses
         concerned = set(self._allocator.set_pools(pools, releases=not self._takeaway_delay_s))
         self.cooling.on_pools()
+        self._renumbering.set_pools(pools)
         self._allocator.changes()  # a waiting Service is pending, so among those returned
         if before is None:
             return frozenset(concerned | self._known.keys())
@@ -124,7 +127,7 @@ class Engine:
         concerned.update(
             key
             for key, allocation in self._allocator.allocations.items()
-            if allocation.pool in changed
+            if allocation.pool in changed or before.reserved.get(key) != pools.reserved.get(key)
         )
         changed |= {name for name in names if before.exists(name) != pools.exists(name)}
         concerned.update(
@@ -245,6 +248,7 @@ class Engine:
         `converge` records them too. Call this as soon as the Service changes, so that they are not
         assigned to another Service while this one waits in the queue.
         """
+        self._note_status(service)
         uses = uses_of_service(service, is_handled=self._is_handled(service))
         concerned = self._allocator.set_foreign(service.key, uses) | self._note_request(service)
         return concerned | self._woken()
@@ -260,6 +264,7 @@ class Engine:
             return untouched(service, Reason.WAITING_FOR_ADOPTION)
         self._now = now
         self.cooling.expire(now)
+        self._note_status(service)
         is_handled = self._is_handled(service)
         uses = uses_of_service(service, is_handled=is_handled)
         concerned = self._allocator.set_foreign(key, uses)
@@ -309,6 +314,7 @@ class Engine:
         """
         key = service.key
         self._unconfirmed.drop(key)
+        self._note_status(service)
         shown = service.addresses_in_status
         self._written.put(key, addresses_in(shown), version_number(service.resource_version))
         if not self._is_handled(service):  # what was ours is out of its status now
@@ -334,6 +340,7 @@ class Engine:
         self._written.drop(key)
         self._missing_pools.drop(key)
         self._replacer.forget(key)
+        self._renumbering.note(key, None)
         self._waiting.put(key, NOTHING)
         self._allocator.unassign(key)
         self._allocator.set_leaving(key, ())
@@ -361,6 +368,11 @@ class Engine:
         """Return whether the Service requests specific IP addresses, and still lacks one."""
         return self._promises.has_open_request(key)
 
+    def is_predetermined(self, key: ServiceKey, ips: Iterable[IPAddress]) -> bool:
+        """Return whether a reservation or a new prefix gives the Service all these addresses."""
+        earmarked = self._allocator.earmarked(key)
+        return all(ip in earmarked or self._allocator.is_reserved_for(key, ip) for ip in ips)
+
     def former_addresses(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return the addresses that a deleted Service with this namespace and name had."""
         return self._former.get(key)
@@ -379,6 +391,9 @@ class Engine:
 
     def _is_handled(self, service: Service) -> bool:
         return is_served(service.load_balancer_class, self._lb_class)
+
+    def _note_status(self, service: Service) -> None:
+        self._renumbering.note(service.key, service if self._is_handled(service) else None)
 
     def _note_request(self, service: Service) -> frozenset[ServiceKey]:
         woken = self._promises.note(service.key, service if self._is_handled(service) else None)

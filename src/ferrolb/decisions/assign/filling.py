@@ -9,6 +9,8 @@ from ferrolb.decisions.ipam import Refused
 from ferrolb.model import Reason, other_family, quote_some
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ferrolb.decisions.assign.allocation import RequestAllocator
     from ferrolb.model import IPAddress
 
@@ -31,7 +33,7 @@ class Filler:
         request_allocator = self.request_allocator
         if named := [
             ip for ip in request_allocator.request.requested.ips if ip.version != kept.version
-        ]:
+        ] or self._destined(other_family(kept.version), beside=kept):
             return any(request_allocator.refusal_of([kept, ip]) is None for ip in named)
         return request_allocator.allocator.has_other_family(request_allocator.request.claim, kept)
 
@@ -41,11 +43,8 @@ class Filler:
         If the Service requests addresses of that family, only those are tried.
         """
         version = other_family(self._held[0].version)
-        refused = None
-        for ip in self.request_allocator.request.requested.ips:
-            if ip.version == version and (refused := self._add(ip)) is None:
-                return None
-        return refused or self._choose(version)
+        named = [ip for ip in self.request_allocator.request.requested.ips if ip.version == version]
+        return self._add_any(named) if named else self._choose(version)
 
     @property
     def _held(self) -> tuple[IPAddress, ...]:
@@ -64,17 +63,49 @@ class Filler:
         )
         return given if isinstance(given, Refused) else None
 
+    def has_destined(self, version: int) -> bool:
+        """Return whether a reservation or a new prefix determines an address that is lacking."""
+        return bool(self._destined(version, beside=self._held[0]))
+
+    def _destined(self, version: int, *, beside: IPAddress) -> list[IPAddress]:
+        """Return the lacking reserved addresses in the pool of `beside`, or else the renumbered."""
+        request, allocator = self.request_allocator.request, self.request_allocator.allocator
+
+        def lacking(ips: Iterable[IPAddress]) -> list[IPAddress]:
+            return [
+                ip
+                for ip in ips
+                if ip.version == version
+                and ip not in request.requested.ips
+                and not allocator.is_user(request.claim.key, ip)
+                and allocator.pool_covering(ip) is allocator.pool_covering(beside)
+            ]
+
+        return lacking(request.requested.reserved) or lacking(self.request_allocator.renumbered())
+
+    def _add_any(self, ips: Iterable[IPAddress]) -> Refused | None:
+        refused = None
+        for ip in ips:
+            if (refused := self._add(ip)) is None:
+                break
+        return refused
+
     def _add_unnamed(self, version: int) -> Refused | None:
-        while self.request_allocator.request.requested.lacks_unnamed(self._held, version):
+        requested = self.request_allocator.request.requested
+        while requested.lacks_unnamed(self._held, version) or (
+            requested.has_room(self._held, version) and self.has_destined(version)
+        ):
             if refused := self._older_speakers(version) or self._choose(version):
                 return refused
         return None
 
     def _choose(self, version: int) -> Refused | None:
-        """Assign an automatically chosen address, preferably one that the Service had before.
+        """Assign a reserved or renumbered address; without any, preferably a former one.
 
         Addresses that a Service requests explicitly are skipped. Return a refusal or None.
         """
+        if destined := self._destined(version, beside=self._held[0]):
+            return self._add_any(destined)
         request_allocator = self.request_allocator
         for ip in request_allocator.situation.former:
             is_new = (

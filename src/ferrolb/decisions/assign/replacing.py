@@ -44,7 +44,11 @@ class Replacer:
     def on_used(self, ip: IPAddress, mac: MacAddress) -> frozenset[ServiceKey]:
         """Record that an outside host uses an address; return the Services to reconcile."""
         holders = self._allocator.holders(ip)
-        keys = frozenset(key for key in holders if ip in self._chosen.get(key, ()))
+        keys = frozenset(
+            key
+            for key in holders
+            if ip in self._chosen.get(key, ()) and not self._allocator.is_reserved_for(key, ip)
+        )
         for key in keys:
             self._reported.setdefault(key, {})[ip] = mac
         if keys:

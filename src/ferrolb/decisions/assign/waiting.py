@@ -44,10 +44,11 @@ def waits_after(request: Request, refusals: Sequence[Refused], *, also: Waits = 
     limited = {verdict.pool for verdict in verdicts if verdict.reason is Reason.NAMESPACE_LIMIT}
     chooses = request.requested.count > 1 or not request.requested.ips
     full = {verdict.pool for verdict in verdicts if verdict.reason in _OCCUPIED and chooses}
-    if not (request.requested.ips or full or limited):
+    addresses = frozenset((*request.requested.ips, *request.requested.reserved))
+    if not (addresses or full or limited):
         return also
     return Waits(
-        addresses=frozenset(request.requested.ips),
+        addresses=addresses,
         pools=also.pools | full | limited,
         sharing=request.claim.terms.sharing,
         is_limited=bool(limited) or also.is_limited,

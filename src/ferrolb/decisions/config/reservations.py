@@ -76,7 +76,7 @@ def locate_reservations(pool: Pool) -> tuple[tuple[Reservation, ...], list[Reser
     ranges, inside, outside = PoolRanges(pool), [], []
     for line in pool.rules.reservations:
         located = {ip: ip if ip in ranges else ranges.renumbered(ip) for ip in line.ips}
-        if ips := tuple(dict.fromkeys(filter(None, located.values()))):
+        if ips := tuple(dict.fromkeys(ip for ip in located.values() if ip is not None)):
             inside.append(Reservation(line.service, ips))
         if missing := tuple(ip for ip, found in located.items() if found is None):
             outside.append(Reservation(line.service, missing))

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.ipam.allocation import Allocation, Assigned
 from ferrolb.decisions.ipam.choice import choose, pick, why_not, why_skipped
+from ferrolb.decisions.ipam.foreign import UseKind
 from ferrolb.decisions.ipam.occupancy import Occupancy
 from ferrolb.decisions.ipam.pools import Candidates, PoolTable, is_compatible, why_reserved
 from ferrolb.decisions.ipam.refusal import (
@@ -16,6 +17,7 @@ from ferrolb.decisions.ipam.refusal import (
     not_in_config,
     refuse,
 )
+from ferrolb.decisions.ipam.reservations import reserved_for_others, unmet_reservations
 from ferrolb.decisions.ipam.rules import Breach, breaches_of, rule_against
 from ferrolb.decisions.ipam.shortage import with_cause
 from ferrolb.model import (
@@ -38,7 +40,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.ipam.claim import Claim
     from ferrolb.decisions.ipam.foreign import ForeignUse, Owner
     from ferrolb.decisions.ipam.occupancy import AddressChange
-    from ferrolb.decisions.ipam.pools import PoolUsage
+    from ferrolb.decisions.ipam.pools import PoolState, PoolUsage
     from ferrolb.decisions.ipam.space import Avoids
     from ferrolb.model import IPAddress, Pool, PoolName
 
@@ -56,6 +58,7 @@ class Allocator:
         self._occupancy = Occupancy(self._table)
         self._allocations: dict[ServiceKey, Allocation] = {}
         self._leaving: dict[ServiceKey, tuple[IPAddress, ...]] = {}
+        self._earmarked: dict[ServiceKey, tuple[IPAddress, ...]] = {}
         self._touched: set[PoolName] = set()
 
     @property
@@ -125,7 +128,11 @@ class Allocator:
         for key, allocation in self._allocations.items() if held else ():
             if allocation.pool in held:
                 held[allocation.pool][key] = allocation
-        return tuple(breach for name in held for breach in breaches_of(states[name], held[name]))
+        found: list[Breach] = []
+        for name, allocations in held.items():
+            found += breaches_of(states[name], allocations)
+            found += unmet_reservations(states[name], self._allocations, self._occupancy)
+        return tuple(found)
 
     def is_user(self, key: ServiceKey, ip: IPAddress) -> bool:
         """Return whether the Service holds the address."""
@@ -179,6 +186,9 @@ class Allocator:
         ports = frozenset(claim.terms.ports)
         for ip in ips:
             for use in self._occupancy.foreign(claim.key, ip):
+                # anybody can write `externalIPs`, which must not defeat a reservation
+                if use.kind is UseKind.EXTERNAL_IP and self.is_reserved_for(claim.key, ip):
+                    continue
                 if use.excludes(ports):
                     text = (
                         f"can't change sharing key for {quote(claim.key)}, address also in use by "
@@ -194,6 +204,35 @@ class Allocator:
         """Return a refusal if the pool's exclusions, quota, classes or retirement bar the IPs."""
         state = self._table.pool_of(ips)
         return None if state is None else rule_against(state, claim, ips)
+
+    def reservation_conflict(self, key: ServiceKey, ips: Sequence[IPAddress]) -> Refused | None:
+        """Return a refusal if one of the addresses is reserved for other Services."""
+        for ip in ips:
+            state = self._table.covering(ip)
+            if state is not None and (refused := reserved_for_others(state, key, ip)):
+                return refused
+        return None
+
+    def is_reserved_for(self, key: ServiceKey, ip: IPAddress) -> bool:
+        """Return whether `ferrolb.io/reserve` names the Service for this address."""
+        state = self._table.covering(ip)
+        return state is not None and key in state.reserved_for.get(ip, ())
+
+    def earmark(self, key: ServiceKey, ips: tuple[IPAddress, ...]) -> None:
+        """Set the addresses that the Service is about to get; others get them only on request."""
+        before = self._earmarked.pop(key, ())
+        for ip in set(before) ^ set(ips):
+            self._occupancy.set_earmarks(ip, self._occupancy.earmarked_for(ip) ^ {key})
+        if ips:
+            self._earmarked[key] = ips
+
+    def earmarked(self, key: ServiceKey) -> tuple[IPAddress, ...]:
+        """Return the addresses that the Service is about to get."""
+        return self._earmarked.get(key, ())
+
+    def is_earmarked_for_others(self, key: ServiceKey, ip: IPAddress) -> bool:
+        """Return whether other Services are about to get the address, and this one is not."""
+        return bool(self._occupancy.earmarked_for(ip)) and ip not in self.earmarked(key)
 
     def set_freed_at(self, ip: IPAddress, at: float | None) -> None:
         """Record when an address was freed, so that it is reused last; None clears that."""
@@ -213,7 +252,9 @@ class Allocator:
         """
         changed = self._occupancy.set_foreign(owner, uses)
         pools = filter(None, map(self.pool_covering, changed))
-        self._touched.update(pool.name for pool in pools if pool.rules.announced_classes)
+        self._touched.update(
+            pool.name for pool in pools if pool.rules.announced_classes or pool.reservations
+        )
         return frozenset[ServiceKey]().union(*map(self._occupancy.holders, changed))
 
     def hold_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
@@ -268,6 +309,10 @@ class Allocator:
         """
         if (held := self._allocations.get(claim.key)) is not None:
             return self.assign(claim, held.ips)
+        return self.allocate_anew(claim, room_for=room_for)
+
+    def allocate_anew(self, claim: Claim, *, room_for: int = 1) -> Assigned | Refused:
+        """Search as `allocate` does, and on success release what the Service holds."""
         verdicts: list[PoolVerdict] = []
         for at_last in (False, True):
             verdicts = []
@@ -331,8 +376,23 @@ class Allocator:
         extra = state.first(
             claim, version, at_last=True, avoids=lambda ip: ip in skipped or avoids(ip)
         )
-        if extra is not None:
-            return self.assign(claim, (*held.ips, extra))
+        if extra is None:
+            return self._none_left(claim, state, version)
+        return self.assign(claim, (*held.ips, extra))
+
+    def assign_with_other_family(
+        self, claim: Claim, ip: IPAddress, *, avoids: Avoids
+    ) -> Assigned | Refused:
+        """Assign this address and one of the other IP family from its pool, or neither."""
+        state, version = self._table.covering(ip), other_family(ip.version)
+        if state is None:
+            return not_in_config([ip], self._not_holding())
+        other = state.first(claim, version, at_last=True, avoids=avoids)
+        if other is None:
+            return self._none_left(claim, state, version)
+        return self.assign(claim, (ip, other))
+
+    def _none_left(self, claim: Claim, state: PoolState, version: int) -> Refused:
         if version in state.spaces and (closed := closed_to(state.pool, claim.load_balancer_class)):
             return closed
         single = replace(claim, family=Family.IPV4 if version == 4 else Family.IPV6)

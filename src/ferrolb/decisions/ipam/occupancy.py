@@ -54,8 +54,8 @@ class _Snapshot(NamedTuple):
     others: frozenset[Owner]
     """The objects that keep any new Service from being assigned the address.
 
-    They are Services that keep it without a right to it, and objects that use it without an
-    assignment by FerroLB.
+    They are Services that keep it without a right to it or have it earmarked, and objects that use
+    it without an assignment by FerroLB.
     """
     deleted: frozenset[ServiceKey] = frozenset()
     """The Services that hold the address and are being deleted.
@@ -81,6 +81,7 @@ class _Holder:
     # of the latest user; all users agree on it, except while there is only one
     group: tuple[str, str] = ("", "")
     foreign: tuple[ForeignUse, ...] = ()
+    earmarked_for: frozenset[ServiceKey] = frozenset()
     freed_at: float | None = None
     """When the address was freed; None unless the pool's `reuse-after` delay is still running."""
 
@@ -92,7 +93,7 @@ class _Holder:
     @property
     def is_last_resort(self) -> bool:
         """Whether the address may be assigned, but only when no other is free."""
-        is_ours = self.is_held or self.leavers
+        is_ours = self.is_held or self.leavers or self.earmarked_for
         return not is_ours and all(use.is_last_resort for use in self.foreign)
 
     @property
@@ -108,6 +109,7 @@ class _Holder:
             and bool(self.group[0])
             and not self.leavers
             and not self.provisional
+            and all(key in self.users for key in self.earmarked_for)
             and all(use.is_last_resort or use.owner in self.users for use in self.foreign)
         )
 
@@ -115,11 +117,14 @@ class _Holder:
     def is_nobodys(self) -> bool:
         return (
             not (self.users or self.leavers or self.provisional or self.foreign)
+            and not self.earmarked_for
             and self.freed_at is None
         )
 
     def snapshot(self) -> _Snapshot:
         others: frozenset[Owner] = self.provisional
+        if self.earmarked_for:
+            others |= self.earmarked_for
         if self.foreign:
             others = others.union(use.owner for use in self.foreign if not use.is_last_resort)
         return _Snapshot(
@@ -136,7 +141,7 @@ _NOBODY = _Snapshot(("", ""), frozenset(), frozenset(), frozenset(), frozenset()
 
 
 class Occupancy:
-    """Tracks who uses each address. An address may have these four kinds of use at once.
+    """Tracks who uses each address. An address may have these five kinds of use at once.
 
     A *user* is a Service that holds the address, with a sharing key and ports that are compatible
     with those of the other users.
@@ -148,6 +153,8 @@ class Occupancy:
     blocks new Services too.
 
     A *foreign use* is one that FerroLB did not assign, such as a Node's IP.
+
+    An *earmark* names a Service that is about to get the address. No search finds it meanwhile.
     """
 
     def __init__(self, table: PoolTable) -> None:
@@ -262,6 +269,17 @@ class Occupancy:
         holder.leavers.discard(key)
         self._index(ip, holder)
 
+    def earmarked_for(self, ip: IPAddress) -> frozenset[ServiceKey]:
+        """Return the Services that are about to get the address."""
+        holder = self._holders.get(ip)
+        return frozenset() if holder is None else holder.earmarked_for
+
+    def set_earmarks(self, ip: IPAddress, keys: frozenset[ServiceKey]) -> None:
+        """Record which Services are about to get the address."""
+        holder = self._unindex(ip)
+        holder.earmarked_for = keys
+        self._index(ip, holder)
+
     def set_freed_at(self, ip: IPAddress, at: float | None) -> None:
         """Record when an address was freed, so it is reused only if no other is free.
 
@@ -346,7 +364,7 @@ class Occupancy:
             if holder.place is not None:
                 holder.place.space.take(holder.place.position)
         elif holder.place is not None and holder.is_last_resort:
-            holder.place.space.unreserve(holder.place.position, holder.rank)
+            holder.place.space.remove_last_resort(holder.place.position, holder.rank)
         _count(holder, ip, -1)
         self._before.setdefault(ip, holder.snapshot())
         if holder.place is not None and holder.is_joinable:
@@ -364,7 +382,7 @@ class Occupancy:
             if holder.place is not None:
                 holder.place.space.free(holder.place.position)
         elif holder.place is not None and holder.is_last_resort:
-            holder.place.space.reserve(holder.place.position, holder.rank)
+            holder.place.space.add_last_resort(holder.place.position, holder.rank)
 
     def _place_of(self, ip: IPAddress) -> _Place | None:
         state = self._table.covering(ip)
@@ -392,11 +410,11 @@ def _count(holder: _Holder, ip: IPAddress, change: int) -> None:
         for use in holder.foreign
     ):
         state.assigned[ip.version] += change
-        if space.is_excluded(position):
-            state.assigned_excluded[ip.version] += change
+        if space.is_skipped(position):
+            state.assigned_skipped[ip.version] += change
     elif change < 0:
         state.used_elsewhere.pop(ip, None)
-    elif not space.is_excluded(position):
+    elif not space.is_skipped(position):
         state.used_elsewhere.update((ip, use) for use in holder.foreign if not use.is_last_resort)
 
 

@@ -16,14 +16,14 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.ipam.claim import Claim
     from ferrolb.decisions.ipam.foreign import ForeignUse
-    from ferrolb.model import IPAddress, Pool, PoolName, PoolSet
+    from ferrolb.model import IPAddress, Pool, PoolName, PoolSet, ServiceKey
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PoolUsage:
     """Counters of one pool; capacities are saturated at 2^63 - 1.
 
-    An excluded address is part of the capacity only while a Service holds it.
+    An excluded or reserved address is part of the capacity only while a Service holds it.
     """
 
     capacity: int
@@ -66,20 +66,28 @@ class PoolState:
         self.pool = pool
         self.assigned = {4: 0, 6: 0}
         """Distinct addresses in use, by IP version."""
-        self.assigned_excluded = {4: 0, 6: 0}
-        """The number of assigned addresses that `ferrolb.io/exclude` lists, by IP version."""
+        self.assigned_skipped = {4: 0, 6: 0}
+        """The number of assigned addresses that are excluded or reserved, by IP version."""
         self.used_elsewhere: dict[IPAddress, ForeignUse] = {}
         """Addresses that cannot be assigned because they are in other use, as cluster IPs are."""
         self.services = 0
         # with a limit: how many Services hold each address, by namespace and IP version
         self._by_namespace: dict[tuple[str, int], Counter[IPAddress]] = {}
+        self.reserved_for: dict[IPAddress, list[ServiceKey]] = {}
+        """The Services that `ferrolb.io/reserve` names for each address."""
+        for reservation in pool.reservations:
+            for ip in reservation.ips:
+                self.reserved_for.setdefault(ip, []).append(reservation.service)
         by_version = {
             version: [prefix for prefix in pool.prefixes if prefix.version == version]
             for version in (4, 6)
         }
         self.spaces = {
             version: AddressSpace(
-                prefixes, avoid_buggy=pool.avoid_buggy_ips, excluded=pool.rules.excluded
+                prefixes,
+                avoid_buggy=pool.avoid_buggy_ips,
+                excluded=pool.rules.excluded,
+                reserved=self.reserved_for,
             )
             for version, prefixes in by_version.items()
             if prefixes
@@ -98,7 +106,7 @@ class PoolState:
 
     def is_excluded(self, address: IPAddress) -> bool:
         """Return whether `ferrolb.io/exclude` lists this address of the pool."""
-        position = self.position_of(address)
+        position = self.position_of(address) if self.pool.rules.excluded else None
         return position is not None and self.spaces[address.version].is_excluded(position)
 
     def count_service(self, namespace: str, ips: Iterable[IPAddress], change: int) -> None:
@@ -181,7 +189,7 @@ class PoolState:
     def usage(self) -> PoolUsage:
         """Return the pool's capacity and its number of assigned addresses, per IP family."""
         ipv4, ipv6 = (
-            min(self.spaces[version].capacity + self.assigned_excluded[version], SATURATED)
+            min(self.spaces[version].capacity + self.assigned_skipped[version], SATURATED)
             if version in self.spaces
             else 0
             for version in (4, 6)

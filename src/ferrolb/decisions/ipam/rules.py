@@ -27,11 +27,18 @@ class Breach:
     pool: PoolName
     rule: PoolRule
     services: tuple[ServiceKey, ...]
-    """The Services that keep addresses which the pool would no longer give them, sorted."""
+    """The Services that keep addresses which the pool would no longer give them, sorted.
+
+    For a reservation, they are followed by those that it names.
+    """
+    detail: str = ""
+    """The whole message, for a reservation: each is reported by itself."""
 
     @property
     def text(self) -> str:
         """A message that names the broken pool restriction and some of the Services."""
+        if self.detail:
+            return self.detail
         kept = {
             PoolRule.EXCLUDE: "excluded addresses",
             PoolRule.RETIRED: "addresses of this retired pool",

@@ -31,7 +31,7 @@ def with_cause(
     # if the Service waits for any of two families, the one that can become free explains it
     version = max(lacking or versions, key=lambda version: state.spaces[version].capacity > 0)
     space = state.spaces[version]
-    if not space.capacity and space.has_exclusions:
+    if not space.capacity and space.has_exclusions and not space.has_reservations:
         excluded = [prefix for prefix in state.pool.rules.excluded if prefix.version == version]
         cause = f"{PoolRule.EXCLUDE} ({quote_some(excluded)}) covers all its IPv{version} addresses"
         return replace(verdict, reason=Reason.EXCLUDED, cause=cause)
@@ -46,7 +46,9 @@ def with_cause(
 
 def _other_causes(claim: Claim, state: PoolState, version: int) -> Iterator[str]:
     space, key = state.spaces[version], claim.terms.sharing
-    if not space.capacity:
+    if space.has_reservations:
+        yield f"{PoolRule.RESERVE} keeps some of its addresses for particular Services"
+    elif not space.capacity:
         yield "avoidBuggyIPs leaves out all its addresses"
     if space.has_exclusions:
         yield f"{PoolRule.EXCLUDE} leaves out some of its addresses"

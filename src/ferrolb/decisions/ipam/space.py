@@ -31,7 +31,8 @@ class AddressSpace:
 
     Taken positions are stored as ranges, so the first free address is the first gap, however large
     the pool is. Addresses that `avoidBuggyIPs` skips have no position, and so split no range.
-    Excluded addresses have one, because Services may still hold them, but always count as taken.
+    Excluded and reserved addresses have one, since Services may hold them, but always count as
+    taken.
 
     A search address by address would get slower as the pool fills. A list of freed addresses would
     be lost in a restart, which would change the order of assignment.
@@ -43,6 +44,7 @@ class AddressSpace:
         *,
         avoid_buggy: bool,
         excluded: Iterable[IPNetwork] = (),
+        reserved: Iterable[IPAddress] = (),
     ) -> None:
         self._version = prefixes[0].version
         self._skips = avoid_buggy and self._version == 4
@@ -58,13 +60,17 @@ class AddressSpace:
             for (span, _), offset in zip(usable, self._offsets, strict=False)
         )
         self._excluded = Runs(self._positions_in(excluded))
-        self._taken = Runs(self._excluded.ranges())
+        positions = (self.position_of(ip) for ip in reserved if ip.version == self._version)
+        singles = [(position, position) for position in positions if position is not None]
+        self.has_reservations = bool(singles)
+        self._skipped = Runs([*self._excluded.ranges(), *singles])
+        self._taken = Runs(self._skipped.ranges())
         # rank and position of the last-resort addresses, ascending
-        self._reserved: list[tuple[float, int]] = []
+        self._last_resorts: list[tuple[float, int]] = []
         # (sharing key, backend key) -> ports in use there -> positions, ascending
         self._shared: dict[tuple[str, str], dict[frozenset[Port], list[int]]] = {}
         self.capacity = self._count(prefixes)
-        """The number of usable addresses that are not excluded; `SATURATED` for a huge pool."""
+        """The number of addresses neither excluded nor reserved; `SATURATED` for a huge pool."""
 
     def position_of(self, address: IPAddress) -> int | None:
         """Return an address's index in the pool; None if outside, or skipped by `avoidBuggyIPs`."""
@@ -81,12 +87,16 @@ class AddressSpace:
         """Return whether `ferrolb.io/exclude` lists the address at this position."""
         return position in self._excluded
 
+    def is_skipped(self, position: int) -> bool:
+        """Return whether the address at this position is excluded or reserved."""
+        return position in self._skipped
+
     def find(
         self, terms: Terms, *, at_last: bool = False, avoids: Avoids | None = None
     ) -> IPAddress | None:
         """Return the pool's first address that is free, or that a Service with `terms` may share.
 
-        If there is none and `at_last` is true, return an address that `reserve` has held back as a
+        If there is none and `at_last` is true, return an address that is held back as a
         last resort. Addresses for which `avoids` returns true are skipped.
         """
 
@@ -100,7 +110,7 @@ class AddressSpace:
             for positions in self._joinable(terms):
                 best = min(best, next(filter(suits, positions), best))
         if best >= self._size and at_last:
-            best = next((position for _, position in self._reserved if suits(position)), best)
+            best = next((position for _, position in self._last_resorts if suits(position)), best)
         return self._address_at(best) if best < self._size else None
 
     @property
@@ -115,7 +125,7 @@ class AddressSpace:
         if either this Service or the one that holds it has any sharing key.
         """
         if self.capacity == 1 and (key or self._shared):
-            yield self._address_at(self._excluded.first_gap())
+            yield self._address_at(self._skipped.first_gap())
         elif key:
             for group in sorted(group for group in self._shared if group[0] == key):
                 yield self._address_at(
@@ -147,21 +157,21 @@ class AddressSpace:
 
     def free(self, position: int) -> None:
         """Mark the address at this position of the pool as free."""
-        if position not in self._excluded:
+        if position not in self._skipped:
             self._taken.remove(position)
 
-    def reserve(self, position: int, rank: float = inf) -> None:
+    def add_last_resort(self, position: int, rank: float = inf) -> None:
         """Make an address a last resort: marked as taken, but assigned when no other is free.
 
         Among such addresses, the one with the lowest `rank` is assigned first.
         """
-        if position not in self._excluded:
-            insort(self._reserved, (rank, position))
+        if position not in self._skipped:
+            insort(self._last_resorts, (rank, position))
 
-    def unreserve(self, position: int, rank: float = inf) -> None:
-        """Undo `reserve`: stop offering the address at this index when no other one is free."""
-        if position not in self._excluded:
-            del self._reserved[bisect_left(self._reserved, (rank, position))]
+    def remove_last_resort(self, position: int, rank: float = inf) -> None:
+        """Stop offering the address at this index when no other one is free."""
+        if position not in self._skipped:
+            del self._last_resorts[bisect_left(self._last_resorts, (rank, position))]
 
     def offer(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
         """Make the taken address at this position available for sharing.
@@ -169,12 +179,12 @@ class AddressSpace:
         A Service may share it if it has the same `group` (sharing key and backend Pods), and uses
         none of `ports`.
         """
-        if position not in self._excluded:
+        if position not in self._skipped:
             insort(self._shared.setdefault(group, {}).setdefault(ports, []), position)
 
     def withdraw(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
         """Undo `offer`: let no further Service share the address at this index of the pool."""
-        if position in self._excluded:
+        if position in self._skipped:
             return
         groups = self._shared[group]
         positions = groups[ports]
@@ -219,7 +229,7 @@ class AddressSpace:
         return (number >> 8) * 254 + min(max((number & 0xFF) - 1, 0), 254)
 
     def _count(self, prefixes: Iterable[IPNetwork]) -> int:
-        left = self._size - sum(end - start + 1 for start, end in self._excluded.ranges())
+        left = self._size - sum(end - start + 1 for start, end in self._skipped.ranges())
         is_huge = any(
             prefix.max_prefixlen - prefix.prefixlen >= _HUGE_HOST_BITS for prefix in prefixes
         )

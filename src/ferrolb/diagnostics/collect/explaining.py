@@ -6,6 +6,7 @@ import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.assign import address_request_of
 from ferrolb.decisions.config import (
     BGP_ADVERTISEMENT_KIND,
@@ -130,6 +131,8 @@ class Explainer:
             if ip not in service.addresses_in_status
         ]:
             await survey.read_services_at(wanted)
+        elif not service.allocated_from and (shown := addresses_of(service)):
+            await survey.read_services_at(shown)  # another load balancer may have shared them
         if needs_all_services(self._decisions(), service):
             await survey.read_services()
         return explain_service(await self._examine([key]), key, connections=connections)

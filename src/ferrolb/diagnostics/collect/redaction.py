@@ -14,6 +14,8 @@ from ferrolb.diagnostics.collect.kept_fields import REMOVED, only, own_message
 from ferrolb.diagnostics.snapshot import read_program_pod
 from ferrolb.model import (
     ANNOTATION_PREFIXES,
+    OTHER_ANNOTATIONS,
+    OTHER_FINALIZERS,
     SOURCE_RANGES_ANNOTATION,
     array_at,
     object_at,
@@ -88,6 +90,8 @@ class Redactor:
                 annotations[_LAST_APPLIED] = json.dumps(self.redact(applied | {"kind": kind}))
         if annotations:
             kept["annotations"] = annotations
+        if left := [name for name in array_at(metadata, "finalizers") if name in OTHER_FINALIZERS]:
+            kept["finalizers"] = left
         if kind == "Service" and "managedFields" in metadata:
             kept["managedFields"] = kept_fields.STATUS_WRITERS(metadata["managedFields"])
         return kept
@@ -124,13 +128,15 @@ def _identity(kind: str, names: JsonObject) -> tuple[str, ...]:
 
 
 def _annotations_for_us(obj: JsonObject) -> JsonObject:
-    """Return the MetalLB and FerroLB annotations to archive, including misspelt ones.
+    """Return the annotations to archive: ours, also misspelt, and other load balancers' requests.
 
     If a name resembles ours but is no recognizable misspelling, its value is replaced by `REMOVED`.
     """
     kept: JsonObject = {}
     for name, value in object_at(obj, "metadata", "annotations").items():
-        if name.lower().startswith((*ANNOTATION_PREFIXES, "ferrolb.io/", SOURCE_RANGES_ANNOTATION)):
+        if name in OTHER_ANNOTATIONS or name.lower().startswith(
+            (*ANNOTATION_PREFIXES, "ferrolb.io/", SOURCE_RANGES_ANNOTATION)
+        ):
             kept[name] = value
         elif LIKE_OUR_ANNOTATIONS.search(name):
             kept[name] = value if meant_annotation(name) else REMOVED

@@ -77,7 +77,7 @@ class Assignments:
         That is the first write that removes an address or, if none does, the last write.
         """
         self.chosen: Final[set[ServiceKey]] = set()
-        """The Services to which the simulated controller has assigned an address."""
+        """The Services to which the simulated controller has assigned some free address."""
         self.applied: Final[set[ServiceKey]] = set()
         """The Services that the user's planned change applies directly."""
 
@@ -140,7 +140,11 @@ class Assignments:
         wanted = 1 if service.ip_family_policy is IPFamilyPolicy.SINGLE_STACK else 2
         is_served = len(service.ingress) == wanted and service.allocated_from in self._pools.pools
         is_as_asked = service.annotation(Annotation.ADDRESS_POOL) in ("", service.allocated_from)
-        may_want_more = service.external_ips or not _SEVERAL.isdisjoint(service.annotations)
+        may_want_more = (
+            service.external_ips
+            or not _SEVERAL.isdisjoint(service.annotations)
+            or service.key in self._pools.reserved
+        )
         is_settled = is_served and is_as_asked and not (may_want_more or self._pools.is_frozen)
         return service.is_load_balancer and not is_settled
 
@@ -170,11 +174,13 @@ class Assignments:
 
     def _write(self, engine: Engine, outcome: Outcome) -> None:
         key, ingress = outcome.key, tuple(Ingress(ip=ip) for ip in outcome.addresses)
+        new = set(outcome.addresses).difference(self.services[key].addresses_in_status)
         has_more = len(ingress) > max(len(self.services[key].ingress), 1)
         self.services[key] = _with_status(self.services[key], ingress, outcome.pool)
         if key not in self.writes or not self.writes[key].outcome.verdict.loss:
             self.writes[key] = Write(outcome, self._now >= TAKEAWAY_DELAY_S)
-        if outcome.verdict.reason is Reason.CHOSEN or has_more:
+        is_predictable = engine.is_predetermined(key, new)
+        if (outcome.verdict.reason is Reason.CHOSEN or has_more) and not is_predictable:
             self.chosen.add(key)
         self._wake(engine.on_status_written(self.services[key]))
 

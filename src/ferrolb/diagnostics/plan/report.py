@@ -170,17 +170,21 @@ def _problems(state: Decisions) -> Iterator[Cause]:
 def _new_breaches(comparison: Comparison) -> list[Breach]:
     """Return the pool restrictions that Services would newly violate by keeping their addresses.
 
-    These are excluded addresses, retirement, permitted classes and the limit per namespace.
+    These are excluded addresses, retirement, classes, reservations and the limit per namespace.
     """
     known = {
-        (breach.pool, breach.rule): set(breach.services) for breach in comparison.before.breaches
+        (breach.pool, breach.rule, breach.detail): set(breach.services)
+        for breach in comparison.before.breaches
     }
     return [
         replace(breach, services=services)
         for breach in comparison.after.breaches
         if (
             services := tuple(
-                sorted(set(breach.services) - known.get((breach.pool, breach.rule), set()))
+                sorted(
+                    set(breach.services)
+                    - known.get((breach.pool, breach.rule, breach.detail), set())
+                )
             )
         )
     ]

@@ -38,6 +38,7 @@ class Assigner:
         if (
             self._snapshot.has_all_services
             or address_request_of(service, self._pools).ips
+            or service.key in self._pools.reserved
             or not outcome.addresses
         ):
             return outcome

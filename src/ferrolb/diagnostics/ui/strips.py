@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ferrolb.decisions.assign import uses_of_node, uses_of_service
 from ferrolb.decisions.config import read_used_addresses
+from ferrolb.diagnostics.report import name_some
 from ferrolb.model import BadAddress, IPAddress, PoolName, PoolRule, is_buggy
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ class Use(StrEnum):
     ASSIGNED = "assigned"
     SHARED = "shared"
     RESERVED = "reserved"
-    """An address that a node, host or other load balancer uses, or that its pool leaves out."""
+    """An address that a node, host or other load balancer uses, or that its pool holds back."""
     FROZEN = "frozen"
     """An address that its Service keeps although no valid pool contains it."""
 
@@ -137,7 +138,13 @@ def _reserved(decisions: Decisions) -> dict[IPAddress, Run]:
         ),
         *(uses_of_node(*entry) for entry in snapshot.node_addresses.items()),
     )
-    notes = {
+    owners: dict[IPAddress, list[str]] = {}
+    for pool in decisions.pools.pools.pools.values():
+        for line in pool.reservations:
+            for ip in line.ips:
+                owners.setdefault(ip, []).append(str(line.service))
+    notes = {ip: f"kept for {name_some(names)}" for ip, names in owners.items()}
+    notes |= {
         use.ip: use.describe() for uses in groups for use in uses if view.index.pool_of([use.ip])
     }
     for state in snapshot.own("ConfigurationState"):

@@ -85,15 +85,15 @@ def test_a_huge_prefix_counts_as_saturated_unless_most_is_excluded(prefix, exclu
     assert space.capacity == capacity
 
 
-def test_a_search_skips_what_it_is_told_to_among_free_shared_and_reserved_addresses():
+def test_a_search_skips_what_it_is_told_to_among_free_shared_and_last_resort_addresses():
     space, terms = AddressSpace([ip_network("10.0.0.0/29")], avoid_buggy=False), Terms(sharing="k")
     for position in (0, 1, 5, 6, 7):
         space.take(position)
     for position in (0, 1):
         space.offer(position, terms.group, frozenset())
-    space.reserve(5)
-    space.reserve(6, 2.0)
-    space.reserve(7, 1.0)
+    space.add_last_resort(5)
+    space.add_last_resort(6, 2.0)
+    space.add_last_resort(7, 1.0)
     order = [ip_address("10.0.0.0") + position for position in (0, 1, 2, 3, 4, 7, 6, 5)]
     for count, ip in enumerate(order):
         assert space.find(terms, at_last=True, avoids=order[:count].__contains__) == ip

@@ -66,6 +66,8 @@ def service_from(obj: ServiceObject) -> Service:
         ingress=tuple(_ingress(entry) for entry in obj.ingress),
         legacy_pool_mark=_legacy_pool_mark(meta.annotations),
         unknown_annotations=meta.unknown_annotations,
+        other_annotations=meta.other_annotations,
+        finalizers=meta.finalizers or (),
         is_being_deleted=meta.deletionTimestamp is not None,
     )
 

@@ -20,6 +20,7 @@ from ferrolb.model import (
     ADDRESS_ASSIGNED,
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
+    OTHER_ANNOTATIONS,
     SOURCE_RANGES_ANNOTATION,
     Annotation,
     JsonObject,
@@ -36,6 +37,9 @@ Delayed writes of the previous leader then fail with a conflict.
 
 _MAX_UNKNOWN: Final = 5
 """The most misspelled annotation names kept per object; more do not fit into one warning."""
+
+_MAX_OTHER_CHARS: Final = 1024
+"""How much is kept of another load balancer's annotation: 16 addresses of each family fit."""
 
 
 class Identity(msgspec.Struct, frozen=True, gc=False):
@@ -95,6 +99,9 @@ class ServiceMeta(ObjectMeta, frozen=True, gc=False):
     deletionTimestamp: str | None = None
     unknown_annotations: tuple[str, ...] = ()
     """Annotation names that look like FerroLB's but are unknown. Not a field of the API."""
+    finalizers: tuple[str, ...] | None = None
+    other_annotations: tuple[tuple[str, str], ...] = ()
+    """Name and value of those in `OTHER_ANNOTATIONS`. Not a field of the API."""
 
 
 class ServicePort(msgspec.Struct, frozen=True, gc=False):
@@ -232,7 +239,10 @@ _content_decoder = msgspec.json.Decoder(dict[str, Any])
 
 def unknown_annotations(data: bytes | msgspec.Raw, known: tuple[str, ...] = ()) -> tuple[str, ...]:
     """Return up to `_MAX_UNKNOWN` annotation names that resemble ours but are not in `known`."""
-    names = _annotations_decoder.decode(data).metadata.annotations or ()
+    return _unknown(_annotations_decoder.decode(data).metadata.annotations or {}, known)
+
+
+def _unknown(names: dict[str, msgspec.Raw], known: tuple[str, ...]) -> tuple[str, ...]:
     unknown = sorted(
         name for name in names if name not in known and LIKE_OUR_ANNOTATIONS.search(name)
     )
@@ -248,10 +258,18 @@ def decode_service(data: bytes | msgspec.Raw) -> ServiceObject:
     service = _service_decoder.decode(data)
     if service.metadata.annotations is None:
         return service
-    unknown = unknown_annotations(data, ServiceAnnotations.__struct_encode_fields__)
-    if not unknown:
+    written = _annotations_decoder.decode(data).metadata.annotations or {}
+    unknown = _unknown(written, ServiceAnnotations.__struct_encode_fields__)
+    others = [
+        (name, str(msgspec.json.decode(value) or "")[:_MAX_OTHER_CHARS])
+        for name, value in written.items()
+        if name in OTHER_ANNOTATIONS
+    ]
+    if not (unknown or others):
         return service
-    metadata = msgspec.structs.replace(service.metadata, unknown_annotations=unknown)
+    metadata = msgspec.structs.replace(
+        service.metadata, unknown_annotations=unknown, other_annotations=tuple(others)
+    )
     return msgspec.structs.replace(service, metadata=metadata)
 
 

@@ -1,0 +1,87 @@
+"""A pool gets a new IPv6 prefix, or loses an IP family."""
+
+import pytest
+from tests.support.builders import make_pool, make_pools
+from tests.support.pool_rules import loaded, pool_object, several
+from tests.support.world import World
+
+from ferrolb.model import IPFamilyPolicy
+
+V4, OLD, NEW = "10.0.0.0/29", "fd0a::1-fd0a::9", "fd0b::1-fd0b::9"
+PREFER = {"cluster_ips": "10.96.0.1,fd96::1", "policy": IPFamilyPolicy.PREFER_DUAL_STACK}
+REQUIRE = PREFER | {"policy": IPFamilyPolicy.REQUIRE_DUAL_STACK}
+
+
+def holding(name, status="", **fields):
+    fields = {"cluster_ips": "fd96::1"} | fields
+    return several(name, status=status, from_pool="p" if status else None, **fields)
+
+
+def world(*services):
+    return World().set_pools(make_pool("p", V4, OLD)).apply(*services)
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+def test_each_service_keeps_its_last_64_bits_and_new_ones_get_the_rest(is_running):
+    w = world(
+        holding("c", "fd0a::6,fd0a::4", count=2),
+        holding("d", "10.0.0.5,fd0a::3", **REQUIRE),
+        holding("e", "10.0.0.3,fd0a::2", **PREFER),
+        holding("f", "fd0a::1", sharing="k"),
+        holding("g", "fd0a::1", sharing="k", ports=[1]),
+    )
+    wanted = {name: [ip.replace("fd0a", "fd0b") for ip in w.ips(name)] for name in "cdefg"}
+    w.pools = make_pools(make_pool("p", V4, NEW))
+    w = w.configure(w.pools) if is_running else w.restart()
+    w.apply(holding("a")).wait_out_delay()
+    assert {name: w.ips(name) for name in "acdefg"} == wanted | {"a": ["fd0b::5"]}
+
+
+@pytest.mark.parametrize(
+    ("ranges", "ip"),
+    [
+        (["fd0b::/64"], "fd0b::7"),
+        (["fd0b::/126", "fd0c::/120"], "fd0c::7"),
+        (["fd0b::/63"], "fd0b::"),
+        (["fd0b::/120", "fd0c::/120"], "fd0b::"),
+        (["fd0b::/126"], "fd0b::"),
+    ],
+)
+def test_the_pool_needs_exactly_one_such_address(ranges, ip):
+    w = world(holding("svc", "fd0a::7")).set_pools(make_pool("p", *ranges))
+    assert w.wait_out_delay().ips() == [ip]
+
+
+@pytest.mark.parametrize("rules", [{"exclude": "fd0b::7"}, {"reserve": "a/b = fd0b::7"}])
+def test_a_forbidden_address_is_replaced_by_any(rules):
+    w = world(holding("svc", "fd0a::7")).configure(loaded(pool_object("p", NEW, **rules)))
+    assert w.wait_out_delay().ips() == ["fd0b::1"]
+
+
+def test_a_request_stays_a_request_and_the_new_address_becomes_free():
+    w = world(holding("svc", ip="fd0a::1")).set_pools(make_pool("p", "fd0b::1/128"))
+    w.apply(holding("a")).wait_out_delay()
+    assert (w.ips(), w.ips("a")) == ([], ["fd0b::1"])
+
+
+@pytest.mark.parametrize("fields", [PREFER, REQUIRE])
+@pytest.mark.parametrize(("name", "v4"), [("renamed", "10.0.0.5"), ("p", "10.1.0.0")])
+def test_the_name_or_the_ipv4_range_may_change_too(fields, name, v4):
+    w = world(holding("svc", "10.0.0.5,fd0a::7", **fields))
+    assert w.set_pools(make_pool(name, f"{v4}/32", NEW)).wait_out_delay().ips() == [v4, "fd0b::7"]
+
+
+@pytest.mark.parametrize(
+    ("left", "other", "fields", "ips"),
+    [
+        (OLD, ["10.1.0.0/30", NEW], {}, ["10.1.0.0", "fd0b::1"]),
+        (V4, ["10.1.0.0/30", NEW], {"ip_families": ["IPv6", "IPv4"]}, ["10.1.0.0", "fd0b::1"]),
+        (V4, ["10.1.0.0/30", NEW], {}, ["10.0.0.5"]),
+        (OLD, ["10.1.0.0/30", NEW], {"pool": "p"}, ["fd0a::7"]),
+        (OLD, ["10.1.0.0/30"], {}, ["fd0a::7"]),
+    ],
+)
+def test_only_the_loss_of_the_first_family_moves_it_to_a_pool_with_both(left, other, fields, ips):
+    w = world(holding("svc", "10.0.0.5,fd0a::7", **PREFER, **fields))
+    w.set_pools(make_pool("p", left), make_pool("q", *other))
+    assert w.wait_out_delay().restart().ips() == ips

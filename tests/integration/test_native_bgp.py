@@ -100,6 +100,7 @@ async def test_a_line_feed_is_named_when_the_router_ignores_signed_packets() -> 
             await until(lambda: any(one.record.error for one in bgp.routers()))
             [facts] = SessionObserver(bgp.routers, bgp.bfd, time.monotonic).facts(datetime.now(UTC))
     assert (facts.failure, facts.password_flaw) == ("notReached", "ends with a line feed")
+    assert facts.message.endswith("the password ends with a line feed")
     assert "zebra" not in repr(facts)
 
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from itertools import accumulate
 from typing import TYPE_CHECKING, Final
 
 from typing_extensions import override
 
-from ferrolb.decisions.config.addresses import BadEntry, parse_entry
+from ferrolb.decisions.config.addresses import BadEntry, count_prefixes, parse_entry
 from ferrolb.decisions.config.aggregation import LENGTH_KEYS, MAX_LENGTH, aggregation_issues
 from ferrolb.decisions.config.bgp_advertisements import legacy_advertisements
 from ferrolb.decisions.config.communities import BadCommunity, resolve_community
@@ -48,6 +50,8 @@ MAX_PREFIXES_PER_POOL: Final = 65_536
 An unaligned IPv6 range takes up to 254, so a pool object of a megabyte could otherwise need
 gigabytes of memory. Hand-written pools stay far below the limit.
 """
+
+_MAX_PREFIXES_PER_RANGE: Final = 254
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -197,8 +201,11 @@ def _entries(
     items = reader.items(spec.get("addresses"), path)
     if not items:
         reader.report(path, "pool has no prefixes defined")
+    if (index := _first_beyond_limit(items)) is not None:
+        text = f"pool has more than {MAX_PREFIXES_PER_POOL} prefixes"
+        reader.report(f"{path}[{index}]", text, cause="that is the limit, so join or align ranges")
+        return (), ()
     found: dict[int, AddressEntry] = {}
-    prefixes = 0
     for index, item in enumerate(items):
         where = f"{path}[{index}]"
         if not isinstance(item, str):
@@ -211,12 +218,23 @@ def _entries(
             is_told = len(reader.issues) < MAX_ERRORS_PER_OBJECT
             reader.report(where, text, cause=explain_line(item) if is_told else "")
             continue
-        prefixes += len(entry.prefixes)
-        if prefixes > MAX_PREFIXES_PER_POOL:
-            reader.report(where, f"pool has more than {MAX_PREFIXES_PER_POOL} prefixes")
-            break
         found[index] = entry
     return tuple(found), tuple(found.values())
+
+
+def _first_beyond_limit(items: JsonArray) -> int | None:
+    """Return the index of the entry with which a pool has too many prefixes, if there is one."""
+    if len(items) > MAX_PREFIXES_PER_POOL:
+        return MAX_PREFIXES_PER_POOL
+    if len(items) * _MAX_PREFIXES_PER_RANGE <= MAX_PREFIXES_PER_POOL:
+        return None
+    return _count_to_limit(tuple(item if isinstance(item, str) else "" for item in items))
+
+
+@lru_cache(maxsize=1)  # each load of the configuration reads the same large pool again
+def _count_to_limit(lines: tuple[str, ...]) -> int | None:
+    totals = enumerate(accumulate(map(count_prefixes, lines)))
+    return next((index for index, total in totals if total > MAX_PREFIXES_PER_POOL), None)
 
 
 def _bad_lines(spec: JsonObject, good: tuple[int, ...]) -> tuple[str, ...]:
@@ -224,7 +242,7 @@ def _bad_lines(spec: JsonObject, good: tuple[int, ...]) -> tuple[str, ...]:
     bad = [
         line for index, line in enumerate(items) if index not in parsed and isinstance(line, str)
     ]
-    return tuple(bad[:MAX_ERRORS_PER_OBJECT])
+    return () if _first_beyond_limit(items) else tuple(bad[:MAX_ERRORS_PER_OBJECT])
 
 
 def _allocation(raw: Json, name: PoolName, reader: Reader) -> AllocationDraft | None:

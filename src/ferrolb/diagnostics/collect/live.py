@@ -93,7 +93,7 @@ class LiveSource(ApiSource):
             return listing, asyncio.create_task(asyncio.sleep(_ABSENT_S))
         objects: _Objects = {}
         for item in listing.items:
-            with suppress(msgspec.DecodeError):
+            with suppress(msgspec.DecodeError, UnicodeDecodeError):
                 meta = _HEAD.decode(item).metadata
                 objects[meta.namespace, meta.name] = item.copy()
         return objects, asyncio.create_task(self._follow(resource, query, objects, listing.version))
@@ -107,7 +107,7 @@ class LiveSource(ApiSource):
                 await asyncio.sleep(_PAUSE_S)
         except ForbiddenError as error:
             raise SurveyError("notWatchable", f"You may not watch {resource.plural}.") from error
-        except (ApiError, msgspec.DecodeError):
+        except (ApiError, msgspec.DecodeError, UnicodeDecodeError, RecursionError):
             pass  # the next list reports the cause, if it lasts
         finally:
             self.lost_watches += 1

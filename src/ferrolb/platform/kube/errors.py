@@ -189,6 +189,8 @@ ERROR_BY_CODE: Final[dict[int, type[ApiError]]] = {
 MAX_MESSAGE_CHARS: Final = 2048
 """The most characters of an error response that are kept: an API message fits, a web page not."""
 
+MAX_RETRY_AFTER_S: Final = 300.0
+"""The longest wait that a response can ask for. API servers ask for up to 32 s."""
 
 _VERSION_TOO_LARGE: Final = "ResourceVersionTooLarge"
 
@@ -229,6 +231,7 @@ def error_from_status(code: int, status: Status, *, retry_after_s: float = 0.0) 
     if status.details is not None:
         retry_after_s = max(retry_after_s, status.details.retryAfterSeconds)
         causes = status.details.causes or []
+    retry_after_s = min(retry_after_s, MAX_RETRY_AFTER_S)
     message = status.message[:MAX_MESSAGE_CHARS] or f"the server answered {code}"
     is_unborn = any(cause.reason == _VERSION_TOO_LARGE for cause in causes)
     error_class = GoneError if is_unborn else _error_class(code, status.reason)
@@ -239,7 +242,7 @@ def status_from(body: bytes) -> Status:
     """Decode a `Status`; if the body is something else, its beginning becomes the message."""
     try:
         return _STATUS.decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError):
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         text = body[:MAX_MESSAGE_CHARS].decode(errors="replace")
         return Status(message=" ".join(text.split()))
 

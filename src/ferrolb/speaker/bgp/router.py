@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from ipaddress import IPv6Address
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.config import password_flaw
 from ferrolb.platform import clock
 from ferrolb.platform.net import BgpEndpoint, BgpSession, ConnectFailed
 from ferrolb.platform.telemetry import get_logger
@@ -315,7 +316,9 @@ class Router:
 
     def _warn(self, text: str, failure: Failure, *, state: str) -> None:
         """Log a session failure, once for each cause however often connecting is retried."""
-        described = describe_failure(failure, asn=self._settings.asn)
+        described = describe_failure(
+            failure, asn=self._settings.asn, password_flaw=password_flaw(self.peer.password)
+        )
         cause = described.text
         self.record.failed(f"{text}: {cause}", described, now=clock.now())
         if self.record.is_new(cause):

@@ -9,12 +9,14 @@ from __future__ import annotations
 
 import asyncio
 import os
-from contextlib import aclosing, asynccontextmanager
+import ssl
+from contextlib import aclosing, asynccontextmanager, contextmanager
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from email.utils import parsedate_to_datetime
 from enum import StrEnum
 from functools import lru_cache, partial
+from http.cookiejar import CookieJar, DefaultCookiePolicy
 from typing import TYPE_CHECKING, Final, Self, TypeVar
 
 import httpx2
@@ -44,7 +46,14 @@ from ferrolb.platform.kube.login.credentials import TIME_LIMITS, PluginAuth
 from ferrolb.platform.timeouts import timeout
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
+    from collections.abc import (
+        AsyncGenerator,
+        AsyncIterator,
+        Awaitable,
+        Callable,
+        Iterator,
+        Mapping,
+    )
     from pathlib import Path
     from types import TracebackType
 
@@ -60,6 +69,13 @@ MAX_WATCH_LINE_BYTES: Final = 32 * 1024 * 1024
 """The size limit for one watch event; a longer line means that the stream is corrupt.
 
 An event holds one object, which etcd limits to 1.5 MB by default.
+"""
+
+MAX_OBJECT_BYTES: Final = MAX_WATCH_LINE_BYTES
+MAX_LIST_BYTES: Final = 1 << 30
+"""The size limits for a response after decompression: for one object or an error, and for a list.
+
+A list is not always paged, and all Nodes of a large cluster take hundreds of megabytes.
 """
 
 _JSON: Final = "application/json"
@@ -82,6 +98,9 @@ _MAX_RETRY_AFTER_S: Final = 60.0
 
 API servers ask for up to 32 s.
 """
+
+_BROKEN: Final = (httpx2.HTTPError, ssl.SSLError)
+"""What the HTTP library raises when an exchange fails; it does not wrap a damaged TLS record."""
 
 _parsed_url: Final = lru_cache(maxsize=32)(httpx2.URL)
 """Parses URLs, with a cache: parsing is a tenth of a request's cost, and few paths recur."""
@@ -209,6 +228,7 @@ class ApiClient:
             trust_env=False,
             timeout=self._limits(self._settings.request_timeout_s),
             headers=self._headers,
+            cookies=CookieJar(DefaultCookiePolicy(allowed_domains=())),  # none, like client-go
             transport=self._multiplexer,
         )
 
@@ -247,9 +267,9 @@ class ApiClient:
         text, then = self._date
         try:
             sent = parsedate_to_datetime(text)
-        except ValueError:
+            return sent.replace(tzinfo=sent.tzinfo or UTC) + timedelta(seconds=clock.now() - then)
+        except (ValueError, OverflowError):
             return None
-        return sent + timedelta(seconds=clock.now() - then)
 
     async def __aenter__(self) -> Self:
         return self
@@ -274,14 +294,16 @@ class ApiClient:
         Raises:
             ApiError: the request failed. As in all methods, the HTTP status selects the subclass.
         """
-        return await self._patiently(lambda: self._send(self._http.build_request("GET", path)))
+        return await self._patiently(lambda: self._send(self._get_request(path)))
 
     async def list_page(self, path: ApiPath, options: ListOptions | None = None) -> bytes:
         """Read one page of a collection."""
         params = (options or ListOptions()).params()
-        build = partial(self._http.build_request, "GET", path, params=params, headers=_OF_LISTS)
-        timeout_s = self._settings.list_timeout_s
-        return await self._patiently(lambda: self._send(build(), timeout_s=timeout_s))
+        build = partial(self._get_request, path, params, headers=_OF_LISTS)
+        send = partial(
+            self._send, timeout_s=self._settings.list_timeout_s, max_bytes=MAX_LIST_BYTES
+        )
+        return await self._patiently(lambda: send(build()))
 
     async def create(self, path: ApiPath, body: JsonObject | bytes) -> bytes:
         """Create an object in a collection; return it as stored."""
@@ -350,15 +372,24 @@ class ApiClient:
     async def _open_stream(
         self, path: ApiPath, params: Mapping[str, str], silence_s: float
     ) -> httpx2.Response:
-        request = self._http.build_request(
-            "GET", path, params=params, timeout=self._limits(silence_s)
-        )
-        response = await self._open(request, self._settings.request_timeout_s)
-        if response.status_code >= 300:
-            async with aclosing(response):
-                raise self._error(response, await response.aread())
+        request = self._get_request(path, params)
+        request.extensions["timeout"] = self._limits(silence_s).as_dict()
+        async with self._exchange(request, self._settings.request_timeout_s):
+            response = await self._open(request)
+            if response.status_code >= 300:
+                raise self._error(response, await _body(response, MAX_OBJECT_BYTES))
         self._granted(request)
         return response
+
+    def _get_request(
+        self,
+        path: ApiPath,
+        params: Mapping[str, str] | None = None,
+        *,
+        headers: Mapping[str, str] | None = None,
+    ) -> httpx2.Request:
+        with _checked_url():
+            return self._http.build_request("GET", path, params=params, headers=headers)
 
     async def _patiently(self, read: Callable[[], Awaitable[T]]) -> T:
         """Repeat a read while the server says that it is busy, after the time that it names."""
@@ -381,10 +412,12 @@ class ApiClient:
         content_type: str = _JSON,
         params: Mapping[str, str] | None = None,
     ) -> bytes:
+        with _checked_url():
+            url = _parsed_url(self._access.server + path)
         # as `build_request` does it, without merging what is always the same
         request = httpx2.Request(
             method,
-            _parsed_url(self._access.server + path),
+            url,
             content=body if isinstance(body, bytes) else msgspec.json.encode(body),
             params=params,
             headers=[*self._headers, (b"content-type", content_type.encode())],
@@ -392,24 +425,29 @@ class ApiClient:
         )
         return await self._send(request)
 
-    async def _send(self, request: httpx2.Request, *, timeout_s: float = 0.0) -> bytes:
-        timeout_s = timeout_s or self._settings.request_timeout_s
-        try:
-            async with timeout(timeout_s) as limit:
-                request.extensions[TIME_LIMITS] = [limit]
-                response = await self._open(request, timeout_s)
-                try:
-                    content = await response.aread()
-                finally:
-                    await response.aclose()
-        except TimeoutError as error:
-            raise UnreachableError(_describe(request, f"no answer in {timeout_s:g} s")) from error
-        except httpx2.HTTPError as error:
-            raise UnreachableError(_describe(request, type(error).__name__)) from error
+    async def _send(
+        self, request: httpx2.Request, *, timeout_s: float = 0.0, max_bytes: int = MAX_OBJECT_BYTES
+    ) -> bytes:
+        async with self._exchange(request, timeout_s or self._settings.request_timeout_s):
+            response = await self._open(request)
+            content = await _body(response, max_bytes)
         if response.status_code >= 300:
             raise self._error(response, content)
         self._granted(request)
         return content
+
+    @asynccontextmanager
+    async def _exchange(self, request: httpx2.Request, timeout_s: float) -> AsyncIterator[None]:
+        """Limit the time of a request, and raise `UnreachableError` wherever it breaks off."""
+        try:
+            async with timeout(timeout_s) as limit:
+                request.extensions[TIME_LIMITS] = [limit]
+                yield
+        except TimeoutError as error:
+            raise UnreachableError(_describe(request, f"no answer in {timeout_s:g} s")) from error
+        except _BROKEN as error:
+            text = f"{type(error).__name__} {error}".strip()
+            raise UnreachableError(_describe(request, text + self._way)) from error
 
     def _error(self, response: httpx2.Response, content: bytes) -> ApiError:
         error = error_from_answer(response.status_code, content, response.headers)
@@ -428,18 +466,13 @@ class ApiClient:
         """Return a request's path and query, without the path prefix of the server's URL."""
         return request.url.raw_path.decode("ascii").removeprefix(self._prefix)
 
-    async def _open(self, request: httpx2.Request, timeout_s: float) -> httpx2.Response:
-        """Send the request and wait for the response's headers."""
+    async def _open(self, request: httpx2.Request) -> httpx2.Response:
+        """Send the request and wait for the response's headers; call it inside `_exchange`."""
         address_request(request, self._access)
         try:
-            async with timeout(timeout_s) as limit:
-                request.extensions.setdefault(TIME_LIMITS, []).append(limit)
-                response = await self._http.send(request, stream=True)
-        except TimeoutError as error:
-            raise UnreachableError(_describe(request, f"no answer in {timeout_s:g} s")) from error
-        except httpx2.HTTPError as error:
-            text = f"{type(error).__name__} {error}".strip()
-            raise UnreachableError(_describe(request, text + self._way)) from error
+            response = await self._http.send(request, stream=True)
+        except (TimeoutError, ssl.SSLError):  # both are an `OSError`, but not about credentials
+            raise
         except AUTH_ERRORS as error:
             # only our own texts are known to hold no secret
             cause = error if isinstance(error, CredentialsError) else type(error).__name__
@@ -489,6 +522,28 @@ def parse_object(body: bytes) -> JsonObject:
     return content
 
 
+@contextmanager
+def _checked_url() -> Iterator[None]:
+    """Raise `BadAnswerError` for an impossible URL: its parts come from earlier responses."""
+    try:
+        yield
+    except httpx2.InvalidURL as error:
+        raise BadAnswerError(f"a name, version or page token cannot be used: {error}") from error
+
+
+async def _body(response: httpx2.Response, max_bytes: int) -> bytes:
+    """Read and close a response."""
+    pieces, size = [], 0
+    async with aclosing(response), aclosing(response.aiter_bytes()) as chunks:
+        async for chunk in chunks:
+            pieces.append(chunk)
+            size += len(chunk)
+            if size > max_bytes:
+                text = f"the answer is larger than {max_bytes >> 20} MiB"
+                raise BadAnswerError(_describe(response.request, text))
+    return b"".join(pieces)
+
+
 async def _lines(response: httpx2.Response) -> AsyncGenerator[bytes, None]:
     """Split at newline bytes only: U+2028 and its like may stand unescaped in JSON strings."""
     pending: list[bytes] = []
@@ -509,7 +564,7 @@ async def _lines(response: httpx2.Response) -> AsyncGenerator[bytes, None]:
                     raise BadAnswerError(f"a watch event of more than {MAX_WATCH_LINE_BYTES} bytes")
     except httpx2.ReadTimeout as error:
         raise SilentError(_describe(response.request, "the watch is silent")) from error
-    except httpx2.HTTPError as error:
+    except _BROKEN as error:
         raise UnreachableError(_describe(response.request, type(error).__name__)) from error
     if pending:
         text = _describe(response.request, "the watch ended inside a line")

@@ -257,10 +257,10 @@ class _Body(httpx2.AsyncByteStream):
                 self._pieces.clear()
                 self._connection.on_read(self._number, len(data))
                 yield data
+            elif self._is_complete:  # even if the connection has ended since
+                return
             elif self._error is not None:
                 raise self._error
-            elif self._is_complete:
-                return
             else:
                 await self._wait()
 

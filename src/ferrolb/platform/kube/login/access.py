@@ -6,7 +6,7 @@ import os
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, Protocol
-from urllib.parse import quote
+from urllib.parse import quote, urlsplit
 
 import httpx2
 
@@ -150,7 +150,7 @@ def _access(login: Login, environ: Mapping[str, str], *, is_attended: bool = Fal
         tls=tls,
         namespace=namespace,
         tls_source=source,
-        tls_server_name=cluster.tls_server_name or "",
+        tls_server_name=_tls_server_name(cluster),
         proxy=_proxy(cluster, server, environ),
         headers=_impersonation(user),
     )
@@ -159,13 +159,33 @@ def _access(login: Login, environ: Mapping[str, str], *, is_attended: bool = Fal
 def _server(cluster: Cluster) -> str:
     """Return the API server's base URL from a kubeconfig's `server`."""
     server = (cluster.server or "").partition("?")[0].partition("#")[0].rstrip("/")
-    try:
-        url = httpx2.URL(server)
-    except httpx2.InvalidURL:
-        url = httpx2.URL("")
+    label = f"server {server.rpartition('@')[2]!r}"  # without a password
+    url = _parse_url(server, label)
     if url.scheme not in ("http", "https") or not url.host:
-        raise ConfigError(f"server {server!r} is not an http or https address")
+        raise ConfigError(f"{label} is not an http or https address")
     return server
+
+
+def _parse_url(text: str, label: str) -> httpx2.URL:
+    """Parse a URL, and refuse the hosts and ports that would fail only inside the socket calls."""
+    try:
+        url = httpx2.URL(text)
+        urlsplit(text)
+        url.raw_host.decode().encode("idna")
+    except (httpx2.InvalidURL, ValueError):
+        raise ConfigError(f"{label} is no URL") from None
+    if url.port is not None and not 0 < url.port < 2**16:
+        raise ConfigError(f"{label} has a port outside 1 to 65535")
+    return url
+
+
+def _tls_server_name(cluster: Cluster) -> str:
+    name = cluster.tls_server_name or ""
+    try:
+        name.encode("idna")
+    except UnicodeError:
+        raise ConfigError(f"tls-server-name {name!r} is no host name") from None
+    return name
 
 
 def _auth(
@@ -202,10 +222,7 @@ def _proxy(cluster: Cluster, server: str, environ: Mapping[str, str]) -> str:
             address = f"http://{address}"
     if not address:
         return ""
-    try:
-        url = httpx2.URL(address)
-    except httpx2.InvalidURL:
-        raise ConfigError(f"{name} is no URL") from None
+    url = _parse_url(address, name)
     if url.scheme not in _PROXY_SCHEMES or not url.host:
         raise ConfigError(f"{name} is none of {', '.join(_PROXY_SCHEMES)}, with a host")
     return address

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 import httpx2
 from typing_extensions import override
 
+from ferrolb.platform.kube.decoding.yaml_documents import decode_text
 from ferrolb.platform.kube.errors import ConfigError, CredentialsError
 from ferrolb.platform.kube.login.client_tls import REREAD_S
 from ferrolb.platform.kube.login.kubeconfig import read_small_file
@@ -38,13 +39,13 @@ class TokenAuth(httpx2.Auth):
     """Authenticates requests with a fixed bearer token."""
 
     def __init__(self, token: str) -> None:
-        self._bearer = f"Bearer {token}"
+        self._token = token
 
     @override
     def auth_flow(
         self, request: httpx2.Request
     ) -> Generator[httpx2.Request, httpx2.Response, None]:
-        request.headers["authorization"] = self._bearer
+        request.headers["authorization"] = _bearer(self._token)
         yield request
 
 
@@ -67,19 +68,19 @@ class TokenFileAuth(httpx2.Auth):
         if not self._token or self._clock() >= self._due:
             self._read()
         refused = self._token
-        request.headers["authorization"] = f"Bearer {refused}"
+        request.headers["authorization"] = _bearer(refused)
         response = yield request
         if response.status_code != _UNAUTHORIZED:
             return
         self._read()
         if self._token != refused:
-            request.headers["authorization"] = f"Bearer {self._token}"
+            request.headers["authorization"] = _bearer(self._token)
             yield request
 
     def _read(self) -> None:
         self._due = self._clock() + REREAD_S
         try:
-            token = read_small_file(self._path).decode().strip()
+            token = decode_text(read_small_file(self._path)).strip()
         except OSError as error:
             if not self._token:
                 raise CredentialsError(f"token file {self._path}: {error.strerror}") from error
@@ -195,4 +196,14 @@ def _paused(limits: Sequence[asyncio.Timeout]) -> Iterator[None]:
 
 def _authorize(request: httpx2.Request, credentials: Credentials) -> None:
     if credentials.token:
-        request.headers["authorization"] = f"Bearer {credentials.token}"
+        request.headers["authorization"] = _bearer(credentials.token)
+
+
+def _bearer(token: str) -> str:
+    """Return the header's value. The HTTP library would quote an invalid one in its error."""
+    value = f"Bearer {token}".strip()
+    if not (value.isascii() and value.isprintable()):
+        raise CredentialsError(
+            "the token has a line break, or another character that none can have"
+        )
+    return value

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 import msgspec
 
-from ferrolb.model import array_at
+from ferrolb.model import array_at, object_at
 from ferrolb.platform.kube.decoding.yaml_documents import YamlError, decode_text, load_yaml
 from ferrolb.platform.kube.errors import ConfigError
 
@@ -223,6 +223,9 @@ def _entry(
         hint = f" (the most similar is {similar[0]!r})" if similar else ""
         raise ConfigError(f"there is no {label}{hint}")
     content, file = found[section][name]
+    for field, value in object_at(content).items():
+        if isinstance(value, str) and "\0" in value:  # no path, name or header can hold it
+            raise ConfigError(f"{label}: {field} has a NUL character")
     try:
         # kubectl writes `user: null` for a user without credentials
         return msgspec.convert({} if content is None else content, kind), file

@@ -147,8 +147,9 @@ class _ListMeta(msgspec.Struct):
 
 
 class _List(msgspec.Struct):
+    items: list[msgspec.Raw] | None
+    """Required, so that other JSON is not taken for an empty list, which would delete all."""
     metadata: _ListMeta = msgspec.field(default_factory=_ListMeta)
-    items: list[msgspec.Raw] | None = None
 
 
 class _Event(msgspec.Struct):

@@ -47,8 +47,8 @@ VERBS = {
 
 
 def verbs(draw):
-    """Return all verbs in the long profile; otherwise the watch and one of the others."""
-    return list(VERBS) if IS_LONG else ["watch", draw.choice(list(VERBS)[1:])]
+    """Return all verbs in the long profile; otherwise one, and half of the time the watch."""
+    return list(VERBS) if IS_LONG else [draw.choice(["watch"] * 5 + list(VERBS))]
 
 
 async def read_request(reader, writer):

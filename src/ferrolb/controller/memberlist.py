@@ -30,9 +30,10 @@ _KEY_BYTES: Final = 16
 
 
 RETRY_S: Final = 10.0
-"""Seconds between two tries to create the Secret while RBAC forbids it."""
+"""Seconds between two tries to create the Secret."""
 
 _STEP: Final = "memberlist secret"
+_NO_RIGHT: Final = "the roles do not allow to look for it, or to create it"
 
 
 class MemberlistSecret:
@@ -43,13 +44,13 @@ class MemberlistSecret:
         self._namespace = namespace
         self._name = name
         self._deployment = deployment
+        self._obstacle = _NO_RIGHT
 
     async def ensure(self) -> bool:
-        """Create the Secret unless it exists; return False if RBAC forbids that.
+        """Create the Secret unless it exists; return False if the API refuses or fails.
 
         Raises:
             StartupError: the Deployment that is to own it does not exist.
-            ApiError: the API failed.
         """
         try:
             await ensure_memberlist_secret(
@@ -58,27 +59,23 @@ class MemberlistSecret:
                 name=self._name,
                 deployment=self._deployment,
             )
-        except ForbiddenError as error:
-            if error.right is None:
-                raise
+        except ApiError as error:
+            if isinstance(error, ForbiddenError) and error.right is not None:
+                self._obstacle = _NO_RIGHT
+            else:
+                self._obstacle = "the API refuses or fails; the log says why"
+                get_logger().warning("cannot create the memberlist secret", error=str(error))
             return False
         return True
 
     async def insist(self, health: Health) -> None:
         """Retry creating the gossip key's Secret until it exists; fail `/readyz` meanwhile."""
-        health.failing(_STEP, "the roles do not allow to look for it, or to create it")
         is_there = False
         while not is_there:
+            health.failing(_STEP, self._obstacle)
             await asyncio.sleep(RETRY_S)
-            is_there = await self._try()
+            is_there = await self.ensure()
         health.recovered(_STEP)
-
-    async def _try(self) -> bool:
-        try:
-            return await self.ensure()
-        except ApiError as error:
-            get_logger().warning("cannot create the memberlist secret", error=str(error))
-            return False
 
 
 async def ensure_memberlist_secret(

@@ -15,7 +15,6 @@ from ferrolb.decisions.announce import UnannouncedReason
 from ferrolb.model import ServiceKey, text_at
 from ferrolb.model.rbac import Program
 from ferrolb.platform.kube import (
-    ApiError,
     ConfigError,
     EventRecorder,
     OwnPod,
@@ -213,11 +212,7 @@ class _Controller:
             name=options.ml_secret_name,
             deployment=options.deployment,
         )
-        try:
-            is_there = await secret.ensure()
-        except ApiError as error:
-            raise StartupError(f"cannot create the memberlist secret: {error}") from error
-        if not is_there:
+        if not await secret.ensure():
             group.create_task(secret.insist(self._health), name="memberlist secret")
 
 

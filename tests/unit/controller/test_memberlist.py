@@ -3,11 +3,11 @@
 import asyncio
 
 import pytest
+from structlog.testing import capture_logs
 from tests.fakes.object_api import Refusal, serve_objects
 
 from ferrolb.controller import memberlist
 from ferrolb.controller.memberlist import MemberlistSecret
-from ferrolb.platform.kube import ForbiddenError
 from ferrolb.platform.runtime import Health
 from ferrolb.platform.timeouts import timeout
 
@@ -58,8 +58,10 @@ async def test_a_refusal_by_the_roles_is_insisted_against_and_shown(monkeypatch)
         assert "secretkey" in api.objects[OBJECT]["data"]
 
 
-async def test_a_refusal_by_admission_is_an_error():
+@pytest.mark.parametrize("code", [403, 429, 503])
+async def test_any_other_failure_is_logged_and_ends_nothing(code):
     async with serve_objects() as (api, client):
-        api.refuse = lambda seen: Refusal(403, "Forbidden", "denied the request")
-        with pytest.raises(ForbiddenError):
-            await secret(client).ensure()
+        api.refuse = lambda seen: Refusal(code, "", "denied the request")
+        with capture_logs() as lines:
+            assert not await secret(client).ensure()
+    assert [line["error"] for line in lines] == ["denied the request"]

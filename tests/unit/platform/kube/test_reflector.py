@@ -568,6 +568,26 @@ async def test_watches_that_end_in_order_cost_no_list_and_hold_nobody_back(api):
     assert len(api.of_kind("list")) == 1
 
 
+async def test_other_json_is_not_taken_for_an_empty_list():
+    asked_again = asyncio.Event()
+
+    class Gateway:
+        requests = 0
+
+        async def list_page(self, *_):
+            self.requests += 1
+            if self.requests > 1:
+                asked_again.set()
+            await asyncio.sleep(0)
+            return b'{"status": "ok"}'
+
+    cache = Cache()
+    reflector = Reflector(Gateway(), SERVICES, cache, decode=decode_raw, options=OPTIONS)
+    async with in_background(reflector.run()):
+        await asked_again.wait()
+    assert not cache.synced.is_set()
+
+
 async def test_separators_inside_strings_do_not_split_a_line(api):
     async with reflecting(api) as (cache, _):
         await api.until(lambda: api.open)

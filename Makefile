@@ -166,8 +166,8 @@ check: $(STAMP) ## format, lint, import contracts, types, generated files, links
 	$(BIN)/python scripts/check_docs.py
 	$(BIN)/pytest -qq --collect-only tests/contract > /dev/null # each difference of the API server is documented
 
-soak: $(STAMP) ## pairs of faults in simulated clusters, for ten minutes; ARGS="--seconds 60" or "--speakers 1000"
-	@$(BIN)/python -m tests.support.soak $(ARGS)
+soak: $(STAMP) ## random faults in simulated clusters, for ten minutes; ARGS="--seconds 60" or "--speakers 1000"; STORY="..." replays one
+	@$(BIN)/python -m tests.support.soak $(ARGS) $(if $(STORY),--story "$(STORY)")
 
 mutate: $(STAMP) build/mutmut/.set-up ## which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
 	@PYTHONPATH="$(CURDIR)/build/mutmut" $(BIN)/python scripts/mutate.py $(ARGS)

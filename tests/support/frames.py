@@ -29,7 +29,7 @@ def interface_of(number: int, card: int = 1) -> Interface:
 
 
 def question_of_client(ip: IPAddress, client: IPAddress = CLIENT_IP) -> bytes:
-    """Return the frame by which the client asks for an address; `client` is its IPv4 address."""
+    """Return the frame by which the client asks for an address, from `client` if it can."""
     if ip.version == 4:
         packet = ArpPacket(BROADCAST, CLIENT, 1, CLIENT, client.packed, bytes(6), ip.packed)
         return encode_arp(packet)
@@ -39,7 +39,7 @@ def question_of_client(ip: IPAddress, client: IPAddress = CLIENT_IP) -> bytes:
         NdMessage(
             destination_mac=mac,
             source_mac=CLIENT,
-            source=CLIENT_IP6.packed,
+            source=(client if client.version == 6 else CLIENT_IP6).packed,
             destination=group,
             is_solicitation=True,
             flags=0,

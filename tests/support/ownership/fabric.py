@@ -1,0 +1,212 @@
+"""The simulated clock, switch and kernels: what becomes of each frame and packet."""
+
+import heapq
+from dataclasses import dataclass, field
+from ipaddress import ip_interface
+from itertools import count
+from random import Random
+
+from tests.support.frames import question_of_client
+from tests.support.ownership.firewall import DELAY_S, Firewall
+from tests.support.ownership.nodes import (
+    GATEWAY,
+    GATEWAY_MAC,
+    WAY_S,
+    Network,
+    Node,
+)
+
+from ferrolb.model import MacAddress, NodeName
+from ferrolb.protocols.arp_ndp import (
+    decode_arp,
+    decode_nd,
+)
+from ferrolb.protocols.records import Port
+
+
+@dataclass(eq=False)
+class Request:
+    """A client's broadcast, and the MAC addresses that it gets."""
+
+    ip: object
+    client: object
+    answers: set = field(default_factory=set)
+    senders: list = field(default_factory=list)
+    """The node that has sent each answer, in its own name or another's."""
+
+
+class Fabric:
+    """Nodes on a switch. `moves` has each change of the node that clients send an address to."""
+
+    def __init__(self, setup):
+        self.setup, self.random = setup, Random(setup.seed)
+        self.now, self.loss = 0.0, 0.0
+        self._events, self._order = [], count()
+        self.nodes = {}
+        for number in [int(name[1:]) for name in setup.names] or range(1, setup.nodes + 1):
+            name, mac = NodeName(f"n{number}"), MacAddress(b"\x02\xfe\x00\x00" + number.to_bytes(2))
+            own = ip_interface(f"{GATEWAY + 1 + number}/16"), ip_interface(f"fd00::1:{number}/64")
+            port = Port(name="eth0", mac=mac, addresses=own if setup.has_ipv6 else own[:1])
+            self.nodes[name] = Node(
+                name, mac, port, protocol=setup.protocol, has_second_card=setup.has_second_card
+            )
+        self.by_mac = {node.mac: node for node in self.nodes.values()}
+        self.by_ip = {own.ip: node for node in self.nodes.values() for own in node.port.addresses}
+        self.hosts = {GATEWAY: GATEWAY_MAC} if setup.has_gateway else {}
+        self.is_proxy_arp = False
+        self.drops_stand_ins = False
+        self.firewall = Firewall()
+        self.no_gateway = set()
+        self.cache, self.statuses, self.moves = {}, {}, []
+
+    # Time
+
+    def at(self, when, call, *args):
+        heapq.heappush(self._events, (when, next(self._order), call, args))
+
+    def after(self, wait_s, call, *args):
+        self.at(self.now + wait_s, call, *args)
+
+    def run(self, seconds):
+        until = self.now + seconds
+        while self._events and self._events[0][0] <= until:
+            self.now, _, call, args = heapq.heappop(self._events)
+            call(*args)
+        self.now = until
+
+    # The network
+
+    def passes(self, node):
+        """Return whether a frame gets through a node's port on the clients' segment."""
+        return node.is_reachable and not self._is_lost()
+
+    def emits(self, node):
+        """The same for a frame that the node sends."""
+        return node.can_send and not self._is_lost()
+
+    def _is_lost(self):
+        return self.loss and self.random.random() < self.loss
+
+    def _travels(self, node, to, *, on_segment=False):
+        """Return whether a packet gets from one node's port to the other's firewall."""
+        if on_segment or not self.setup.has_second_card:
+            return self.emits(node) and self.passes(to)
+        return not (node.down or to.down or self._is_lost() or self._is_lost())
+
+    def _ask_kernel(self, node, to, protocol, address):
+        """Return "accept" or "reject" as the asking node sees it; None if nothing comes back."""
+        is_usable = not (address and address.version == 6 and (node.no_ndp or to.no_ndp))
+        if not (is_usable and self._travels(node, to, on_segment=bool(address))):
+            return None
+        action = self.firewall.action(node.name, to.name, protocol, now=self.now)
+        if action == "drop" or self.firewall.blocks(to.name, node.name, "reply"):
+            return None
+        return action if self._travels(to, node, on_segment=bool(address)) else None
+
+    def is_listening(self, node, to, port, address=None):
+        """Connect to "tcp", the gossip's port, or "kubelet". False: refused; None: no reply."""
+        if port == "tcp" and (node.no_gossip or to.no_gossip):
+            return None
+        action = self._ask_kernel(node, to, port, address)
+        is_open = to.process is not None if port == "tcp" else not to.no_kubelet
+        return action and action == "accept" and is_open
+
+    def datagram(self, node, to, call, *args):
+        """Make a call when a datagram arrives at the gossip's port, if it does."""
+        if not (node.no_gossip or to.no_gossip) and self._travels(node, to):
+            action = self.firewall.action(node.name, to.name, "udp", now=self.now)
+            if action in {"accept", "delay"}:
+                self.after(DELAY_S if action == "delay" else WAY_S, call, *args)
+
+    def send(self, node, to, data):
+        if process := to.process:
+            self.datagram(node, to, process.deliver, process.machine.on_datagram, data)
+
+    def echo(self, asker, echo):
+        node = self.nodes[echo.node]
+        reply = (asker.machine.on_echo_reply, echo.node, echo.address)
+        if (
+            node.answers_echoes
+            and self._ask_kernel(asker.node, node, "echo", echo.address) == "accept"
+        ):
+            self.after(2 * WAY_S, lambda: asker.read(*reply, by_kernel=True))
+        if not echo.with_ping:
+            return
+        if not asker.is_present(node.name):
+            if self.is_listening(asker.node, node, "tcp") is not None:
+                self.after(2 * WAY_S, lambda: asker.deliver(*reply, by_kernel=False))
+        elif node.process:
+            self.datagram(asker.node, node, node.process.deliver, node.process.on_ping, asker)
+
+    def count_arp(self, node, ip):
+        if ip.version == 4:
+            node.arp_times.append(self.now)
+            node.most_arp = max(node.most_arp, sum(at >= self.now - 1 for at in node.arp_times))
+
+    def tell(self, node, ip, mac, *, is_answer):
+        """Deliver a frame in which a host that is no speaker says that it has an address."""
+        if (process := node.process) and self.passes(node):
+            frame = (process.machine.on_frame, "eth0", ip, mac)
+            self.after(WAY_S, lambda: process.read(*frame, is_answer=is_answer))
+
+    def carry(self, frame, sender, to):
+        if to is not sender and (process := to.process) and self.passes(to):
+            self.after(WAY_S, process.read, process.on_frame, frame, sender, self.now)
+
+    def claim(self, node, sent):
+        ip = sent.ip
+        self.count_arp(node, ip)
+        if not self.emits(node):
+            return
+        self._learn(ip, node)
+        if node.has_api:
+            self.statuses[ip] = node.name
+        for other in self.nodes.values() if self.setup.network is Network.PLAIN else ():
+            self.carry(sent.frame, node, other)
+
+    def probe(self, node, sent, mac):
+        ip = sent.ip
+        self.count_arp(node, ip)
+        network = self.setup.network
+        if not self.emits(node):
+            return
+        is_up = ip in self.hosts and not (ip == GATEWAY and self.no_gateway)
+        if mac is None and (is_up or self.is_proxy_arp):
+            self.tell(node, ip, self.hosts.get(ip, GATEWAY_MAC), is_answer=True)
+        if mac is None and network is Network.SUPPRESSING and ip in self.cache:
+            self.tell(node, ip, self.nodes[self.cache[ip]].mac, is_answer=True)
+        if network is Network.ISOLATED or (mac is None and network is Network.SUPPRESSING):
+            return
+        for other in self.nodes.values() if mac is None else [self.by_mac[mac]]:
+            if self.by_ip.get(ip) is other and self.passes(other) and self.passes(other):
+                self.tell(node, ip, other.mac, is_answer=True)
+            else:
+                self.carry(sent.frame, node, other)
+
+    def request(self, ip, client):
+        """Let a client ask for an address; the answers arrive within a millisecond."""
+        request = Request(ip, client)
+        self.hosts[client] = GATEWAY_MAC
+        frame = question_of_client(ip, client)
+        for node in self.nodes.values():
+            self.carry(frame, request, node)
+        return request
+
+    def reply(self, node, reply, to):
+        if isinstance(to, Node):
+            self.count_arp(node, reply.ip)
+            if self.passes(node):
+                self.carry(reply.frame, node, to)
+        elif self.passes(node):
+            is_arp = reply.ip.version == 4
+            mac = (
+                decode_arp(reply.frame).sender_mac if is_arp else decode_nd(reply.frame).link_layer
+            )
+            if mac == node.mac or not self.drops_stand_ins:
+                to.answers.add(self.by_mac[mac].name)
+                to.senders.append(node.name)
+
+    def _learn(self, ip, node):
+        if self.cache.get(ip) != node.name:
+            self.moves.append((self.now, ip, self.cache.get(ip), node.name))
+            self.cache[ip] = node.name

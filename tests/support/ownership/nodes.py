@@ -1,0 +1,100 @@
+"""What a simulated cluster is made of."""
+
+from collections import deque
+from dataclasses import dataclass, field
+from enum import StrEnum
+from ipaddress import ip_address
+from math import inf
+
+from ferrolb.decisions.election import PROTOCOL
+from ferrolb.model import MacAddress, NodeName
+from ferrolb.protocols.records import Port
+
+GATEWAY, GATEWAY_MAC = ip_address("10.20.0.1"), MacAddress(bytes.fromhex("02ff00000001"))
+WAY_S = 0.0003
+
+ANNOTATIONS = {
+    "none": {},
+    "failback=never": {"failback_s": inf},
+    "failback=2s": {"failback_s": 2.0},
+    "spread": {"is_spread": True},
+    "spread, failback=immediate": {"is_spread": True, "evens_out": True},
+    "address-count": {},
+}
+
+
+class Network(StrEnum):
+    PLAIN = "plain switch"
+    SUPPRESSING = "ARP suppression"
+    """Only unicast frames pass between nodes. The switch answers probes, also for the dead."""
+    ISOLATED = "isolated ports"
+    """No frame passes between nodes; IP goes through the router."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Setup:
+    nodes: int = 3
+    names: tuple[str, ...] = ()
+    """The nodes, if they are not n1, n2 and so on."""
+    annotation: str = "none"
+    network: Network = Network.PLAIN
+    addresses: int = 3
+    has_gateway: bool = True
+    has_ipv6: bool = False
+    """Whether the nodes have addresses in the subnet of the Services' IPv6 addresses."""
+    is_local: bool = True
+    """The Services' `externalTrafficPolicy`."""
+    has_second_card: bool = False
+    """The gossip and the API use another card than the clients, and that one never fails."""
+    protocol: int = PROTOCOL
+    failover_s: float = 0.3
+    grace_s: float = 60.0
+    seed: int = 0
+
+
+@dataclass(eq=False)
+class Node:
+    """A machine. Each set holds the faults that have that effect now, so they may overlap."""
+
+    name: NodeName
+    mac: MacAddress
+    port: Port
+    process: object = None
+    protocol: int = PROTOCOL
+    has_second_card: bool = False
+    answers_echoes: bool = True
+    is_cordoned: bool = False
+    down: set = field(default_factory=set)
+    """It is off."""
+    cut: set = field(default_factory=set)
+    """Nothing passes its port."""
+    deaf: set = field(default_factory=set)
+    """Its port sends, but receives nothing."""
+    no_ndp: set = field(default_factory=set)
+    no_kubelet: set = field(default_factory=set)
+    no_carrier: set = field(default_factory=set)
+    no_gossip: set = field(default_factory=set)
+    no_api: set = field(default_factory=set)
+    paused: set = field(default_factory=set)
+    stopped: set = field(default_factory=set)
+    no_endpoint: set = field(default_factory=set)
+    maintenance: set = field(default_factory=set)
+    arp_times: deque = field(default_factory=lambda: deque(maxlen=64))
+    most_arp: int = 0
+    """The most ARP frames that it has sent in a second, besides answers to clients."""
+
+    @property
+    def is_reachable(self):
+        return not (self.down or self.cut or self.no_carrier or self.deaf)
+
+    @property
+    def can_send(self):
+        return not (self.down or self.cut or self.no_carrier)
+
+    @property
+    def is_in_cluster(self):
+        return not self.down if self.has_second_card else self.is_reachable
+
+    @property
+    def has_api(self):
+        return self.is_in_cluster and not self.no_api

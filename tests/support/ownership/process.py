@@ -1,0 +1,326 @@
+"""A simulated speaker: the real machine and announcer, without sockets or an event loop."""
+
+from dataclasses import replace
+from ipaddress import IPv6Address
+from math import inf
+from typing import assert_never
+
+from tests.support.ownership.nodes import (
+    GATEWAY,
+    WAY_S,
+)
+
+from ferrolb.decisions.announce import HEAD_START_S, Announce, addresses_of
+from ferrolb.decisions.election import MARK, Report, with_report
+from ferrolb.decisions.failover import (
+    AnnounceAgain,
+    CheckApi,
+    Decide,
+    Mute,
+    NodeSilent,
+    Ownership,
+    Probe,
+    ReadMarks,
+    Send,
+    Withdraw,
+)
+from ferrolb.platform.net.answering import STALL_S
+from ferrolb.protocols.arp_ndp import (
+    Announcer,
+    ArpBudget,
+    Claimed,
+    Interface,
+    Reply,
+)
+from ferrolb.speaker.interfaces.handover import HANDOVER_S
+from ferrolb.speaker.layer2.fitness import TOGETHER_S
+from ferrolb.speaker.members.api_check import ANSWER_S, PAUSE_S
+from ferrolb.speaker.members.membership import JOIN_PATIENCE_S
+from ferrolb.speaker.members.node_checks import CHECK_S
+
+PASS_S = 0.0005
+
+
+class Process:
+    """A speaker. It calls the machine as `speaker.program` and `speaker.members` do.
+
+    Their tasks are generators here, which yield the seconds that they sleep.
+    """
+
+    def __init__(self, world, node, *, proxy_s):
+        self.world, self.node, setup = world, node, world.setup
+        budget = ArpBudget()
+        self.announcer = Announcer(refresh_s=0, budget=budget)
+        self.machine = Ownership(
+            node.name,
+            failover_s=setup.failover_s,
+            grace_s=setup.grace_s,
+            budget=budget,
+            chance=world.random.random,
+            node_at=lambda mac: world.by_mac[mac].name if mac in world.by_mac else None,
+            now=world.now,
+        )
+        self.announcer.set_listener(self.machine)
+        self.members, self.unheard_since, self.rejoin_at = {}, {}, {}
+        self.api = None
+        self.ready_at = world.now + proxy_s
+        self.makes_passes = self.has_decided = self.is_leaving = False
+        self.is_starting = True
+        self.queue, self.rechecks, self.backlog = {}, {}, []
+        self.decisions = {}
+        self.timer_at = inf
+        self.has_pass = self.is_api_asked = False
+        self.tasks = {}
+
+    def deliver(self, call, *args, **words):
+        """Call a method with the time, when this process runs."""
+        if self._call(call, args, words):
+            self.act()
+
+    def read(self, call, *args, **words):
+        """The same for frames and echoes, after which a speaker acts only if there is news."""
+        if self._call(call, args, words) and self.machine.has_news:
+            self.act()
+
+    def _call(self, call, args, words):
+        if self.node.process is not self:
+            return False
+        if self.node.paused:
+            self.backlog.append((call, args, words))
+            return False
+        call(*args, **words, now=self.world.now)
+        return True
+
+    def resume(self):
+        """Sockets are read before timers fire."""
+        backlog, self.backlog = self.backlog, []
+        for call, args, words in backlog:
+            call(*args, **words, now=self.world.now)
+        self.act()
+
+    # Tasks
+
+    def spawn(self, task):
+        """Run a task, unless it runs already."""
+        if task not in self.tasks:
+            self.tasks[task] = task()
+            self.world.after(0.0, self.deliver, self._step, task)
+
+    def _step(self, task, *, now):
+        if (wait_s := next(self.tasks[task], None)) is None:
+            del self.tasks[task]
+        else:
+            self.world.at(now + wait_s, self.deliver, self._step, task)
+
+    def _until(self, condition, limit_s=inf):
+        until = self.world.now + limit_s
+        while not condition() and self.world.now < until:
+            yield 0.01
+
+    def start(self):
+        world, machine = self.world, self.machine
+        yield from self._until(lambda: self.api)
+        yield from self._until(lambda: len(self.members) > 1, JOIN_PATIENCE_S)
+        machine.on_joined(now=world.now)
+        yield from self._until(lambda: machine.has_records)
+        if is_plain := machine.is_plain:
+            yield from self._report_start()
+        else:
+            for ip in (addresses_of(part)[0] for part in self.api.parts.values()):
+                if ip in world.statuses:
+                    machine.on_reported(ip, world.statuses[ip], now=world.now)
+        self.makes_passes = True
+        yield from self._until(lambda: not self.queue)
+        if not is_plain:
+            yield from self._report_start()
+        if not self.is_leaving:
+            machine.on_decided()
+            self.has_decided = True
+
+    def _report_start(self):
+        is_first = all(member.is_starting for member in self.members.values())
+        self.spawn(self._await_proxy)
+        if is_first:
+            yield from self._until(lambda: self._starting() <= {self.node.name}, TOGETHER_S)
+        yield HEAD_START_S
+
+    def _await_proxy(self):
+        if self.is_starting:
+            yield max(self.ready_at - self.world.now, 0.0)
+            self.is_starting = False
+            self.machine.set_mark(with_report(MARK, Report(protocol=self.node.protocol)))
+            self.world.after(WAY_S, self.world.gossip)
+
+    def _starting(self):
+        return frozenset(name for name, member in self.members.items() if member.is_starting)
+
+    def leave(self):
+        self.is_leaving = True
+        self.machine.on_leaving()
+        self.world.tell_of_end(self.node, says_goodbye=True)
+        yield from self._until(lambda: not self.announcer.addresses, HANDOVER_S)
+        self.world.after(0.0, self.world.end_program, self)
+
+    def _check_api(self):
+        while self.is_api_asked:
+            self.is_api_asked = False
+            yield from self._until(lambda: self.node.has_api, ANSWER_S)
+            while not self.node.has_api:
+                self.machine.set_api(is_reachable=False)
+                yield PAUSE_S
+                yield from self._until(lambda: self.node.has_api, ANSWER_S)
+            yield PAUSE_S
+            self.machine.set_api(is_reachable=True)
+
+    def _check_nodes(self):
+        while absent := self.machine.absent_owners():
+            for name, has_ended in sorted(absent.items()):
+                node = self.world.nodes[name]
+                if not has_ended:
+                    if self.world.is_listening(self.node, node, "tcp") is not False:
+                        continue
+                    self.machine.on_ended(name, now=self.world.now)
+                is_refused = self.world.is_listening(self.node, node, "kubelet") is False
+                if (node.is_cordoned or is_refused) and not self.is_present(name):
+                    self.machine.on_going_down(name)
+            yield CHECK_S
+
+    def is_present(self, name):
+        return name in self.members and not self.members[name].is_suspected
+
+    # Actions and passes
+
+    def carry_out(self, action, now):  # noqa: C901, PLR0912 - a case for each action
+        world, node, announcer = self.world, self.node, self.announcer
+        if world.actions is not None:
+            world.actions.append(action)
+        match action:
+            case Send(to, data):
+                world.send(node, world.nodes[to], data)
+            case Decide(keys):
+                self.queue |= dict.fromkeys(self.decisions if keys is None else keys)
+            case Withdraw(key):
+                announcer.withdraw(key, now=now)
+            case Mute(interfaces):
+                announcer.mute(interfaces, now=now)
+            case Probe(name, ip, mac, is_ordinary):
+                for sent in announcer.probes_through(name, ip, mac, is_ordinary=is_ordinary):
+                    world.probe(node, sent, mac)
+            case AnnounceAgain(addresses):
+                for ip in addresses:
+                    announcer.insist(ip, now=now)
+            case CheckApi():
+                self.is_api_asked = True
+                self.spawn(self._check_api)
+            case ReadMarks() | NodeSilent():
+                pass  # no mark is long here, and nothing is logged
+            case _:
+                assert_never(action)
+
+    def act(self):
+        world, node, now = self.world, self.node, self.world.now
+        for echo in self.machine.take_echoes(now=now):
+            world.echo(self, echo)
+        for action in self.machine.take_actions(now=now):
+            self.carry_out(action, now)
+        if self.queue and self.makes_passes and not self.has_pass:
+            self.has_pass = True
+            world.after(PASS_S, self.deliver, self.make_passes)
+        if (due := self.announcer.next_deadline()) is not None and due <= now:
+            for sent in self.announcer.frames_to_send(now=now):
+                world.claim(node, sent)
+            due = self.announcer.next_deadline()
+        due = min(
+            self.machine.next_deadline(),
+            self.machine.next_echo(),
+            due or inf,
+            *self.rechecks.values(),
+        )
+        if due < self.timer_at:
+            self.timer_at = due
+            world.at(max(due, now + 1e-5), self.wake, due)
+
+    def wake(self, due):
+        if due == self.timer_at:
+            self.deliver(self.on_timer)
+
+    def on_timer(self, *, now):
+        self.timer_at = inf
+        for key in [key for key, at in self.rechecks.items() if at <= now]:
+            del self.rechecks[key]
+            self.queue[key] = None
+
+    def make_passes(self, *, now):
+        keys, self.queue, self.has_pass = self.queue, {}, False
+        for key in () if self.is_leaving else keys:
+            part = self.api.parts.get(key)
+            self.announcer.reach.watch(key, () if part is None else addresses_of(part))
+            decision = self.machine.decide(key, part, self.api.endpoints, self.api.view, now=now)
+            self._follow(key, decision, now)
+            self.rechecks.pop(key, None)
+            if decision.recheck_at is not None:
+                self.rechecks[key] = decision.recheck_at
+        if self.machine.absent_owners():
+            self.spawn(self._check_nodes)
+
+    def _follow(self, key, decision, now):
+        before, self.decisions[key] = self.decisions.get(key), decision
+        for each, until in ((before, now), (decision, inf)):
+            for ip in each.addresses if isinstance(each, Announce) and each.successor else ():
+                self.world.offered_until[ip, self.node.name] = until
+        if not isinstance(decision, Announce):
+            self.announcer.withdraw(key, now=now)
+            return
+        held = dict.fromkeys(decision.addresses, decision.interfaces)
+        self.announcer.announce(key, held, now=now)
+        if decision.successor and not (isinstance(before, Announce) and before.successor):
+            for ip in held:
+                self.announcer.expect_successor(ip, now=now)
+
+    # Events
+
+    def on_api(self, api, *, now):
+        self.queue |= dict.fromkeys((*api.parts, *self.decisions))
+        fitness = replace(api.view.fitness, starting=self._starting())
+        view = replace(api.view, members=frozenset(self.members), fitness=fitness)
+        self.api = replace(api, view=view)
+
+    def on_members(self, *, now):
+        if not self.is_leaving:
+            self.machine.on_members(dict(self.members), now=now)
+            if self.api is not None:
+                self.on_api(self.api, now=now)
+
+    def on_carrier(self, *, now):
+        node, has_carrier = self.node, not self.node.no_carrier
+        link = Interface(
+            index=2,
+            name="eth0",
+            mac=node.mac,
+            link_local=None if node.no_ndp else IPv6Address(b"\xfe\x80" + bytes(8) + node.mac),
+            ipv4=node.port.addresses[0].ip,
+            has_arp=True,
+            has_ndp=not node.no_ndp,
+        )
+        self.announcer.set_interfaces({2: link} if has_carrier else {}, now=now)
+        gateways = {"eth0": GATEWAY} if self.world.setup.has_gateway and has_carrier else {}
+        self.machine.set_ports([node.port] if has_carrier else [], gateways, now=now)
+
+    def on_frame(self, frame, sender, sent_at, *, now):
+        """Take a frame of another `Node`, or of a client's `Request`."""
+        announcer = self.announcer
+        judge = announcer.on_stale_frame if now - sent_at > STALL_S else announcer.on_frame
+        outcome = judge(2, frame, now=now)
+        if isinstance(outcome, Claimed):
+            for action in self.machine.take_actions(now=now):
+                self.carry_out(action, now)
+            self.world.after(0.0, self.deliver, self.on_timer)
+            for key in announcer.holders(outcome.ip) if self.is_leaving else ():
+                announcer.withdraw(key, now=now)
+            outcome = outcome.reply if announcer.holders(outcome.ip) else None
+        if isinstance(outcome, Reply):
+            self.world.reply(self.node, outcome, sender)
+
+    def on_ping(self, asker, *, now):
+        reply = (asker.machine.on_echo_reply, self.node.name, None)
+        self.world.datagram(self.node, asker.node, lambda: asker.deliver(*reply, by_kernel=False))

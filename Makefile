@@ -30,7 +30,7 @@ with_kubernetes = FERROLB_KUBERNETES=$(1) FERROLB_ENVTEST_DIR=$(call programs_of
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
 
-.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-kubeadm test-kubeadm-long test-network-managers test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover image push publish release hooks schemas deploy docs site lock clean
+.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-kubeadm test-kubeadm-long test-network-managers test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover profile image push publish release hooks schemas deploy docs site lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -183,6 +183,14 @@ bench: $(STAMP) ## measure beside MetalLB, and write docs/benchmarks.md; resumes
 bench-failover: $(STAMP) ## measure failovers for three hours, into docs/long-runs.md; resumes if restarted
 	@$(IN_VENV) $(BIN)/python -m bench.failover $(ARGS)
 
+profile: $(STAMP) build/py-spy/.set-up ## where the programs spend their time in a case of `bench`; ARGS="controller --dev-server"
+	@export PATH="$(CURDIR)/build/py-spy/bin:$$PATH"; $(IN_VENV) $(BIN)/python -m bench.profiling $(ARGS)
+
+build/py-spy/.set-up: requirements/profile.txt | $(STAMP)
+	rm -rf $(@D)
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
+	@touch $@
+
 image: $(STAMP) ## write the container image, its manifest and its chart into dist/ (on Debian; elsewhere `podman build .`); ARCH=arm64
 	$(BIN)/python scripts/image.py $(if $(ARCH),--arch $(ARCH)) $(ARGS)
 
@@ -236,6 +244,8 @@ lock: ## resolve the dependencies again into requirements/ (needs uv)
 	  --constraint requirements/dev.txt requirements/mutate.in -o requirements/mutate.txt
 	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
 	  requirements/site.in -o requirements/site.txt
+	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
+	  requirements/profile.in -o requirements/profile.txt
 
 clean: ## remove everything that make made
 	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .coverage .coverage.* .run dist build

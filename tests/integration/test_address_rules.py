@@ -86,7 +86,11 @@ def test_several_addresses_wait_for_the_last_older_speaker(cluster):
     wait_ends(cluster, "web", 1, 2)
 
 
-def test_a_speaker_without_any_report_counts_as_older(cluster):
+@pytest.mark.parametrize(
+    ("marks", "rules"),
+    [({"ferrolb.io/address-count": "2"}, {}), ({}, {"reserve": "default/web=192.0.2.1,192.0.2.2"})],
+)
+def test_a_speaker_without_any_report_counts_as_older(cluster, marks, rules):
     pod = {
         "apiVersion": "v1",
         "kind": "Pod",
@@ -97,8 +101,8 @@ def test_a_speaker_without_any_report_counts_as_older(cluster):
         },
         "spec": {"nodeName": "n2", "containers": [{"name": "speaker", "image": "metallb"}]},
     }
-    web = service("web", annotations={"ferrolb.io/address-count": "2"})
-    cluster.apply(pool_object("p", RANGE), pod, web)
+    web = service("web", annotations=marks)
+    cluster.apply(pool_object("p", RANGE, **rules), pod, web)
     patch_status(cluster, "pod", "s", *OWN, status={"phase": "Running"})
     cluster.start_controller()
     assert 'speakers on "n2"' in cluster.wait_event("web", "AddressesMissing")["message"]

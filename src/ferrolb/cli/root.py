@@ -35,6 +35,7 @@ _QUESTIONS: Final[dict[str, tuple[str, str]]] = {
     "preflight": ("ferrolb.cli.preflight", "Find problems in the cluster and its network."),
     "ui": ("ferrolb.cli.ui", "Show problems, pools, nodes and moves on a web page."),
     "gather": ("ferrolb.cli.gather", "Save objects and logs for a bug report, without secrets."),
+    "reservations": ("ferrolb.cli.reservations", "Print patches that keep today's addresses."),
     "migrate": ("ferrolb.cli.migrate", "Prepare the switch from MetalLB, and the way back."),
 }
 """Diagnostic commands: the module that holds each click command, and its line in the help."""

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.controller.speakers import SELECTORS
 from ferrolb.decisions.config import SEVERAL_ADDRESSES, read_facts, speakers_without
-from ferrolb.model import NodeName
+from ferrolb.model import NodeName, ServiceKey
 from ferrolb.platform import clock
 from ferrolb.platform.kube import ForbiddenError, contents, each_pod
 
@@ -47,7 +47,10 @@ class OlderSpeakers:
         Raises:
             ApiError: the Pods could not be listed; try again.
         """
-        if obj is None or not _may_want_several(obj) or clock.now() < self._list_at:
+        if obj is None or clock.now() < self._list_at:
+            return
+        key = ServiceKey(obj.metadata.namespace, obj.metadata.name)
+        if not (_may_want_several(obj) or self._engine.has_several_reserved(key)):
             return
         await self._watches.speaker_states.synced.wait()
         self._pods = await self._running_pods()

@@ -12,9 +12,11 @@ from ferrolb.decisions.config import (
     POOL_KIND,
     ConfigRemark,
     Freed,
+    Issue,
     freed_condition,
     own_annotations,
     read_freed,
+    remarks_of,
     rule_path,
 )
 from ferrolb.model import ObjectRef, PoolRule
@@ -94,14 +96,11 @@ class RuleReports:
     def remarks(self) -> list[ConfigRemark]:
         """Return a warning for each pool annotation, such as a quota, that Services violate."""
         self._breaches, namespace = self._engine.breaches(), self._watches.namespace
-        return [
-            ConfigRemark(
-                object=ObjectRef(POOL_KIND, namespace, breach.pool),
-                path=rule_path(breach.rule),
-                message=f"annotation {breach.rule}: {breach.text}",
-            )
-            for breach in self._breaches
-        ]
+        issues: dict[ObjectRef, list[Issue]] = {}
+        for breach in self._breaches:
+            issue = Issue(rule_path(breach.rule), f"annotation {breach.rule}: {breach.text}")
+            issues.setdefault(ObjectRef(POOL_KIND, namespace, breach.pool), []).append(issue)
+        return [remark for ref, found in issues.items() for remark in remarks_of(ref, found)]
 
     def conditions(self) -> list[Condition]:
         """Return the status condition that lists freed addresses, if a pool delays their reuse."""

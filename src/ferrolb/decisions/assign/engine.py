@@ -368,6 +368,11 @@ class Engine:
         """Return whether the Service requests specific IP addresses, and still lacks one."""
         return self._promises.has_open_request(key)
 
+    def has_several_reserved(self, key: ServiceKey) -> bool:
+        """Return whether a pool reserves several addresses of one IP family for the Service."""
+        reserved = None if self._pools is None else self._pools.reserved.get(key)
+        return reserved is not None and len(reserved.ips) > len({ip.version for ip in reserved.ips})
+
     def is_predetermined(self, key: ServiceKey, ips: Iterable[IPAddress]) -> bool:
         """Return whether a reservation or a new prefix gives the Service all these addresses."""
         earmarked = self._allocator.earmarked(key)

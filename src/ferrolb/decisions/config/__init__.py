@@ -46,7 +46,7 @@ from ferrolb.decisions.config.communities import (
 )
 from ferrolb.decisions.config.diagnosis import explain_address, intended_prefixes
 from ferrolb.decisions.config.durations import SECOND, format_duration, parse_duration, read_seconds
-from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, Issue
+from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, Issue, remarks_of
 from ferrolb.decisions.config.facts import (
     MAX_FACTS,
     ClaimantFacts,
@@ -103,6 +103,7 @@ from ferrolb.decisions.config.pools import (
 from ferrolb.decisions.config.reading import label_map, unreadable_object
 from ferrolb.decisions.config.references import missing_names
 from ferrolb.decisions.config.remarks import CONFIG_MAP_NAME, is_former_configuration, peer_remarks
+from ferrolb.decisions.config.reservations import read_reservations
 from ferrolb.decisions.config.review import BgpReach, Review, review_configuration
 from ferrolb.decisions.config.selectors import InvalidSelector, ParsedSelectors, parse_selectors
 from ferrolb.decisions.config.slips import plain
@@ -252,9 +253,11 @@ __all__ = [
     "read_peer",
     "read_placement",
     "read_pool_rules",
+    "read_reservations",
     "read_seconds",
     "read_used_addresses",
     "remark_condition",
+    "remarks_of",
     "reported_errors",
     "reports_error",
     "resolve_community",

@@ -13,7 +13,7 @@ from ferrolb.diagnostics.explain.finding import answer_of
 from ferrolb.diagnostics.explain.segment import unannounced_external_ip
 from ferrolb.diagnostics.explain.service import explain_service
 from ferrolb.diagnostics.report import Answer, Cause, Severity
-from ferrolb.model import IPAddress, Port, ServiceKey, is_buggy
+from ferrolb.model import IPAddress, Pool, Port, ServiceKey, is_buggy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -82,13 +82,19 @@ def _unused(decisions: Decisions, ip: IPAddress) -> Finding:
     if owners:
         return of_services.ADDRESS_OWNED(owners=owners)
     if (pool := decisions.view.index.pool_of([ip])) is not None:
-        if pools.pools[pool].avoid_buggy_ips and is_buggy(ip):
-            return of_services.ADDRESS_BUGGY(pool=pool)
-        if pools.pools[pool].rules.excludes(ip):
-            return of_services.ADDRESS_LEFT_OUT(pool=pool)
-        return of_answers.FREE(pool=pool)
+        return _unused_in(pools.pools[pool], ip)
     if withheld := pools.why_withheld([ip]):
         return invalid_pool(decisions, withheld.pool) or of_services.ADDRESS_WITHHELD(
             pool=withheld.pool, why=withheld.why
         )
     return of_answers.ADDRESS_UNKNOWN()
+
+
+def _unused_in(pool: Pool, ip: IPAddress) -> Finding:
+    if pool.avoid_buggy_ips and is_buggy(ip):
+        return of_services.ADDRESS_BUGGY(pool=pool.name)
+    if pool.rules.excludes(ip):
+        return of_services.ADDRESS_LEFT_OUT(pool=pool.name)
+    if owners := [line.service for line in pool.reservations if ip in line.ips]:
+        return of_services.ADDRESS_KEPT_FREE(pool=pool.name, owners=owners)
+    return of_answers.FREE(pool=pool.name)

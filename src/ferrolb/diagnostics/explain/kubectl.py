@@ -62,6 +62,12 @@ def append(ref: ObjectRef, field: str, value: Json) -> str:
     return set_field(ref, f"{field}/-", value)
 
 
+def remove_finalizer(ref: ObjectRef, name: str) -> str:
+    """Return the command that removes one finalizer of a built-in kind, and keeps the others."""
+    patch: JsonObject = {"metadata": {"$deleteFromPrimitiveList/finalizers": [name]}}
+    return run("patch", ref, "-p", _json(patch))
+
+
 def set_metadata(verb: str, ref: ObjectRef, values: Mapping[str, str | None]) -> str:
     """Return `kubectl label` or `kubectl annotate`; None removes a key."""
     words = (f"{key}-" if value is None else f"{key}={value}" for key, value in values.items())

@@ -88,12 +88,13 @@ def needs_all_services(decisions: Decisions, service: Service) -> bool:
     rules = [pool.rules for pool in decisions.pools.pools.pools.values()]
     if any(rules.max_per_namespace is not None or rules.announced_classes for rules in rules):
         return True
-    if address_request_of(service, decisions.pools.pools).is_several:
+    requested = address_request_of(service, decisions.pools.pools)
+    if requested.is_several or requested.reserved:
         return True
-    if service.ingress or address_request_of(service, decisions.pools.pools).ips:
+    if service.ingress or requested.ips:
         return False
     # nor why an address cannot be shared, or what else than assignments fills a pool
-    if claim_of(service).terms.sharing or any(rule.excluded for rule in rules):
+    if claim_of(service).terms.sharing or any(rule.excluded or rule.reservations for rule in rules):
         return True
     if _is_sharing_refused(snapshot, service):
         return True
@@ -135,7 +136,9 @@ def why_pending(decisions: Decisions, service: Service) -> Finding:
         stricter = (*ignored, invalid_pool(decisions)) if snapshot.installation.is_metallb else ()
         found = next(filter(None, stricter), None)
         return found.rated(Severity.ERROR) if found else _not_written(snapshot, service, outcome)
-    found = refusal(decisions, service, outcome)
+    found = _reservation_refused(decisions, service, outcome) or refusal(
+        decisions, service, outcome
+    )
     is_guess = found.code == Reason.NO_FREE_ADDRESS and not snapshot.has_all_services
     if is_guess and _is_sharing_refused(snapshot, service):
         return reported_refusal(snapshot, service)
@@ -170,6 +173,33 @@ def refusal(decisions: Decisions, service: Service, outcome: Outcome) -> Finding
                 why=outcome.verdict.explanation,
                 fix=requests.remedy(decisions, service),
             )
+
+
+def _reservation_refused(
+    decisions: Decisions, service: Service, outcome: Outcome
+) -> Finding | None:
+    """Return why a Service does not get its reserved addresses, if it waits for those."""
+    pools, verdict = decisions.pools.pools, outcome.verdict
+    requested = address_request_of(service, pools)
+    if requested.ips or not (requested.reserved and verdict.pools):
+        return None
+    pool = pools.reserved[service.key].pool
+    if pool not in pools.pools:
+        return invalid_pool(decisions, pool)
+    holders = [
+        key
+        for key, other in sorted(decisions.snapshot.services.items())
+        if any(ip in requested.reserved for ip in other.addresses_in_status)
+    ]
+    is_held = holders and verdict.reason in _SHARING
+    return of_services.RESERVATION_REFUSED.under(_reported(verdict.reason))(
+        service=service.key,
+        pool=pool,
+        ref=kubectl.own_ref(decisions.snapshot, POOL_KIND, pool),
+        ips=requested.reserved,
+        why=f"{holders[0]} is using that" if is_held else verdict.text,
+        causes=[Cause("", verdict.cause, verdict.reason)] if verdict.cause else [],
+    )
 
 
 def reported_refusal(snapshot: Snapshot, service: Service) -> Finding:

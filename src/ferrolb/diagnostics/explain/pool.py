@@ -21,7 +21,16 @@ from ferrolb.diagnostics.explain.finding import answer_of, not_found
 from ferrolb.diagnostics.explain.programs import controller_problem, unreached_webhook
 from ferrolb.diagnostics.explain.usage import usage_of
 from ferrolb.diagnostics.report import Answer, Cause, name_some
-from ferrolb.model import Pool, PoolName, describe_classes, quote, quote_short, quote_some, text_at
+from ferrolb.model import (
+    Pool,
+    PoolName,
+    PoolRule,
+    describe_classes,
+    quote,
+    quote_short,
+    quote_some,
+    text_at,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -109,9 +118,12 @@ def _describe(decisions: Decisions, pool: Pool) -> Iterator[Cause]:
     if written := [
         f"{rule.partition('/')[2]}={quote_short(texts[rule])}"
         for rule in sorted(rules.written)
-        if rule in texts
+        if rule in texts and rule is not PoolRule.RESERVE
     ]:
         yield Cause("rules", ", ".join(written))
+    if pool.reservations:
+        lines = (f"{line.service} = {' '.join(map(str, line.ips))}" for line in pool.reservations)
+        yield Cause("reserved", name_some(lines))
     if layer2 := decisions.view.advertisements_of_pool(pool.name):
         yield Cause(
             "layer 2",

@@ -238,7 +238,9 @@ def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) 
         for name in array_at(advertisement, "spec", "peers") or all_peers
     }
     refs |= {kubectl.own_ref(snapshot, PEER_KIND, name) for name in peers}
-    path |= {Kind.POOL: [pool], Kind.PEER: peers, Kind.OBJECT: set(names_in(refs))}
+    reserved = view.pools.reserved.get(service.key)
+    pools = [pool, reserved.pool] if reserved else [pool]
+    path |= {Kind.POOL: pools, Kind.PEER: peers, Kind.OBJECT: set(names_in(refs))}
     if ways:
         path[Kind.NODE] = {
             node for announcement in ways for node in announcement.nodes

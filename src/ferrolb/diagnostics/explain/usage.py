@@ -17,6 +17,9 @@ def usage_of(decisions: Decisions, pool: PoolName) -> str:
         for version, (used, free) in counters.items()
         if used or free
     ]
+    in_force = decisions.pools.pools.pools.get(pool)
+    if counters and not parts and in_force and in_force.reservations:
+        return "no address assigned, and none available without a reservation"
     return f"{' and '.join(parts)} addresses assigned" if parts else "its usage is not known"
 
 

@@ -10,6 +10,7 @@ from ferrolb.diagnostics.plan.applying import RefusedError, apply_object
 from ferrolb.diagnostics.plan.change import Change, Step, Target
 from ferrolb.diagnostics.plan.refusals import check_fields, check_webhooks, convert_version
 from ferrolb.diagnostics.plan.report import CODES, answer_plan
+from ferrolb.diagnostics.plan.reservations import reservation_patches
 from ferrolb.diagnostics.plan.services import complete_service, families_of
 
 __all__ = [
@@ -25,4 +26,5 @@ __all__ = [
     "complete_service",
     "convert_version",
     "families_of",
+    "reservation_patches",
 ]

@@ -110,6 +110,12 @@ def test_a_pool_lists_each_use(tmp_path, addresses, used, rows):
     assert rows in saved.text("pool", "p")
 
 
+def test_a_reserved_address_names_its_service(tmp_path):
+    made = pool("p", "10.1.0.4/31")
+    made["metadata"]["annotations"] = {"ferrolb.io/reserve": "dns/pihole = 10.1.0.5"}
+    assert "10.1.0.5 reserved kept for dns/pihole" in Saved(tmp_path, *OURS, made).text("pool", "p")
+
+
 def test_large_lists_have_pages_and_large_strips_have_runs(tmp_path):
     many = (one for n in range(450) for one in served(f"s{n:03}", f"10.1.{n // 256}.{n % 256}"))
     saved = Saved(tmp_path, *OURS, pool("big", "10.1.0.0/16"), *many)

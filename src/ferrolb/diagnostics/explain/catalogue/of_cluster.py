@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind, Run
@@ -49,4 +50,45 @@ FOREIGN_ADDRESSES = SERVICE_LB.variant(
     "switch it off" + _BY_CLASS,
     severity=Severity.WARNING,
     concerns=(Kind.SERVICE,),
+)
+
+LEFT_REQUEST = Entry(
+    "leftoverRequest",
+    Severity.WARNING,
+    (Kind.SERVICE,),
+    "{instead} must replace {annotation} of {service}, which FerroLB does not read",
+    (Run(),),
+    meaning="A Service has its request in a [former load balancer's](switching.md) annotation.",
+    remedy="Write `metallb.io/loadBalancerIPs`, or reserve the address.",
+)
+LEFT_REQUEST_UNMET = replace(LEFT_REQUEST, impairs=True)
+LEFT_DYNAMIC_REQUEST = LEFT_REQUEST.variant(
+    "{annotation} of {service} is not read, and {value:short} is not a fixed address",
+    "request an address of a pool in metallb.io/loadBalancerIPs, or remove {annotation}",
+)
+
+SHARED_WITHOUT_KEY = Entry(
+    "sharingKeyMissing",
+    Severity.ERROR,
+    (Kind.SERVICE,),
+    "without a common metallb.io/allow-shared-ip, only one of {service:some} keeps {ip}",
+    (Run(),),
+    meaning="Services share an address by the rules of a former load balancer.",
+    remedy="Give them the same `metallb.io/allow-shared-ip` before the controller starts.",
+    impairs=True,
+)
+LEFT_SHARING_KEY = replace(SHARED_WITHOUT_KEY, impairs=False).variant(
+    "FerroLB reads metallb.io/allow-shared-ip, and not {annotation} of {service}",
+    Run(),
+    severity=Severity.WARNING,
+)
+
+LEFT_FINALIZER = Entry(
+    "leftoverFinalizer",
+    Severity.WARNING,
+    (Kind.SERVICE,),
+    "remove the finalizer {finalizer} of a former load balancer, or {service} cannot be deleted",
+    (Run(),),
+    meaning="A Service has another load balancer's finalizer, which FerroLB never removes.",
+    remedy="Remove it once that load balancer is off.",
 )

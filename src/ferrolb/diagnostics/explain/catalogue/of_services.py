@@ -150,6 +150,19 @@ ADDRESS_LEFT_OUT = ADDRESS_EXCLUDED.variant(
     "ferrolb.io/exclude of pool {pool:q} leaves it out", concerns=(Kind.POOL,), severity=Severity.OK
 )
 
+ADDRESS_RESERVED = Entry(
+    "addressReserved",
+    Severity.ERROR,
+    (Kind.SERVICE,),
+    "{why}",
+    _ANOTHER,
+    meaning="`ferrolb.io/reserve` of the pool keeps the address for another Service.",
+    remedy="Request another address, or name this Service in the annotation.",
+)
+ADDRESS_KEPT_FREE = ADDRESS_RESERVED.variant(
+    "pool {pool:q} reserves it for {owners:some}", concerns=(Kind.POOL,), severity=Severity.OK
+)
+
 ADDRESS_IN_USE = Entry(
     "addressInUse",
     Severity.ERROR,
@@ -158,6 +171,10 @@ ADDRESS_IN_USE = Entry(
     _ANOTHER,
     meaning="A node, a host or another Service has the address.",
     remedy="Request another address.",
+)
+RESERVATION_REFUSED = ADDRESS_IN_USE.variant(
+    "pool {pool:q} reserves {ips:some} for it, but {why}",
+    ByHand("remove that obstacle, or change the Service's line in ferrolb.io/reserve"),
 )
 ADDRESS_OWNED = ADDRESS_IN_USE.variant("it belongs to {owners:some}", severity=Severity.OK)
 

@@ -122,9 +122,8 @@ def _host_ports(decisions: Decisions) -> Iterator[Finding]:
             yield of_cluster.HOST_PORT_IN_USE(name=name, ports=ports)
 
 
-def _other_load_balancer(decisions: Decisions) -> Iterator[Finding]:
-    if not is_served(None, decisions.snapshot.installation.lb_class):
-        return
+def running_load_balancer(decisions: Decisions) -> Finding | None:
+    """Return a finding if a DaemonSet of ServiceLB or kube-vip serves Services without a class."""
     for name, _, container in _daemons(decisions):
         image = text_at(container, "image")
         variables = {
@@ -135,11 +134,18 @@ def _other_load_balancer(decisions: Decisions) -> Iterator[Finding]:
             variables.get("svc_enable") == "true" and variables.get("lb_class_only") != "true"
         )
         if "klipper-lb" in image:
-            yield of_cluster.SERVICE_LB()
-            return
+            return of_cluster.SERVICE_LB()
         if "kube-vip" in image and serves_all:
-            yield of_cluster.KUBE_VIP(name=name)
-            return
+            return of_cluster.KUBE_VIP(name=name)
+    return None
+
+
+def _other_load_balancer(decisions: Decisions) -> Iterator[Finding]:
+    if not is_served(None, decisions.snapshot.installation.lb_class):
+        return
+    if found := running_load_balancer(decisions):
+        yield found
+        return
     foreign = [
         key
         for key, service in decisions.snapshot.services.items()

@@ -5,9 +5,11 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.diagnostics.explain.catalogue import Kind
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
 from ferrolb.diagnostics.explain.checks.health import ANNOUNCERS, HEALTH, LEADER, POOL_USAGE
+from ferrolb.diagnostics.explain.checks.leftovers import LEFTOVERS
 from ferrolb.diagnostics.explain.checks.network import NETWORK, POSSIBLE_RP_FILTER
 from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.configuration import broken_rules, configuration_remarks
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.report import Cause
     from ferrolb.diagnostics.snapshot import Decisions
 
-PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK)
+PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK, LEFTOVERS)
 STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP)
 """The cluster checks of `ferrolb status`.
 
@@ -71,7 +73,9 @@ class Examination:
 
     def on_path(self, path: Path) -> list[Finding]:
         """Return the findings about the objects on which a Service depends."""
-        return [finding for finding in self._all if finding.lies_on(path)]
+        names = ("", *path.get(Kind.SERVICE, ()))
+        places = sorted({at for name in names for at in self._by_service.get(name, ())})
+        return [self._all[at] for at in places if self._all[at].lies_on(path)]
 
     def remarks(self, about: Path, known: Iterable[Finding]) -> list[Cause]:
         """Return an output line per finding about these objects, except for the `known` codes."""
@@ -86,3 +90,12 @@ class Examination:
     @cached_property
     def _all(self) -> list[Finding]:
         return self.findings()
+
+    @cached_property
+    def _by_service(self) -> dict[str, list[int]]:
+        """Where in `_all` the findings about each Service are; under "", those that name none."""
+        places: dict[str, list[int]] = {}
+        for at, finding in enumerate(self._all):
+            for name in finding.names(Kind.SERVICE) or [""]:
+                places.setdefault(name, []).append(at)
+        return places

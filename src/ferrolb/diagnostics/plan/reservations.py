@@ -1,0 +1,127 @@
+"""Turns today's assignments into lines of `ferrolb.io/reserve`, for `ferrolb reservations`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.announce import addresses_of
+from ferrolb.decisions.assign import address_request_of
+from ferrolb.decisions.config import POOL_KIND, read_reservations
+from ferrolb.model import PoolName, PoolRule, object_at, quote, quote_some, text_at
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from ferrolb.diagnostics.snapshot import Decisions
+    from ferrolb.model import IPAddress, JsonObject, Pool, PoolSet, ServiceKey
+
+_MAX_BYTES: Final = 256 << 10
+"""The API server's limit for all annotations of an object."""
+
+_MAX_APPLIED_BYTES: Final = 120 << 10
+"""A client-side `kubectl apply` stores a second copy of the pool in an annotation."""
+
+
+@dataclass(slots=True)
+class ReservationPatches:
+    """A merge patch for each pool that has anything to reserve."""
+
+    patches: list[JsonObject] = field(default_factory=list)
+    gaps: list[str] = field(default_factory=list)
+    """Why a rebuilt cluster would still give some Service another address, or none."""
+    hints: list[str] = field(default_factory=list)
+
+
+def reservation_patches(decisions: Decisions, names: Collection[str] = ()) -> ReservationPatches:
+    """Return the patches for the named pools, or for all. Existing lines stay as they are."""
+    result, pools = ReservationPatches(), decisions.pools.pools
+    assigned, outside = _assignments(decisions)
+    if outside and not names:
+        result.gaps.append(f"no valid pool has the addresses of {quote_some(outside)}")
+    for name in sorted(set(map(PoolName, names)) or {*pools.pools, *pools.invalid}):
+        pool, held = pools.pools.get(name), assigned.get(name, {})
+        if pool is None or pool.legacy:
+            result.gaps.append(f"pool {quote(name)} is not a valid {POOL_KIND}")
+            continue
+        if unmet := [key for key, ips in held.items() if _requests_others(decisions, key, ips)]:
+            result.gaps.append(f"the request of {quote_some(unmet)} differs from its addresses")
+        metadata = object_at(decisions.snapshot.find(POOL_KIND, name), "metadata")
+        written = text_at(metadata, "annotations", PoolRule.RESERVE).rstrip().splitlines()
+        lines = (*written, *_new_lines(pools, pool, held=held, gaps=result.gaps))
+        text = "".join(f"{line.rstrip().expandtabs()}\n" for line in lines)
+        if why := _why_unusable(text):
+            result.gaps.append(f"no patch for pool {quote(name)}: {PoolRule.RESERVE}: {why}")
+        elif text:
+            result.patches.append(_patch(metadata, text))
+            if len(text.encode()) > _MAX_APPLIED_BYTES:
+                result.hints.append(f"pool {quote(name)} needs `kubectl apply --server-side`")
+    result.gaps += [
+        f"by {breach.rule} of pool {quote(breach.pool)}, {breach.text}"
+        for breach in decisions.breaches
+        if breach.rule is not PoolRule.RESERVE and (not names or breach.pool in names)
+    ]
+    return result
+
+
+def _assignments(
+    decisions: Decisions,
+) -> tuple[dict[PoolName, dict[ServiceKey, tuple[IPAddress, ...]]], list[ServiceKey]]:
+    """Return the Services' addresses by pool, and the Services whose addresses no one pool has."""
+    view, outside = decisions.view, []
+    assigned: dict[PoolName, dict[ServiceKey, tuple[IPAddress, ...]]] = {}
+    for key, service in sorted(decisions.snapshot.services.items()):
+        if not (service.is_load_balancer and (ips := addresses_of(service))):
+            continue
+        # of any class: saved files, or a cluster before a switch, do not show `--lb-class`
+        if pool := view.index.pool_of(ips):
+            assigned.setdefault(pool, {})[key] = ips
+        elif view.handles(service):
+            outside.append(key)
+    return assigned, outside
+
+
+def _requests_others(decisions: Decisions, key: ServiceKey, ips: tuple[IPAddress, ...]) -> bool:
+    requested = address_request_of(decisions.snapshot.services[key], decisions.pools.pools)
+    return bool(requested.error) or not set(requested.ips) <= set(ips)
+
+
+def _new_lines(
+    pools: PoolSet, pool: Pool, *, held: dict[ServiceKey, tuple[IPAddress, ...]], gaps: list[str]
+) -> Iterator[str]:
+    """Yield a line for what is not reserved yet; append to `gaps` where a line says otherwise."""
+    owners = {ip: line.service for line in pool.reservations for ip in line.ips}
+    for line in pool.reservations:  # whoever else has such an address shares it with its owner
+        for ip in set(line.ips).intersection(held.get(line.service, ())):
+            owners.pop(ip, None)
+    for key, ips in held.items():
+        reserved = pools.reserved.get(key)
+        named = () if reserved is None else reserved.ips
+        new = [ip for ip in ips if ip not in named]
+        unmet = {ip.version for ip in named if ip not in ips}
+        if reserved and (reserved.pool != pool.name or any(ip.version in unmet for ip in new)):
+            gaps.append(f"{key} has {quote_some(new)}, but its line says {quote_some(named)}")
+        elif taken := [ip for ip in new if ip in owners]:
+            gaps.append(f"{key} has {quote(taken[0])}, which is reserved for {owners[taken[0]]}")
+        elif new:
+            yield f"{key} = {', '.join(map(str, new))}"
+
+
+def _why_unusable(text: str) -> str:
+    if isinstance(error := read_reservations(text), str):
+        return error
+    if len(text.encode()) > _MAX_BYTES:
+        return f"it exceeds the API server's limit of {_MAX_BYTES >> 10} KiB; split the pool"
+    return ""
+
+
+def _patch(metadata: JsonObject, text: str) -> JsonObject:
+    return {
+        "apiVersion": "metallb.io/v1beta1",
+        "kind": POOL_KIND,
+        "metadata": {
+            "name": metadata["name"],
+            "namespace": metadata["namespace"],
+            "annotations": {PoolRule.RESERVE.value: text},
+        },
+    }

@@ -107,7 +107,7 @@ test-nodes: can-run-nodes envtest-build $(IMAGE) ## FerroLB as Pods on real node
 test-manifests: can-run-nodes envtest-build $(IMAGE) ## MetalLB's manifests with our images, on real nodes (as root, long)
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs \
 	  tests/nodes/test_manifests.py tests/nodes/test_bgp.py tests/nodes/test_bfd.py \
-	  tests/nodes/test_from_frr_k8s.py $(ARGS)
+	  tests/nodes/test_from_frr_k8s.py tests/nodes/test_last_valid.py $(ARGS)
 
 test-kubernetes: can-run-nodes envtest-build $(IMAGE) ## Kubernetes' own tests of LoadBalancer Services (as root)
 	scripts/build_nodes.sh agnhost network.test

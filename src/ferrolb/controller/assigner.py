@@ -11,6 +11,7 @@ from ferrolb.controller.checks import Checks
 from ferrolb.controller.coverage import CoverageReporter
 from ferrolb.controller.decision_log import DecisionLogger
 from ferrolb.controller.foreign_addresses import NodeAddresses, apply_report
+from ferrolb.controller.last_valid import LastValidWriter
 from ferrolb.controller.leader_election import fence_services
 from ferrolb.controller.older_speakers import OlderSpeakers
 from ferrolb.controller.other_class import report_other_classes
@@ -216,6 +217,8 @@ class Assigner:
         group.create_task(self._recorder.run(), name="events")
         group.create_task(self._service_queue.run())
         group.create_task(self._pool_status.run())
+        last_valid = LastValidWriter(self._client, self.watches, permit=term.permit)
+        group.create_task(last_valid.run(), name="last valid configuration")
         self._start_reports(group)
         get_logger().info(
             "started",

@@ -26,6 +26,12 @@ WRITE_PAUSE_S: Final = 1.0
 MAX_RETRY_S: Final = 60.0
 """The longest pause after a failed write, as while a right is missing."""
 
+_RIGHT_CHECK_S: Final = 5.0
+"""Seconds between two looks at the cache while the Secret may not be read."""
+
+_MAX_PAUSE_S: Final = 2.0
+"""The longest pause after reading the objects; a version that lasts less may be missed."""
+
 _PAUSE_FACTOR: Final = 10
 """After reading the objects, pause so many times as long, so that addresses are not delayed."""
 
@@ -44,7 +50,7 @@ class LastValidWriter:
         self._client = client
         self._watches = watches
         self._permit = permit
-        self._written = watches.saved_versions()
+        self._written = Saved()
         self._keeper = Keeper(self._written)
         self._changed = asyncio.Event()
         self._may_differ = asyncio.Event()
@@ -55,6 +61,11 @@ class LastValidWriter:
         for _, cache in watches.configuration():
             cache.subscribe(self._on_object)
             await cache.synced.wait()
+        # the roles of earlier releases lack the right; what could not be read is not overwritten
+        while watches.last_valid.is_absent:  # noqa: ASYNC110 - an empty list causes no event
+            await asyncio.sleep(_RIGHT_CHECK_S)
+        self._written = watches.saved_versions()
+        self._keeper = Keeper(self._written)
         watches.speaker_states.subscribe(self._on_state)
         watches.last_valid.subscribe(lambda _: self._may_differ.set())
         async with asyncio.TaskGroup() as group:
@@ -63,7 +74,7 @@ class LastValidWriter:
                 self._changed.clear()
                 started = clock.now()
                 self._update()
-                await asyncio.sleep(min(_PAUSE_FACTOR * (clock.now() - started), 2 * WRITE_PAUSE_S))
+                await asyncio.sleep(min(_PAUSE_FACTOR * (clock.now() - started), _MAX_PAUSE_S))
                 await self._changed.wait()
 
     def _on_object(self, change: Change[RawObject]) -> None:
@@ -105,9 +116,6 @@ class LastValidWriter:
         pause_s = WRITE_PAUSE_S
         while True:
             await self._may_differ.wait()
-            if self._watches.last_valid.is_absent:  # the roles of earlier releases lack the right
-                await asyncio.sleep(MAX_RETRY_S)
-                continue
             self._may_differ.clear()
             if not self._is_outdated():
                 continue

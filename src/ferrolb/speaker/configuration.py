@@ -111,9 +111,11 @@ class ConfigurationReconciler:
         self._file_errors = file_errors
         self._used_addresses = used_addresses
         self._has_had_pools = self._has_had_advertisements = False
-        self._accepted: Accepted | None = None
-        self.earlier: list[EarlierVersion] = []
-        """The versions that are in force in place of invalid objects."""
+        self._accepted = Accepted()
+        self._is_restored = False
+        self._earlier: list[EarlierVersion] = []
+        self.has_errors = False
+        """Whether the last load found errors; only then do the saved versions matter."""
         self._pools = PoolSet()
         self._advertisements: AdvertisementConfig | None = None
         self._members: frozenset[NodeName] | None = None
@@ -158,15 +160,15 @@ class ConfigurationReconciler:
         of_bgp = None if self._bgp is None else self._bgp.condition()
         if of_bgp is not None:
             conditions.append(of_bgp)
-        if self.earlier:
-            conditions.append(earlier_condition(self.earlier))
+        if self._earlier:
+            conditions.append(earlier_condition(self._earlier))
         return conditions
 
     def load(self) -> tuple[ConfigError, ...]:
         """Load and apply the cached pools, advertisements and BGP objects; return the errors."""
         self._metrics.updates.inc()
         objects = self._watches.configuration_objects()
-        before = self._accepted or self._restore(objects)
+        before = self._accepted if self._is_restored else self._restore(objects)
         pools = objects.load_pools(before.pools)
         self._set_pools(pools.pools)
         self._has_had_advertisements |= bool(
@@ -180,24 +182,26 @@ class ConfigurationReconciler:
             errors += self._bgp.load(objects, pools)
             self._accepted = replace(self._accepted, bgp=self._bgp.accepted)
             self._routed_pools = objects.routed_pools(self._bgp.accepted, pools)
-        self.earlier = []
+        self.has_errors, self._earlier = bool(errors), []
         if errors:
-            self.earlier = earlier_versions(
+            self._earlier = earlier_versions(
                 self._accepted,
                 errors,
                 objects=objects.by_ref(),
                 saved=self._watches.saved_versions(),
                 passwords=self._bgp.passwords() if self._bgp else None,
             )
-        self._metrics.config_unsaved.set(sum(not version.is_saved for version in self.earlier))
+        self._metrics.config_unsaved.set(sum(not version.is_saved for version in self._earlier))
         self._said.loaded(errors)
         self._put(self._for_nodes(advertisements))
         return errors
 
     def _restore(self, objects: ConfigurationObjects) -> Accepted:
-        """Start from the last valid versions that the controller has saved."""
+        """Add the versions that the controller has saved: at the start, or once there are any."""
         versions = self._watches.saved_versions().for_speakers()
-        accepted = restore(versions, objects.by_ref(), self._bgp.passwords() if self._bgp else None)
+        self._is_restored = bool(versions)
+        saved = restore(versions, objects.by_ref(), self._bgp.passwords() if self._bgp else None)
+        accepted = self._accepted.completed_by(saved)
         if self._bgp is not None:
             self._bgp.accepted = accepted.bgp
         return accepted

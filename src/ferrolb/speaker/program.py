@@ -407,7 +407,7 @@ class _Speaker:
             self._reload()
 
     def _on_last_valid(self, _change: Change[RawObject]) -> None:
-        if self._configuration.earlier:  # the report says whether they are saved
+        if self._configuration.has_errors:
             self._reload()
 
     def _on_view(self, view: View, nodes: Collection[NodeName] | None) -> None:

@@ -80,3 +80,10 @@ def test_a_secret_outside_the_input_is_named_as_unchecked(saved):
     found = answer(saved, peer(passwordSecret={"name": "rakc"}), secret())
     assert 'Secret "rakc" exists and has a password (unchecked' in found["unknown"][0]
     assert "Secret" not in str(answer(saved, ROUTED))
+
+
+def test_an_invalid_edit_is_said_to_keep_the_last_valid_version(saved):
+    kept = "last valid version stays in force"
+    assert kept in str(answer(saved, peer(holdTime="1s")))
+    new = peer(holdTime="1s") | {"metadata": PEER["metadata"] | {"name": "new"}}
+    assert kept not in str(answer(saved, new))

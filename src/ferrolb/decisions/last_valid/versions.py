@@ -11,7 +11,7 @@ Beside `kind`, `metadata` and `spec`, a version may have:
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config import (
@@ -36,6 +36,24 @@ class Accepted:
     pools: AcceptedPools = field(default_factory=AcceptedPools)
     layer2: AcceptedAdvertisements = field(default_factory=AcceptedAdvertisements)
     bgp: AcceptedBgp = field(default_factory=AcceptedBgp)
+
+    def completed_by(self, other: Accepted) -> Accepted:
+        """Return these versions, and those of `other` for the objects that have none."""
+        pools, bgp = self.pools, self.bgp
+        return Accepted(
+            AcceptedPools(
+                pools={**other.pools.pools, **pools.pools},
+                communities={**other.pools.communities, **pools.communities},
+            ),
+            replace(self.layer2, l2={**other.layer2.l2, **self.layer2.l2}),
+            replace(
+                bgp,
+                peers={**other.bgp.peers, **bgp.peers},
+                advertisements={**other.bgp.advertisements, **bgp.advertisements},
+                bfd_profiles={**other.bgp.bfd_profiles, **bgp.bfd_profiles},
+                served_pools={**other.bgp.served_pools, **bgp.served_pools},
+            ),
+        )
 
     def written(self, objects: Mapping[ObjectRef, Json]) -> dict[ObjectRef, JsonObject]:
         """Return the versions of those of these objects that have one, bound to their UIDs."""

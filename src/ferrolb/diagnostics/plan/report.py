@@ -159,9 +159,13 @@ def _hand_over(snapshot: Snapshot, change: Change, connections: Outlook | None) 
 def _problems(state: Decisions) -> Iterator[Cause]:
     errors = [*state.pools.errors, *state.review.errors]
     errors += [error for node in sorted(state.snapshot.nodes) for error in state.bgp(node).errors]
+    kept = state.served_by_earlier(errors) if errors else set()
     for error in {(error.object, error.path): error for error in errors}.values():
         subject = f"{error.object.kind}/{error.object.name}"
-        yield Cause(subject, error.text, "invalidConfiguration", severity=Severity.ERROR)
+        text = error.text + (
+            "; its last valid version stays in force" if error.object in kept else ""
+        )
+        yield Cause(subject, text, "invalidConfiguration", severity=Severity.ERROR)
     for remark in (*state.pools.remarks, *state.review.remarks):
         subject = f"{remark.object.kind}/{remark.object.name}"
         yield Cause(subject, remark.message, "configurationRemark", severity=Severity.WARNING)
@@ -233,9 +237,13 @@ def _unread(state: Decisions) -> list[str]:
 
 def _uncertain(comparison: Comparison, effects: Sequence[Effect]) -> Iterator[str]:
     before = comparison.before
-    if invalid := {
-        cause.subject for cause in _problems(before) if cause.severity is Severity.ERROR
-    }:
+    invalid = {cause.subject for cause in _problems(before) if cause.severity is Severity.ERROR}
+    invalid -= {
+        f"{ref.kind}/{ref.name}"
+        for ref, by_node in before.earlier_versions.items()
+        if all(earlier.version for earlier in by_node.values())
+    }
+    if invalid:
         yield f"which earlier version of the invalid {name_some(sorted(invalid))} is in force"
     if before.snapshot.installation.is_metallb:
         yield "where MetalLB would decide differently: these are FerroLB's rules"

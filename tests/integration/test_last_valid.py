@@ -1,0 +1,80 @@
+"""Typing errors, restarts and a lost Secret, as frr-k8s's object shows them."""
+
+import signal
+import sys
+
+from tests.support.cluster import DEADLINE_S, node, pool, service, wait_until
+from tests.support.frr_k8s_cluster import (
+    DEFINITION,
+    N1,
+    NAMESPACE,
+    World,
+    endpoints,
+    frr_definition,
+)
+from tests.support.netns import new_world
+from tests.support.routing import bgp_ad, peer_object
+
+OURS = f"-n={NAMESPACE}"
+
+
+def stop(cluster, process):
+    cluster.world.kill(process, signal.SIGTERM)
+    process.wait(DEADLINE_S)
+
+
+def status(cluster):
+    command = (
+        sys.executable,
+        "-m",
+        "ferrolb",
+        "status",
+        f"--kubeconfig={cluster.kubeconfig}",
+        "-owide",
+    )
+    return " ".join(cluster.world.run("sh", "-c", '"$@" || true', "sh", *command).split())
+
+
+def wait_report(cluster, *, saved, unsaved=0):
+    def counts():
+        text = str(cluster.items("configurationstates", OURS))
+        return text.count('"isSaved": true'), text.count('"isSaved": false')
+
+    wait_until("the speaker reports its versions", lambda: counts() == (saved, unsaved))
+
+
+def test_mistakes_outlast_restarts_and_status_says_when_they_would_not(tmp_path):
+    with new_world() as world:
+        cluster = World(world, tmp_path)
+        cluster.apply(frr_definition())
+        cluster.kubectl("wait", "--for=condition=established", f"crd/{DEFINITION}")
+        routing = (peer_object(), bgp_ad(communities=["64512:100"]))
+        cluster.apply(node(N1), pool("p", "192.0.2.16/28"), *routing, service("a"), endpoints("a"))
+        programs = cluster.start_controller(), cluster.start_speaker()
+        cluster.wait_prefixes("192.0.2.16/32")
+        wait_until("the versions are saved", lambda: cluster.items("secrets", OURS))
+
+        cluster.apply(
+            pool("p", "192.0.2.16/82"),
+            peer_object(passwordSecret={"name": "missing"}),
+            bgp_ad(communities=["64512.100"], ipAddressPools=["q"]),
+        )
+        wait_report(cluster, saved=3)
+        cluster.kubectl("delete", "secret", "ferrolb-last-valid", OURS)
+        wait_until("it is written again", lambda: cluster.items("secrets", OURS))
+        for program in programs:
+            stop(cluster, program)
+        cluster.kubectl("delete", "configurationstates,frrconfigurations", "--all", OURS)
+        controller, _ = cluster.start_controller(), cluster.start_speaker()
+        cluster.apply(service("b"), endpoints("b"))
+        cluster.wait_prefixes("192.0.2.16/32", "192.0.2.17/32")
+        assert "64512:100" in str(cluster.bgp())
+        wait_report(cluster, saved=3)
+        assert status(cluster).count("its last valid version is in force") == 3
+
+        stop(cluster, controller)
+        cluster.kubectl("delete", "secret", "ferrolb-last-valid", OURS)
+        wait_report(cluster, saved=0, unsaved=3)
+        said = status(cluster)
+        assert f"a restart of the speaker on {N1} will end" in said
+        assert "0 silent" in said

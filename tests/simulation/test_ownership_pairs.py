@@ -6,7 +6,7 @@ import pytest
 from tests.support.ownership_pairs import EVENTS, ROLES, Case, case_of, faults_of
 from tests.support.ownership_world import ANNOTATIONS, Network, Setup
 
-from ferrolb.decisions.failover import rules, speakers, takeovers, watch
+from ferrolb.decisions.failover import as_successor, speakers, takeovers, watch
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import Replica
 
@@ -76,15 +76,14 @@ def only_frames_tell_of_a_new_owner(patch):
 
 
 def a_node_that_is_cut_off_takes_over(patch):
-    def has_witness(self, owner, run, *_):
-        self._on_witness(owner, run.now)
-        return True
+    def has_witness(self, owner, ev, *_, **__):
+        self._on_witness(owner, ev.now)
 
     patch.setattr(takeovers.Takeovers, "_seek_witness", has_witness)
 
 
 def nobody_stands_in(patch):
-    patch.setattr(rules.Rules, "_ways", lambda *_: [])
+    patch.setattr(as_successor, "_shared_segments", lambda *_: [])
 
 
 def frames_are_not_counted(patch):

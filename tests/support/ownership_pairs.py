@@ -123,9 +123,13 @@ class Clients:
         self.longest_wait_s = max(self.longest_wait_s, waited_s)
         if len(request.answers) > 1:
             self.double_answers.append((world.now, request.ip, request.answers))
-        if not any(world.nodes[name].is_reachable for name in request.answers):
-            can_serve = any(map(_works, world.nodes.values()))
-            world.after(0.998, self._ask, request.ip, request.client, waited_s + can_serve)
+        reachable = {name for name, node in world.nodes.items() if node.is_reachable}
+        can_serve = any(map(_works, world.nodes.values()))
+        world.after(0.998, self._repeat, request, reachable, waited_s + can_serve)
+
+    def _repeat(self, request, reachable, waited_s):
+        if reachable.isdisjoint(request.answers):
+            self._ask(request.ip, request.client, waited_s)
 
 
 def _works(node):

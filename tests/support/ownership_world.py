@@ -7,6 +7,7 @@ kernels, the switch, the API, and the gossip's verdicts, which come as late as m
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
 from math import inf
+from unittest.mock import patch
 
 from tests.support.announcing import ad, ends, make_node, make_view
 from tests.support.builders import make_pool, make_service
@@ -27,7 +28,9 @@ from ferrolb.decisions.election import PROTOCOL, elect
 from ferrolb.decisions.failover import (
     Speaker,
 )
-from ferrolb.model import FailedInterface, Fitness
+from ferrolb.decisions.failover.announcement import Announcement
+from ferrolb.decisions.failover.states import TRANSITIONS
+from ferrolb.model import FailedInterface
 from ferrolb.protocols.records import Channel, Facts
 
 __all__ = [
@@ -45,7 +48,12 @@ __all__ = [
 ]
 
 POOLS = [make_pool("pool", "10.20.128.0/17", "fd00::/112")]
-FAILED = FailedInterface(name="eth0", segments=frozenset(), networks=(ip_network("10.20.0.0/16"),))
+FAILED = FailedInterface(
+    name="eth0",
+    segments=frozenset(),
+    networks=(ip_network("10.20.0.0/16"), ip_network("fd00::/64")),
+)
+NO_NDP = replace(FAILED, networks=(ip_network("::/0"),), lacks_ndp=True)
 TICK_S = 0.1
 
 
@@ -70,9 +78,14 @@ class World(Fabric):
         self.actions = None
         """A list here collects what the machines ask for."""
         self.routed_pools = frozenset()
+        self.election_keys = {}
         self.offered_until = {}
         """By address and node, until when its speaker has named a successor."""
         self.on_api_changed()
+
+    def run(self, seconds):
+        with patch.object(Announcement, "enter", _enter_by_the_table):
+            super().run(seconds)
 
     def start(self, *, apart_s=0.05):
         """Start all speakers, and let them come to rest."""
@@ -131,12 +144,9 @@ class World(Fabric):
         nodes = [make_node(node.name, resting=bool(node.maintenance)) for node in every]
         view = make_view(ad(), nodes=nodes, pools=POOLS)
         annotated = replace(view.advertisements["pool"][0], **ANNOTATIONS[self.setup.annotation])
-        unplugged = (node for node in every if node.no_carrier and node.has_second_card)
-        fitness = Fitness(failed={node.name: (FAILED,) for node in unplugged if node.process})
         view = replace(
             view,
             advertisements={"pool": (annotated,)},
-            fitness=fitness,
             routed_pools=self.routed_pools,
         )
         parts = {
@@ -225,10 +235,10 @@ class World(Fabric):
     def gossip(self):
         for process in self.processes:
             if not process.node.paused:
-                before = dict(process.members)
+                before = dict(process.members), dict(process.failures)
                 for node in self.nodes.values():
                     self._judge_member(process, node)
-                if process.members != before:
+                if (process.members, process.failures) != before:
                     process.deliver(process.on_members)
 
     def _judge_member(self, process, node):
@@ -242,6 +252,7 @@ class World(Fabric):
                 process.rejoin_at[name] = (other, wait_s - TICK_S)
             else:
                 members[name] = Speaker(node.protocol, is_starting=other.is_starting)
+                process.failures[name] = _failures_of(node)
         elif name in members:
             new = (self.now, self.random.uniform(1.0, 2.5))
             since, wait_s = process.unheard_since.setdefault(name, new)
@@ -278,8 +289,20 @@ class World(Fabric):
             process.resume()
         elif effect in {"no_carrier", "no_ndp"} and process:
             process.deliver(process.on_carrier)
-            if node.has_second_card:
-                self.on_api_changed()
+            self.after(WAY_S, self.gossip)
+
+
+def _failures_of(node):
+    if node.no_carrier and node.has_second_card:
+        return (FAILED,)
+    return (NO_NDP,) if node.no_ndp else ()
+
+
+def _enter_by_the_table(announcement, state, *, enter=Announcement.enter):
+    old, new = type(announcement.state), type(state)
+    is_listed = old is new or any(old in row.sources and new is row.target for row in TRANSITIONS)
+    assert is_listed, f"no transition from {old.__name__} to {new.__name__}"
+    enter(announcement, state)
 
 
 def started(**setup):

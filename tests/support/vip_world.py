@@ -8,6 +8,7 @@ from ipaddress import ip_address
 from itertools import product
 from math import inf
 from random import Random
+from types import SimpleNamespace
 
 from tests.support.ownership_pairs import EVENTS, RETURN_S, ROLES, Event, case_of
 from tests.support.ownership_world import WAY_S, Network, Process, World
@@ -74,7 +75,12 @@ class VipProcess(Process):
             now=world.now,
         )
         self.machine, self.announcer, self.held = self.holder.machine, self.holder.announcer, None
-        self.announcer.set_listener(self.machine)
+        self.announcer.set_listener(
+            SimpleNamespace(on_request=self._on_request, on_frame=self.machine.on_frame)
+        )
+
+    def _on_request(self, interface, ip, *, client, now, **_):
+        self.machine.on_client(interface, client, now=now)
 
     def start(self):
         self.spawn(self._check)
@@ -180,11 +186,6 @@ class VipWorld(World):
             process.deliver(process.on_carrier)
             self.gossip()
             process.spawn(process.start)
-
-    def end_program(self, process):
-        if process.node.process is process:
-            self.end_speaker(process.node)
-            self.start_speaker(process.node)
 
     def update_view(self, process):
         """It has no view of the API."""

@@ -22,6 +22,8 @@ class FailedInterface:
     """The checksums of the interface's subnets; they are the same on every node."""
     networks: tuple[IPNetwork, ...]
     """Prefixes that contain the addresses which the interface served."""
+    lacks_ndp: bool = False
+    """Whether it has failed only for IPv6, for lack of a usable link-local address."""
 
     def serves(self, addresses: Collection[IPAddress]) -> bool:
         """Return whether the interface served one of these addresses before it failed."""
@@ -51,6 +53,8 @@ class Fitness:
     """
     knows_failback: bool = False
     """Whether all speakers support delaying an address's return to a recovered node."""
+    has_record_per_address: bool = False
+    """Whether all speakers let an address keep its node when its Service gains or loses one."""
     without_placement: frozenset[NodeName] = frozenset()
     """Nodes whose older speakers ignore placement annotations, and elect one node per Service."""
     subnets: Mapping[NodeName, frozenset[str]] = field(default_factory=lambda: MappingProxyType({}))
@@ -66,6 +70,7 @@ class Fitness:
         failed: Mapping[NodeName, tuple[FailedInterface, ...]],
         segments: Mapping[NodeName, frozenset[str]],
         knows_failback: bool = False,
+        has_record_per_address: bool = False,
         without_placement: frozenset[NodeName] = frozenset(),
     ) -> Fitness:
         """Build a `Fitness`, leaving out details that cannot affect which node is elected.
@@ -81,6 +86,7 @@ class Fitness:
         return Fitness(
             starting=frozenset(starting),
             knows_failback=knows_failback,
+            has_record_per_address=has_record_per_address,
             without_placement=without_placement,
             subnets={} if without_placement else segments,
             failed={node: failures for node, failures in failed.items() if failures},

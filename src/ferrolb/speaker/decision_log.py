@@ -125,6 +125,7 @@ class DecisionLogger:
         decision: Announce | Withhold,
         *,
         outage_s: float | None,
+        state_of: Callable[[ServiceKey], tuple[str, str]] = lambda _: ("", ""),
     ) -> None:
         """Record a decision if it changes which node announces the Service."""
         service, endpoints, view = inputs
@@ -150,6 +151,7 @@ class DecisionLogger:
             return
         fields: dict[str, object] = {"kind": "layer2", "from": source, "to": target}
         fields |= {"reason": reason, "for": outage_s and round(outage_s, 2)}
+        fields["state"], fields["why"] = state_of(key)
         ips = () if service is None else addresses_of(service)
         self._log.add_service(
             service_key(key),

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import node_matters
+from ferrolb.decisions.failover import StartStep, start_steps
 from ferrolb.model import ServiceKey
 from ferrolb.model.rbac import Program
 from ferrolb.platform.kube import (
@@ -135,7 +136,7 @@ class _Speaker:
             interfaces,
             changed=self._on_members,
             wake=self._wake,
-            stood_in=self._on_stand_in,
+            status_changed=self._on_status_changed,
             withheld=self._reload,
         )
         self._maintenance = MaintenanceReporter(
@@ -269,22 +270,17 @@ class _Speaker:
         await self._speakers.wait_for_members()
 
     async def _decide_first(self, group: asyncio.TaskGroup) -> None:
-        """Reconcile every Service once, and tell the other speakers that this one has started.
-
-        Reconciling normally comes first, because once told, the others stop answering ARP and NDP
-        on this node's behalf. With MetalLB's election the order is reversed, because there a
-        speaker that is marked as starting would not elect itself.
-        """
+        """Reconcile every Service once, and tell the other speakers that this one has started."""
         failover, decided = self._speakers.failover, self._shared.decided
-        if is_plain := failover.machine.is_plain:
-            await self._layer2.fitness.start()
-        else:
-            self._layer2.recall_owners()
-        self._start_passes(group)
-        await decided.wait()
-        if not is_plain:
-            await self._layer2.fitness.start()
-        failover.machine.on_decided()
+        for step in start_steps(failover.machine):
+            match step:
+                case StartStep.RECALL_OWNERS:
+                    self._layer2.recall_owners()
+                case StartStep.REPORT_START:
+                    await self._layer2.fitness.start()
+                case StartStep.DECIDE_ALL:
+                    self._start_passes(group)
+                    await decided.wait()
         failover.act()
         await decided.wait()
         self._shared.life.on(Input.FIRST_ROUND_DONE)
@@ -424,8 +420,8 @@ class _Speaker:
 
     # News from the speakers
 
-    def _on_stand_in(self, key: ServiceKey) -> None:
-        self._layer2.on_stand_in(key)
+    def _on_status_changed(self, key: ServiceKey) -> None:
+        self._layer2.touch_status(key)
 
     def _on_members(self, members: Members) -> None:
         self._bgp.set_sessions(members.bgp_sessions)

@@ -4,6 +4,9 @@ The node in a status cannot be changed, so moving a Service takes a delete, a cr
 write (C-36 in docs/conformance.md). The old node deletes its object at once. The new node deletes
 that object only if it still exists after `PATIENCE_S`. So the object is not deleted twice, and a
 Service has two only while two speakers keep announcing it.
+
+When all speakers are replaced at once, these objects are the only memory of where addresses are. So
+the Node that an object names owns it too, and it outlasts the speaker's Pod.
 """
 
 from __future__ import annotations
@@ -49,6 +52,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube import (
         Cache,
         Change,
+        NodeOwner,
         PodOwner,
         QueueObserver,
         ServiceStatusObject,
@@ -102,7 +106,7 @@ class ServiceStatusReconciler:
     otherwise deleted.
     """
 
-    def __init__(  # noqa: PLR0913 - five have a default
+    def __init__(  # noqa: PLR0913 - seven have a default
         self,
         *,
         node: NodeName,
@@ -112,6 +116,8 @@ class ServiceStatusReconciler:
         stand_ins: Mapping[ServiceKey, StandIn] = MappingProxyType({}),
         shares: Callable[[ServiceKey], Mapping[NodeName, Share]] = lambda _: {},
         report_rivals: Callable[[ServiceKey, Overlaps], None] = lambda _key, _overlaps: None,
+        election_key: Callable[[ServiceKey], str] = lambda _: "",
+        node_owner: Callable[[str], NodeOwner | None] = lambda _: None,
         observer: QueueObserver | None = None,
         pace: Pace | None = None,
     ) -> None:
@@ -121,6 +127,8 @@ class ServiceStatusReconciler:
         self._announced = announced
         self._shares = shares
         self._stand_ins = stand_ins
+        self._election_key = election_key
+        self._node_owner = node_owner
         self._rivals = Rivals()
         self._report_rivals = report_rivals
         self._pace = pace or Pace(rate=WRITES_PER_S, burst=BURST, together=TOGETHER)
@@ -202,7 +210,7 @@ class ServiceStatusReconciler:
         """Return the node that a Service's status object should name.
 
         That is this node, unless it answers ARP and NDP for another node whose speaker is absent.
-        Then it writes the status for that node, whose own object is deleted with its speaker's Pod.
+        Then it writes the status for that node, if that is missing.
         """
         return self._stand_ins[key].owner if key in self._stand_ins else self._node
 
@@ -295,7 +303,9 @@ class ServiceStatusReconciler:
 
     def _wanted(self, key: ServiceKey) -> Wanted | None:
         if (stand_in := self._stand_ins.get(key)) is not None:
-            return wanted_status(key, stand_in.interfaces, node=stand_in.owner)
+            return wanted_status(
+                key, stand_in.interfaces, node=stand_in.owner, election_key=self._election_key(key)
+            )
         told = self._announced(key)
         if told is None:
             return None
@@ -306,6 +316,7 @@ class ServiceStatusReconciler:
             node=self._node,
             owner_uid=owner_uid,
             is_contested=self._rivals.is_contested(key),
+            election_key=self._election_key(key),
         )
 
     async def _perform(self, action: Action) -> bool:
@@ -315,7 +326,8 @@ class ServiceStatusReconciler:
         """
         match action:
             case Create(wanted=wanted):
-                created = await self._writer.create(wanted.labels, self._owner)
+                node = self._node_owner(wanted.status.node)
+                created = await self._writer.create(wanted.labels, self._owner, node)
                 if created is None:
                     return False
                 self._statuses.put_written(created)
@@ -323,7 +335,8 @@ class ServiceStatusReconciler:
                 await self._writer.delete(obj)
                 self._lose(obj)
             case PatchMetadata(obj=obj, wanted=wanted):
-                self._keep(obj, await self._writer.patch_metadata(obj, wanted.labels, self._owner))
+                owners = (self._owner, self._node_owner(wanted.status.node))
+                self._keep(obj, await self._writer.patch_metadata(obj, wanted.labels, *owners))
             case PatchStatus(obj=obj, wanted=wanted):
                 self._keep(obj, await self._writer.patch_status(obj, wanted.status))
             case _:

@@ -41,7 +41,7 @@ class Wanted:
     labels: ServiceStatusLabels
     status: ServiceStatusContent | BgpStatusContent
     owner_uid: str = ""
-    """The uid of the Pod that should own the object; empty: any owner is left as it is."""
+    """The uid of the Pod that should be the first owner; empty: owners are left as they are."""
 
 
 class Share(NamedTuple):
@@ -101,7 +101,7 @@ def node_label(node: NodeName) -> str:
     return f"{node[: MAX_LABEL_VALUE - _DIGEST_CHARS - 1]}-{digest}"
 
 
-def wanted_status(
+def wanted_status(  # noqa: PLR0913 - four have a default
     key: ServiceKey,
     told: Told,
     *,
@@ -109,6 +109,7 @@ def wanted_status(
     owner_uid: str = "",
     addresses: str = "",
     is_contested: bool = False,
+    election_key: str = "",
 ) -> Wanted:
     """Return the desired status object for a Service that `node` announces."""
     return Wanted(
@@ -118,6 +119,7 @@ def wanted_status(
             namespace=key.namespace,
             addresses=addresses,
             is_contested=is_contested,
+            election_key=election_key,
         ),
         status=_content(key, told, node=node),
         owner_uid=owner_uid,
@@ -232,7 +234,7 @@ def _repairs(kept: ServiceStatusObject | None, wanted: Wanted) -> list[Action]:
     if kept is None:
         return [Create(wanted)]
     actions: list[Action] = []
-    is_owned = not wanted.owner_uid or kept.owners == (wanted.owner_uid,)
+    is_owned = not wanted.owner_uid or kept.owners[:1] == (wanted.owner_uid,)
     if kept.labels != wanted.labels or not is_owned:
         actions.append(PatchMetadata(kept, wanted))
     if kept.status != wanted.status:

@@ -12,7 +12,7 @@ differences from a speaker:
   consent.
 - A node whose program is absent keeps the address until its lifetime in the kernel expires, even if
   its API server is not ready. `Ownership` behaves so when told that the API is unreachable.
-- No node answers ARP or NDP on behalf of another: clients' requests are not passed to `Ownership`.
+- No node answers ARP or NDP on behalf of another: clients' requests only name witnesses.
 """
 
 from __future__ import annotations
@@ -114,6 +114,7 @@ class Holder:
 
         It sends gratuitous frames, and answers the probes that other nodes send before a takeover.
         """
+        self.announcer.reach.watch(_KEY, addresses)
         self.machine: Final = Ownership(
             node,
             failover_s=failover_s,
@@ -258,6 +259,7 @@ class Holder:
         elif not self._is_muted:
             held = decision.addresses
         self.announcer.announce(_KEY, dict.fromkeys(held, InterfaceRule()), now=now)
+        self.announcer.stand_in(_KEY, *self.machine.overheard(_KEY))
         self.held = held
         self.has_let_go = not held and (has_consented or self.owner not in (None, self.node))
 

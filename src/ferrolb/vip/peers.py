@@ -164,7 +164,7 @@ class Peers:
         elif isinstance(event, UserMessage):
             machine.on_datagram(event.data, now=now())
         elif isinstance(event, MemberHeard):
-            machine.on_echo_reply(event.member.name, None, by_kernel=False, now=now())
+            machine.on_echo_reply(event.member.name, None, is_echo=False, now=now())
         elif isinstance(event, MemberCrashed):
             machine.on_ended(event.member.name, now=now())
         self._follow_members()

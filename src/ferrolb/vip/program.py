@@ -164,13 +164,26 @@ class _Program:
         if self._held and card.link != before:  # another program may have changed the addresses
             card.write(self._held)
 
-    def on_request(self, *_: object, **__: object) -> None:
-        """Ignore a client's ARP or NDP request: `ferrolb vip` never answers for another node."""
+    def on_request(
+        self,
+        interface: str,
+        ip: IPAddress,  # noqa: ARG002 - the listener's signature
+        *,
+        client: IPAddress,
+        now: float,
+        **_: object,
+    ) -> None:
+        """Note a client as a witness. `ferrolb vip` never answers for another node."""
+        self._holder.machine.on_client(interface, client, now=now)
+        self._act_on_news()
 
     def on_frame(
         self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
     ) -> None:
         self._holder.machine.on_frame(interface, ip, mac, is_answer=is_answer, now=now)
+        self._act_on_news()
+
+    def _act_on_news(self) -> None:
         if self._holder.machine.has_news:  # frames are read while the loop sleeps
             asyncio.get_running_loop().call_soon_threadsafe(self._act)
 

@@ -2,7 +2,7 @@
 
 import heapq
 from dataclasses import dataclass, field
-from ipaddress import ip_interface
+from ipaddress import IPv6Address, ip_interface
 from itertools import count
 from random import Random
 
@@ -57,6 +57,7 @@ class Fabric:
         self.drops_stand_ins = False
         self.firewall = Firewall()
         self.no_gateway = set()
+        self.requests = {}
         self.cache, self.statuses, self.moves = {}, {}, []
 
     # Time
@@ -129,14 +130,15 @@ class Fabric:
             node.answers_echoes
             and self._ask_kernel(asker.node, node, "echo", echo.address) == "accept"
         ):
-            self.after(2 * WAY_S, lambda: asker.read(*reply, by_kernel=True))
-        if not echo.with_ping:
+            self.after(2 * WAY_S, lambda: asker.read(*reply, is_echo=True))
+        if not echo.tests_gossip_port:
             return
-        if not asker.is_present(node.name):
-            if self.is_listening(asker.node, node, "tcp") is not None:
-                self.after(2 * WAY_S, lambda: asker.deliver(*reply, by_kernel=False))
-        elif node.process:
+        if echo.address is None and asker.is_present(node.name) and node.process:
             self.datagram(asker.node, node, node.process.deliver, node.process.on_ping, asker)
+        if (is_open := self.is_listening(asker.node, node, "tcp", echo.address)) is not None:
+            is_open &= not (echo.address and (node.has_second_card or echo.address.version == 6))
+            result = (asker.machine.on_gossip_port, echo.node, echo.address)
+            self.after(2 * WAY_S, lambda: asker.read(*result, is_open=is_open))
 
     def count_arp(self, node, ip):
         if ip.version == 4:
@@ -184,8 +186,9 @@ class Fabric:
                 self.carry(sent.frame, node, other)
 
     def request(self, ip, client):
-        """Let a client ask for an address; the answers arrive within a millisecond."""
-        request = Request(ip, client)
+        """Let a client ask for an address. Only a stand-in's answer can take over 1 ms."""
+        client = client if client.version == ip.version else IPv6Address(f"fe80::{client}")
+        request = self.requests[ip, client] = Request(ip, client)
         self.hosts[client] = GATEWAY_MAC
         frame = question_of_client(ip, client)
         for node in self.nodes.values():

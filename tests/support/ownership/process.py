@@ -14,6 +14,7 @@ from ferrolb.decisions.announce import HEAD_START_S, Announce, addresses_of
 from ferrolb.decisions.election import MARK, Report, with_report
 from ferrolb.decisions.failover import (
     AnnounceAgain,
+    Answer,
     CheckApi,
     Decide,
     Mute,
@@ -22,8 +23,11 @@ from ferrolb.decisions.failover import (
     Probe,
     ReadMarks,
     Send,
+    StartStep,
     Withdraw,
+    start_steps,
 )
+from ferrolb.model import Fitness
 from ferrolb.platform.net.answering import STALL_S
 from ferrolb.protocols.arp_ndp import (
     Announcer,
@@ -62,6 +66,8 @@ class Process:
         )
         self.announcer.set_listener(self.machine)
         self.members, self.unheard_since, self.rejoin_at = {}, {}, {}
+        self.failures = {}
+        """The failed interfaces that each speaker has last reported in the gossip."""
         self.api = None
         self.ready_at = world.now + proxy_s
         self.makes_passes = self.has_decided = self.is_leaving = False
@@ -123,19 +129,25 @@ class Process:
         yield from self._until(lambda: len(self.members) > 1, JOIN_PATIENCE_S)
         machine.on_joined(now=world.now)
         yield from self._until(lambda: machine.has_records)
-        if is_plain := machine.is_plain:
-            yield from self._report_start()
-        else:
-            for ip in (addresses_of(part)[0] for part in self.api.parts.values()):
-                if ip in world.statuses:
-                    machine.on_reported(ip, world.statuses[ip], now=world.now)
-        self.makes_passes = True
-        yield from self._until(lambda: not self.queue)
-        if not is_plain:
-            yield from self._report_start()
-        if not self.is_leaving:
-            machine.on_decided()
-            self.has_decided = True
+        for step in start_steps(machine):
+            match step:
+                case StartStep.RECALL_OWNERS:
+                    self._recall_owners()
+                case StartStep.DECIDE_ALL:
+                    self.makes_passes = True
+                    yield from self._until(lambda: not self.queue)
+                case StartStep.REPORT_START:
+                    yield from self._report_start()
+                case _:
+                    assert_never(step)
+        self.has_decided = True
+
+    def _recall_owners(self):
+        world = self.world
+        for ips in map(addresses_of, self.api.parts.values()):
+            if known := next((ip for ip in ips if ip in world.statuses), None):
+                name, key = world.statuses[known], world.election_keys.get(known)
+                self.machine.on_reported(ips[0], name, election_key=key, now=world.now)
 
     def _report_start(self):
         is_first = all(member.is_starting for member in self.members.values())
@@ -157,6 +169,9 @@ class Process:
     def leave(self):
         self.is_leaving = True
         self.machine.on_leaving()
+        if self.node.no_kubelet:
+            self.machine.on_kubelet_stopped()
+            self.act()
         self.world.tell_of_end(self.node, says_goodbye=True)
         yield from self._until(lambda: not self.announcer.addresses, HANDOVER_S)
         self.world.after(0.0, self.world.end_program, self)
@@ -180,9 +195,12 @@ class Process:
                     if self.world.is_listening(self.node, node, "tcp") is not False:
                         continue
                     self.machine.on_ended(name, now=self.world.now)
-                is_refused = self.world.is_listening(self.node, node, "kubelet") is False
-                if (node.is_cordoned or is_refused) and not self.is_present(name):
-                    self.machine.on_going_down(name)
+                if self.is_present(name):
+                    continue
+                if node.is_cordoned:
+                    self.machine.on_going_down(name, "its Node is cordoned")
+                elif (is_open := self.world.is_listening(self.node, node, "kubelet")) is not None:
+                    self.machine.on_kubelet(name, is_open=is_open)
             yield CHECK_S
 
     def is_present(self, name):
@@ -206,6 +224,11 @@ class Process:
             case Probe(name, ip, mac, is_ordinary):
                 for sent in announcer.probes_through(name, ip, mac, is_ordinary=is_ordinary):
                     world.probe(node, sent, mac)
+            case Answer(name, ip, client, client_mac, mac):
+                for sent in announcer.answers_for(
+                    name, ip, mac, client=client, client_mac=client_mac
+                ):
+                    world.reply(node, sent, world.requests[ip, client])
             case AnnounceAgain(addresses):
                 for ip in addresses:
                     announcer.insist(ip, now=now)
@@ -271,6 +294,10 @@ class Process:
         if not isinstance(decision, Announce):
             self.announcer.withdraw(key, now=now)
             return
+        if self.node.has_api:
+            self.world.election_keys |= dict.fromkeys(
+                decision.addresses, self.machine.election_key(key)
+            )
         held = dict.fromkeys(decision.addresses, decision.interfaces)
         self.announcer.announce(key, held, now=now)
         if decision.successor and not (isinstance(before, Announce) and before.successor):
@@ -281,7 +308,8 @@ class Process:
 
     def on_api(self, api, *, now):
         self.queue |= dict.fromkeys((*api.parts, *self.decisions))
-        fitness = replace(api.view.fitness, starting=self._starting())
+        failed = {name: cards for name in self.members if (cards := self.failures.get(name))}
+        fitness = Fitness(failed=failed, starting=self._starting())
         view = replace(api.view, members=frozenset(self.members), fitness=fitness)
         self.api = replace(api, view=view)
 
@@ -323,4 +351,4 @@ class Process:
 
     def on_ping(self, asker, *, now):
         reply = (asker.machine.on_echo_reply, self.node.name, None)
-        self.world.datagram(self.node, asker.node, lambda: asker.deliver(*reply, by_kernel=False))
+        self.world.datagram(self.node, asker.node, lambda: asker.deliver(*reply, is_echo=False))

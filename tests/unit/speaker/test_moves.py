@@ -10,7 +10,7 @@ from tests.fakes.virtual_time import run_virtual
 from tests.support.announcing_speaker import IP, AnnouncingSpeaker, view
 
 from ferrolb.decisions.announce import View
-from ferrolb.decisions.failover.rules import YIELD_S
+from ferrolb.decisions.failover.steps import YIELD_S
 from ferrolb.model import EXCLUDE_LABEL, MacAddress, Node, NodeName
 from ferrolb.protocols.arp_ndp import ArpPacket, Claimed, Interface, Reply, encode_arp
 from ferrolb.speaker.interfaces.handover import Handover

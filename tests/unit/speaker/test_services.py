@@ -18,7 +18,7 @@ from ferrolb.decisions.config import (
     AdvertisementObjects,
     parse_advertisements,
 )
-from ferrolb.decisions.failover.rules import FORBIDDEN_S, YIELD_S
+from ferrolb.decisions.failover.steps import FORBIDDEN_S, YIELD_S
 from ferrolb.model import (
     EXCLUDE_LABEL,
     InterfaceRule,

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.announce.former import ADVERTISEMENT_HOLD_S, HOLD_S, TOGETHER_S
 from ferrolb.decisions.announce.parts import addresses_of
-from ferrolb.decisions.announce.ranking import Subject, is_shared, rank
+from ferrolb.decisions.announce.ranking import Subject, is_shared, own_group, rank
 from ferrolb.decisions.announce.verdict import NodeVerdicts
 from ferrolb.decisions.announce.view import interfaces_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+    from ferrolb.decisions.announce.ranking import ElectionGroup
     from ferrolb.decisions.announce.view import Standing, View
     from ferrolb.model import (
         Endpoints,
@@ -188,12 +189,15 @@ def judge(
     *,
     now: float,
     first: tuple[NodeName, ...] = (),
+    group: ElectionGroup | None = None,
 ) -> Judgement:
     """Elect the node that announces a Service on layer 2.
 
     The caller must have checked that `unfit_reason` finds nothing wrong with the Service.
     """
-    subject = Subject(service, addresses_of(service), endpoints, first)
+    addresses = addresses_of(service)
+    group = group or own_group(service, addresses, view)
+    subject = Subject(service, addresses, endpoints, first, group)
     judged = _judge(subject, view)
     if view.former and endpoints.has_usable:
         judge_again = _judge_former if judged.verdict.leader is None else _judge_with_gone
@@ -224,7 +228,7 @@ def unfit_reason(service: Service, view: View) -> WithholdReason | None:
 
 
 def _judge(subject: Subject, view: View) -> Judgement:
-    service, addresses, endpoints, _ = subject
+    service, addresses, endpoints, *_ = subject
     pool = view.pool_of(service, addresses)
     if pool is None:
         return Judgement(pool=None, reason=WithholdReason.IP_NOT_ALLOWED)
@@ -254,7 +258,7 @@ def _judge_former(
     The advertisements of all recent configurations are combined, so that speakers elect the same
     node even if they saw different intermediate configurations.
     """
-    service, addresses, _, _ = subject
+    service, addresses, *_ = subject
     has_pool = view.pool_of(service, addresses) is not None
     found: list[tuple[float, Judgement]] = []
     for former, former_view in zip(view.former, view.former_views(), strict=True):
@@ -300,7 +304,7 @@ def _judge_with_gone(
     """
     if view.is_mixed or view.members is None:
         return None
-    service, addresses, _, _ = subject
+    service, addresses, *_ = subject
     # earlier releases count them for longer, and all speakers must elect the same node
     hold_s = HOLD_S if view.fitness.has_earlier_release else ADVERTISEMENT_HOLD_S
     gone: dict[str, L2Advertisement] = {}

@@ -24,6 +24,13 @@ if TYPE_CHECKING:
     from ferrolb.model import Endpoints, FailedInterface
 
 
+class ElectionGroup(NamedTuple):
+    """All addresses that must be on one node, and the address whose hash ranks the nodes."""
+
+    key: IPAddress
+    addresses: tuple[IPAddress, ...]
+
+
 class Subject(NamedTuple):
     """A Service's inputs for electing its announcing node: addresses, endpoints, current owner."""
 
@@ -32,6 +39,14 @@ class Subject(NamedTuple):
     endpoints: Endpoints
     first: tuple[NodeName, ...]
     """Nodes to rank first: the one that has the address now, then those planned to take it over."""
+    group: ElectionGroup
+
+
+def own_group(service: Service, addresses: tuple[IPAddress, ...], view: View) -> ElectionGroup:
+    """Return a Service's group as far as it is known without the speakers' records."""
+    keys = view.election_keys
+    key = next((keys[ip] for ip in addresses if ip in keys), addresses[0]) if keys else addresses[0]
+    return ElectionGroup(key, addresses[:1] if is_shared(service) else addresses)
 
 
 def is_shared(service: Service) -> bool:
@@ -59,9 +74,9 @@ def rank(
     view: View,
 ) -> NodeVerdicts:
     """Rank the nodes that may announce a Service, and say why each other node is excluded."""
-    service, addresses, _, first = subject
+    service, addresses, _, first, group = subject
     candidates, excluded = _candidates(subject, standing, view)
-    order = elect(addresses[0], candidates, scores=standing.scores)
+    order = elect(group.key, candidates, scores=standing.scores)
     # Services that share an address must elect the same node, whatever else they have
     siblings = service.siblings if isinstance(service, Part) and not is_shared(service) else ()
     failback_s, placing = standing.failback_s if view.fitness.knows_failback else 0.0, None
@@ -85,23 +100,23 @@ def rank(
     if failback_s and first:
         order = _in_front(order, first)
     order = _fittest_first(order, subject, standing, view)
-    return NodeVerdicts(
-        order, excluded, failback_s, placing, bool(siblings or standing.subnet_bound), unfit
-    )
+    is_placed = bool(siblings or standing.subnet_bound) or group.key != addresses[0]
+    return NodeVerdicts(order, excluded, failback_s, placing, is_placed, unfit)
 
 
 def _candidates(
     subject: Subject, standing: Standing, view: View
 ) -> tuple[tuple[NodeName, ...], tuple[NodeVerdict, ...]]:
     """Return the nodes that may announce the Service, and the excluded ones with their reasons."""
-    service, addresses, endpoints, _ = subject
+    service, _, endpoints, _, group = subject
     candidates, excluded = standing.candidates, standing.excluded
     if service.is_local:
         candidates = standing.among(endpoints.nodes)
         excluded = standing.all_but(candidates)
     if not standing.subnet_bound:
         return candidates, excluded
-    attached = attached_nodes(addresses[0], view.fitness.subnets)
+    ip = group.key if group.key in group.addresses else group.addresses[0]
+    attached = attached_nodes(ip, view.fitness.subnets)
     if attached.isdisjoint(candidates):
         return candidates, excluded
     outside = standing.subnet_bound.intersection(candidates) - attached
@@ -138,9 +153,11 @@ def _fittest_first(
     That is so if the node is starting, faulty or in maintenance, or, with traffic policy Local, has
     only terminating endpoints.
     """
-    service, addresses, endpoints, _ = subject
+    service, _, endpoints, _, group = subject
     hindered = standing.hindered
-    failed = failed_interfaces(service, addresses, standing)
+    failed = standing.failed_for(group.addresses) if standing.failed else {}
+    if failed and all(node in failed for node in order):  # a node without NDP still serves IPv4
+        failed = {node: failure for node, failure in failed.items() if not failure.lacks_ndp}
     if failed and not all(node in failed for node in order):  # else it hides the other hindrances
         hindered = {**hindered, **dict.fromkeys(failed, Hindrance.NO_INTERFACE)}
     if order and order[0] in hindered:

@@ -194,6 +194,10 @@ class View:
 
     A pool asks for this with its annotation `ferrolb.io/announce-classes`.
     """
+    election_keys: Mapping[IPAddress, IPAddress] = field(
+        default_factory=lambda: MappingProxyType({})
+    )
+    """For the commands: by address, the one whose hash ranks the nodes; by default the first."""
     former: tuple[Former, ...] = field(default=(), repr=False, compare=False)
     """Recently replaced pools and L2Advertisements, the newest last.
 

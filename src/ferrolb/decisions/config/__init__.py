@@ -60,6 +60,7 @@ from ferrolb.decisions.config.facts import (
     SessionFailure,
     StandInFacts,
     UnreachedFacts,
+    UnsettledFacts,
     facts_condition,
     read_facts,
 )
@@ -203,6 +204,7 @@ __all__ = [
     "SessionFailure",
     "StandInFacts",
     "UnreachedFacts",
+    "UnsettledFacts",
     "configuration_status",
     "conflicting_peer",
     "definitions_condition",

@@ -28,6 +28,7 @@ _LISTS: Final = (
     "filtering_interfaces",
     "unreached",
     "stand_ins",
+    "unsettled",
     "claimants",
     "kept",
     "contested",
@@ -84,7 +85,7 @@ class GossipFacts(_Fact, frozen=True, kw_only=True):
     mark: str = ""
     """The speaker's gossip metadata; `election.reports` describes the format."""
     nodes_without_echo: tuple[str, ...] = ()
-    """Watched nodes whose speakers answer, while their kernels have answered no ICMP echo."""
+    """Watched nodes that live, but keep missing the ICMP echoes of this speaker."""
     hears_other_key: bool = False
     """The speaker has recently received gossip whose encryption does not match its own."""
 
@@ -102,6 +103,14 @@ class StandInFacts(_Fact, frozen=True, kw_only=True):
 
     node: str
     services: int
+
+
+class UnsettledFacts(_Fact, frozen=True, kw_only=True):
+    """A layer-2 address that is on its way to or from this node, with its state there."""
+
+    address: str
+    state: str
+    reason: str = ""
 
 
 class ClaimantFacts(_Fact, frozen=True, kw_only=True):
@@ -226,6 +235,7 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     """
     unreached: tuple[UnreachedFacts, ...] = ()
     stand_ins: tuple[StandInFacts, ...] = ()
+    unsettled: tuple[UnsettledFacts, ...] = ()
     claimants: tuple[ClaimantFacts, ...] = ()
     kept: tuple[KeptFacts, ...] = ()
     """Pool addresses that are configured on the node's interfaces, so its kernel answers for them.

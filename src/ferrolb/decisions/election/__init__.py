@@ -5,19 +5,25 @@ The package `announce` decides which nodes are candidates.
 
 from __future__ import annotations
 
+from ferrolb.decisions.election.capabilities import (
+    PROTOCOL,
+    RECORD_PER_ADDRESS,
+    RECORDS,
+    OldestProtocol,
+    keeps_lifelines,
+    knows_draining,
+    protocol_of,
+    reads_long_marks,
+)
 from ferrolb.decisions.election.marks import (
     DRAINS,
     MARK,
     MARK_WATCHING,
-    PROTOCOL,
     completed,
     is_shortened,
     is_watching,
-    keeps_lifelines,
-    knows_draining,
     knows_preferences,
     lost_interfaces,
-    protocol_of,
     shortened,
     with_lost,
     with_sessions,
@@ -44,6 +50,9 @@ __all__ = [
     "MARK",
     "MARK_WATCHING",
     "PROTOCOL",
+    "RECORDS",
+    "RECORD_PER_ADDRESS",
+    "OldestProtocol",
     "Report",
     "address_text",
     "completed",
@@ -62,6 +71,7 @@ __all__ = [
     "protocol_of",
     "read_failure",
     "read_report",
+    "reads_long_marks",
     "reports_of",
     "share_out",
     "shortened",

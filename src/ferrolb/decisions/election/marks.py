@@ -8,7 +8,6 @@ even through an advertisement that has `serviceSelectors`.
 from __future__ import annotations
 
 import re
-from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
@@ -28,17 +27,6 @@ DRAINS: Final = b" +drain"
 """The gossip metadata flag of a speaker that avoids nodes with terminating endpoints.
 
 Such a speaker also lists its BGP sessions in its metadata. Earlier releases ignore this flag.
-"""
-
-PROTOCOL: Final = 1
-"""The version of the failover protocol; a speaker publishes it in its gossip metadata as `#1`.
-
-Version 0 stands for MetalLB's speakers, FerroLB's up to 0.5, and those with
-`--failover-profile=metallb`.
-
-Version 1 adds records of which node owns an address, ICMP echoes to check nodes, idle TCP
-connections to detect crashes, answering ARP and NDP for an absent speaker, delayed failback,
-`spread` placement, and metadata beyond the gossip's size limit.
 """
 
 MAX_BYTES: Final = 512
@@ -91,28 +79,6 @@ def with_sessions(mark: bytes, sessions: Iterable[str]) -> bytes:
 def working_sessions(mark: bytes) -> frozenset[str]:
     """Return the BGP sessions that a speaker's gossip metadata lists as working."""
     return words(mark, b"=")
-
-
-def knows_draining(mark: bytes) -> bool:
-    """Return whether a speaker's gossip metadata has the flag `DRAINS`.
-
-    When electing the node to announce a Service, such a speaker avoids nodes on which the Service's
-    endpoints are terminating.
-    """
-    return DRAINS + b" " in mark + b" " and knows_preferences(mark)
-
-
-@lru_cache(maxsize=8192)  # more than a speaker knows members
-def protocol_of(mark: bytes) -> int:
-    """Return the failover protocol version in a speaker's gossip metadata; see `PROTOCOL`."""
-    return max(
-        (int(word) for word in words(mark, b"#") if word.isdecimal() and len(word) < 10), default=0
-    )
-
-
-def keeps_lifelines(mark: bytes) -> bool:
-    """Return whether a speaker, by its metadata, keeps idle TCP connections to detect crashes."""
-    return protocol_of(mark) > 0
 
 
 def shortened(mark: bytes) -> bytes:

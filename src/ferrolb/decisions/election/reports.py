@@ -8,10 +8,11 @@
 | `+noproxy` | it has waited in vain for that port |
 | `~NODE` | the absent speaker of another node had said `+noproxy` |
 | `+pods` | for all it knows, other nodes' Pods have routes besides the default one |
-| `#NUMBER` | its `marks.PROTOCOL`, unless that is 0 |
+| `#NUMBER` | its `capabilities.PROTOCOL`, unless that is 0 |
 | `+place` | it elects each address of a Service, and follows the annotations about placement |
 | `+kubelet` | the kubelet has its port open on the node |
 | `!NAME:SEGMENTS:NETWORKS` | the interface NAME has failed; lists are separated by commas |
+| `ndp` among those SEGMENTS | the interface works, but cannot do NDP |
 | `@SEGMENT` | a working interface is attached to that segment |
 | `?NODE:NAME:SEGMENTS:NETWORKS` | a failure that the absent speaker of another node had reported |
 """
@@ -24,9 +25,14 @@ from functools import lru_cache
 from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.election.capabilities import (
+    RECORD_PER_ADDRESS,
+    all_know_failback,
+    knows_placement,
+    protocol_of,
+)
 from ferrolb.decisions.election.marks import (
     knows_preferences,
-    protocol_of,
     with_sessions,
     with_words,
     words,
@@ -37,6 +43,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ferrolb.model import NodeName
+
+_NO_NDP: Final = "ndp"
 
 _CACHED: Final = 8192
 """How many speakers' parsed gossip metadata is cached; it exceeds the limit on members."""
@@ -127,26 +135,27 @@ def fitness_of(marks: Mapping[NodeName, bytes]) -> Fitness:
     MetalLB's speakers do not take over the addresses concerned.
     """
     reports = reports_of(marks)
-    older = frozenset(name for name, mark in marks.items() if b" +place" not in mark)
+    older = frozenset(name for name, mark in marks.items() if not knows_placement(mark))
     if any(knows_preferences(mark) for name, mark in marks.items() if name not in reports):
         return Fitness(has_earlier_release=True, without_placement=older)
-    # `+failback` is the word of 0.5; the commands meet clusters that run only that release
-    knows_failback = all(b" +failback" in mark for mark in marks.values()) or all(
-        name in reports and reports[name].protocol for name in marks
-    )
     starting = (name for name, report in reports.items() if report.is_starting)
     return Fitness.of(
         starting=starting if len(reports) == len(marks) else (),
         failed={name: report.failed for name, report in reports.items()},
         segments={name: report.segments for name, report in reports.items()},
-        knows_failback=knows_failback and bool(marks),
+        knows_failback=all_know_failback(marks.values()),
+        has_record_per_address=min(map(protocol_of, marks.values()), default=0)
+        >= RECORD_PER_ADDRESS,
         without_placement=older,
     )
 
 
 def failure_text(failed: FailedInterface) -> str:
     """Return a failed interface as one word. Linux allows no colon or space in its name."""
-    segments, networks = ",".join(sorted(failed.segments)), ",".join(map(str, failed.networks))
+    segments = ",".join(
+        sorted(failed.segments | {_NO_NDP} if failed.lacks_ndp else failed.segments)
+    )
+    networks = ",".join(map(str, failed.networks))
     return f"{failed.name}:{segments}:{networks}"
 
 
@@ -156,7 +165,8 @@ def read_failure(text: str) -> FailedInterface | None:
         name, segments, networks = text.split(":", 2)
         return FailedInterface(
             name=name,
-            segments=frozenset(segments.split(",")),
+            segments=frozenset(segments.split(",")) - {_NO_NDP},
+            lacks_ndp=_NO_NDP in segments.split(","),
             networks=tuple(map(ip_network, networks.split(","))),
         )
     except ValueError:

@@ -1,4 +1,4 @@
-"""Decides whether this node answers ARP and NDP for an address. Read the module `machine` first.
+"""Decides whether this node answers for a layer-2 address. Read `states` and `machine` first.
 
 It does no I/O: events and the time come in; decisions and actions go out. The nodes are ranked for
 each address by `decisions.announce`.
@@ -9,6 +9,7 @@ from __future__ import annotations
 from ferrolb.decisions.failover.actions import (
     Action,
     AnnounceAgain,
+    Answer,
     CheckApi,
     Decide,
     Echo,
@@ -19,14 +20,16 @@ from ferrolb.decisions.failover.actions import (
     Send,
     Withdraw,
 )
+from ferrolb.decisions.failover.announcement import ForeignHost, StandIn
 from ferrolb.decisions.failover.machine import Ownership
-from ferrolb.decisions.failover.parts import ForeignHost, StandIn
 from ferrolb.decisions.failover.plan import settle
 from ferrolb.decisions.failover.speakers import Speaker
+from ferrolb.decisions.failover.startup import StartStep, start_steps
 
 __all__ = [
     "Action",
     "AnnounceAgain",
+    "Answer",
     "CheckApi",
     "Decide",
     "Echo",
@@ -39,6 +42,8 @@ __all__ = [
     "Send",
     "Speaker",
     "StandIn",
+    "StartStep",
     "Withdraw",
     "settle",
+    "start_steps",
 ]

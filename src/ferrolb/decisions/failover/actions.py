@@ -69,8 +69,8 @@ class Echo:
     node: NodeName
     address: IPAddress | None
     """The echo's destination. None: the speaker's gossip address, or else that of its Node."""
-    with_ping: bool
-    """Whether to test the node's gossip port too, because it has never answered an ICMP echo."""
+    tests_gossip_port: bool
+    """Whether to ask at the gossip's port too, by ping and by TCP, because echoes get lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +89,17 @@ class Probe:
 
 
 @dataclass(frozen=True, slots=True)
+class Answer:
+    """Answer a client's earlier ARP or NDP request for `ip` with the owner's address `mac`."""
+
+    interface: str
+    ip: IPAddress
+    client: IPAddress
+    client_mac: MacAddress
+    mac: MacAddress
+
+
+@dataclass(frozen=True, slots=True)
 class AnnounceAgain:
     """Repeat gratuitous ARP or NDP for these addresses: clients may have learned another node."""
 
@@ -96,5 +107,14 @@ class AnnounceAgain:
 
 
 Action: TypeAlias = (
-    Decide | Withdraw | Mute | CheckApi | ReadMarks | NodeSilent | Send | Probe | AnnounceAgain
+    Decide
+    | Withdraw
+    | Mute
+    | CheckApi
+    | ReadMarks
+    | NodeSilent
+    | Send
+    | Probe
+    | Answer
+    | AnnounceAgain
 )

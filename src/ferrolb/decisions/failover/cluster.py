@@ -11,6 +11,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import judge
+from ferrolb.decisions.election import address_text, digest
 from ferrolb.model import InterfaceRule
 from ferrolb.protocols.records import answering_ports
 
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from ferrolb.decisions.announce import Judgement, View
-    from ferrolb.decisions.failover.parts import Pass
+    from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.speakers import Speakers
     from ferrolb.model import IPAddress, IPNetwork, MacAddress, NodeName
     from ferrolb.protocols.records import Facts, Port
@@ -34,6 +35,11 @@ MAX_VIEWS: Final = 64
 
 It needs an entry for each node that owns addresses while its speaker is absent.
 """
+
+
+def rank(node: NodeName, ip: IPAddress) -> bytes:
+    """Return the hash that breaks a tie between nodes for an address; the lower value wins."""
+    return digest(node, address_text(ip))
 
 
 class Cluster:
@@ -71,7 +77,7 @@ class Cluster:
 
     def elect(
         self,
-        run: Pass,
+        ev: Evaluation,
         *,
         owner: NodeName | None = None,
         without: Collection[NodeName] = (),
@@ -84,26 +90,28 @@ class Cluster:
         starting, because it has been forwarding traffic all along.
         """
         speakers = self._speakers
-        if run.view is not self._view or len(self._views) > MAX_VIEWS:
-            self._view, self._views = run.view, {}
+        if ev.view is not self._view or len(self._views) > MAX_VIEWS:
+            self._view, self._views = ev.view, {}
         if owner in speakers.running and not self._is_returning(owner):
             owner = None
-        is_kept = owner is not None and run.now < speakers.grace_end(owner, now=run.now)
+        is_kept = owner is not None and ev.now < speakers.grace_end(owner, now=ev.now)
         key = (owner, is_kept, frozenset(without), frozenset(also))
         if key not in self._views:
             waiting = speakers.present - speakers.running
             waiting = waiting.union(filter(self._is_returning, speakers.running))
-            present = speakers.present.intersection(run.view.members or ()).union(also)
+            present = speakers.present.intersection(ev.view.members or ()).union(also)
             self._views[key] = replace(
-                run.view,
+                ev.view,
                 members=present.difference(without).union([owner] if owner else []),
                 fitness=replace(
-                    run.view.fitness,
+                    ev.view.fitness,
                     starting=waiting - {owner} if is_kept else waiting,
                     knows_failback=True,
                 ),
             )
-        return judge(run.service, run.endpoints, self._views[key], now=run.now)
+        return judge(
+            ev.service, ev.endpoints, self._views[key], now=ev.now, group=ev.election_group
+        )
 
     def node_at(self, mac: MacAddress) -> NodeName | None:
         """Return the node that has a MAC address, if that is known."""
@@ -132,7 +140,11 @@ class Cluster:
 
     def watches(self, owner: NodeName) -> bool:
         """Return whether this speaker is one of the two that monitor `owner` by ICMP echoes."""
-        return len([*islice(self._speakers.after(owner), NEIGHBOURS)]) < NEIGHBOURS
+        return len(self.watchers(owner)) < NEIGHBOURS
+
+    def watchers(self, owner: NodeName) -> list[NodeName]:
+        """Return the speakers that monitor `owner`, if this one is not among them."""
+        return [*islice(self._speakers.after(owner), NEIGHBOURS)]
 
     def stand_ins_before(self, owner: NodeName, port: Port) -> int:
         """Count the speakers that precede this one as stand-ins for `owner`, up to `NEIGHBOURS`.

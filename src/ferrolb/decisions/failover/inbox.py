@@ -1,4 +1,4 @@
-"""Applies received ARP and NDP frames, and other speakers' messages, to the failover state."""
+"""Applies other hosts' ARP and NDP frames, and other speakers' messages, to the failover state."""
 
 from __future__ import annotations
 
@@ -6,77 +6,115 @@ from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.failover.actions import (
-    AnnounceAgain,
-    CheckApi,
-    ReadMarks,
-    Withdraw,
+from ferrolb.decisions.failover.actions import AnnounceAgain, Answer, CheckApi, ReadMarks, Withdraw
+from ferrolb.decisions.failover.dependencies import Owner, Takeover
+from ferrolb.decisions.failover.requests import ClientRequest, Requests
+from ferrolb.decisions.failover.states import (
+    Asking,
+    Claim,
+    Elected,
+    HandoverRequest,
+    Leaving,
+    Owning,
+    consent_of,
 )
-from ferrolb.decisions.failover.needs import Needs, Owner
-from ferrolb.decisions.failover.parts import Claim, Part
-from ferrolb.decisions.failover.requests import Requests
 from ferrolb.protocols.records import (
     Ask,
     Complete,
     Consent,
     FactsChanged,
+    Ping,
+    Reached,
     Record,
     Silent,
     Withdrawn,
 )
 
 if TYPE_CHECKING:
-    from ferrolb.decisions.failover.agenda import Agenda
-    from ferrolb.decisions.failover.rules import Rules
+    from ferrolb.decisions.failover.announcement import Announcement
+    from ferrolb.decisions.failover.dependencies import Dependencies
+    from ferrolb.decisions.failover.evaluation import Context
+    from ferrolb.decisions.failover.speakers import Speakers
+    from ferrolb.decisions.failover.watch import Watch
     from ferrolb.model import IPAddress, MacAddress, NodeName
     from ferrolb.protocols.records import Entry
+
+_UNHEARD = "a client gets no answer of the stand-ins"
 
 
 class Inbox:
     """Records ARP and NDP frames and speakers' messages, and queues the affected Services."""
 
-    def __init__(self, rules: Rules, needs: Needs, agenda: Agenda) -> None:
-        self._rules, self._needs, self._agenda = rules, needs, agenda
-        self._node, self._parts, self._replica = rules.node, rules.parts, rules.replica
-        self._speakers, self._cluster, self._links = rules.speakers, rules.cluster, rules.links
-        self._watch, self._prober = rules.watch, rules.prober
+    def __init__(
+        self, ctx: Context, dependencies: Dependencies, speakers: Speakers, watch: Watch
+    ) -> None:
+        self._ctx, self._groups, self._pending = ctx, ctx.groups, ctx.pending
+        self._dependencies = dependencies
+        self._speakers = speakers
+        self._watch = watch
         self._requests = Requests()
-        self.stands_in = True
-        """Whether this speaker may answer ARP and NDP with another node's MAC address."""
+        self.next_deadline = self._requests.next_deadline
 
     # Events of the segment
 
-    def on_request(
-        self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
-    ) -> MacAddress | None:
-        """Handle an ARP or NDP request; return a MAC address to answer with, or None.
+    def on_client(self, interface: str, client: IPAddress, *, now: float) -> None:
+        """Note a host that asks for an address, and so can show that this node is connected."""
+        if self._ctx.links.on_client(interface, client):
+            self._pending.must_review = True
+        for owner in self._ctx.takeovers.on_client(interface, now=now):
+            self._pending.decide_again(self._dependencies.users(Takeover(owner)))
 
-        The MAC address is that of the node that owns `ip`, if this node answers in place of its
-        speaker. Do not call this for address probes, which must never be answered for another node.
+    def on_request(
+        self,
+        interface: str,
+        ip: IPAddress,
+        *,
+        client: IPAddress,
+        client_mac: MacAddress,
+        is_broadcast: bool,
+        now: float,
+    ) -> MacAddress | None:
+        """Handle a client's ARP or NDP request; return the owner's MAC address to stand in with.
+
+        If the owner's speaker seems to run, a repeated request makes this one ping it, and answer
+        later if it stays silent. Do not call this for probes, which no stand-in may answer.
         """
-        parts = self._parts.having(ip)
-        if parts and self._links.on_client(interface, client):
-            self._agenda.must_review = True
-        if not (is_broadcast and self.stands_in) or any(part.answering for part in parts):
+        if self._groups.having(ip):
+            self.on_client(interface, client, now=now)
+        owner, mac = self._stand_in(interface, ip) if is_broadcast else (None, None)
+        if owner is None:
             return None
-        for part in parts:
-            record = self._replica.records.get(part.ip)
-            if record is None or not part.has_candidates or ip in record.withheld:
-                continue
-            since = self._speakers.absent_since(record.node)
-            asked = self._requests.on_broadcast(ip, client, since=since, now=now)
-            if asked.is_unheard and self._speakers.end_grace(record.node):
-                self._agenda.decide_again(self._needs.users(Owner(record.node)))
-            is_due = since < inf or asked.is_repeated
-            if (
-                is_due
-                and part.stand_in
-                and not part.contradiction
-                and interface not in self._rules.muted
-            ):
-                return part.stand_in.macs.get(interface, {}).get(ip)
-            break
+        since = self._speakers.absent_since(owner)
+        asked = self._requests.on_broadcast(ip, client, since=since, now=now)
+        if asked.is_unheard and self._speakers.end_grace(owner, _UNHEARD):
+            self._pending.decide_again(self._dependencies.users(Owner(owner)))
+        if since < inf:
+            return mac
+        request = ClientRequest(interface, ip, client, client_mac)
+        if mac and asked.is_repeated and self._requests.hold(owner, request, now=now):
+            self._ctx.replica.channel.send(owner, (Ping(),), now=now)
+            self._pending.has_datagrams = True
         return None
+
+    def on_deadline(self, *, now: float) -> None:
+        """Answer the repeated requests for addresses whose speaker has not answered its ping."""
+        for request in self._requests.take_overdue(now=now):
+            if mac := self._stand_in(request.interface, request.ip)[1]:
+                self._pending.add(Answer(*request, mac))
+
+    def _stand_in(self, interface: str, ip: IPAddress) -> tuple[NodeName | None, MacAddress | None]:
+        """Return the node that should answer a request, and its MAC if this node may stand in."""
+        announcements = self._groups.having(ip)
+        if self._ctx.is_leaving or any(each.answering for each in announcements):
+            return None, None
+        for each in announcements:
+            record = self._groups.of(each).record
+            if record is None or not each.has_candidates or ip in record.withheld:
+                continue
+            if not each.stand_in or each.contradiction or interface in self._ctx.muted:
+                return record.node, None
+            return record.node, each.stand_in.macs.get(interface, {}).get(ip)
+        return None, None
 
     def on_frame(
         self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
@@ -86,105 +124,107 @@ class Inbox:
         Only a gratuitous announcement shows that the sender has taken the address. An ordinary
         reply (`is_answer`) may come from a switch that answers in a host's place.
         """
-        parts = self._parts.having(ip)
-        self._prober.on_answer(interface, ip, mac, now=now)
-        if is_answer or not parts:
+        ctx, announcements = self._ctx, self._groups.having(ip)
+        ctx.prober.on_answer(interface, ip, mac, now=now)
+        if is_answer or not announcements:
             return
-        self._prober.on_answer(interface, mac, mac, now=now)
-        node = self._cluster.node_at(mac)
-        for part in parts:
-            part.claimed_at = now
-            if self._rules.is_plain and part.answering and part.answering.successor:
-                self._withdraw(part)
+        ctx.prober.on_answer(interface, mac, mac, now=now)
+        node = ctx.cluster.node_at(mac)
+        for announcement in announcements:
+            announcement.claimed_at = now
+            if ctx.is_plain and isinstance(announcement.state, Leaving):
+                self._pending.add(Withdraw(announcement.key))
+                self._pending.decide_again((announcement.key,))
             elif node is not None:
-                part.unchecked.discard(ip)
-                self._on_claim(part, Claim(node, interface, mac, now))
+                announcement.unchecked.discard(ip)
+                self._on_claim(announcement, Claim(node, interface, mac, now))
 
-    def _on_claim(self, part: Part, claim: Claim) -> None:
+    def _on_claim(self, announcement: Announcement, claim: Claim) -> None:
         """Handle another node's gratuitous ARP or NDP, which is a handover or may be a conflict."""
-        record = self._replica.records.get(part.ip)
-        if record is not None and (record.node, part.consented_to) == (self._node, claim.node):
-            # the frame has overtaken the record, and says the same
-            self._replica.merge(
-                replace(record, term=record.term + 1, node=claim.node), now=claim.at
-            )
-            self.on_record(part.ip)
+        group, state = self._groups.of(announcement), announcement.state
+        if (record := group.record) is not None:
+            given = consent_of(state)
+            if given is not None and (given.node, given.ask.term) == (claim.node, record.term):
+                # the frame has overtaken the records, and says the same
+                inferred = replace(record, term=record.term + 1, node=claim.node)
+                for ip in group.addresses:
+                    self._groups.merge(inferred.copy_for(ip), now=claim.at)
+                return
+            if claim.node != record.node and announcement.contradiction is None:
+                self._pending.decide_again((announcement.key,))
+            announcement.contradiction = None if claim.node == record.node else claim
+        if isinstance(state, Elected):
+            self._pending.add(CheckApi())
+        elif not isinstance(state, Owning) or state.rival or claim.node in self._speakers.present:
             return
-        if record is not None:
-            was_contradicted = part.contradiction is not None
-            part.contradiction = None if claim.node == record.node else claim
-            if part.contradiction and not was_contradicted:
-                self._agenda.decide_again((part.key,))
-        if part.answering and self._rules.is_plain:
-            part.rival = claim
-            self._agenda.add(CheckApi())
-            self._agenda.decide_again((part.key,))
-        elif part.answering and not part.rival and claim.node not in self._speakers.present:
-            part.rival = claim
-            self._agenda.decide_again((part.key,))
+        announcement.enter(replace(state, rival=claim))
+        self._pending.decide_again((announcement.key,))
 
     # Events of other speakers
 
-    def on_record(self, ip: IPAddress) -> None:
-        """Re-evaluate an address whose ownership record changed; withdraw it if it has moved."""
-        for part in self._parts.of_record(ip):
-            part.asked_at, part.consent, part.contradiction = -inf, None, None
-            part.consented_to, part.stand_in, part.outbid_since = None, None, inf
-            self._agenda.decide_again((part.key,))
-            if (
-                part.answering
-                and not self._rules.is_plain
-                and self._replica.records[ip].node != self._node
-            ):
-                self._withdraw(part)
+    def on_datagram(self, data: bytes, *, now: float) -> NodeName | None:
+        """Handle another speaker's failover datagram, which may be malformed; return its sender."""
+        sender, news = self._ctx.replica.on_datagram(data, now=now)
+        if sender is not None:
+            self._speakers.on_heard(sender, now=now)
+            self._requests.on_heard(sender)
+            for entry in news:
+                self._on_entry(sender, entry, now)
+        return sender
 
-    def _withdraw(self, part: Part) -> None:
-        self._agenda.add(Withdraw(part.key))
-        self._agenda.decide_again((part.key,))
-
-    def on_entry(self, sender: NodeName, entry: Entry | FactsChanged, now: float) -> None:
-        """Handle one message of another speaker, such as a new owner or a handover request."""
+    def _on_entry(self, sender: NodeName, entry: Entry | FactsChanged, now: float) -> None:
+        ctx = self._ctx
         match entry:
             case Record(ip):
-                self.on_record(ip)
+                self._groups.on_record(ip)
             case FactsChanged(is_mark_alone=is_mark_alone):
-                self._agenda.add(ReadMarks())
-                self._cluster.on_macs_changed()
+                self._pending.add(ReadMarks())
+                ctx.cluster.on_macs_changed()
                 if not is_mark_alone:
                     self.on_cluster_changed()
-            case Complete() if self._links.is_catching_up:
-                self._links.on_caught_up()
-                self._agenda.must_review = True
-            case Silent(node) if node != self._node:
-                self._watch.on_report(node, now=now)
+            case Complete() if ctx.links.is_catching_up:
+                ctx.links.on_caught_up()
+                self._pending.must_review = True
+            case Silent(node) if node != ctx.node:
+                self._watch.on_report(node, by=sender, now=now)
+            case Reached(node):
+                self._watch.on_reached(node, by=sender, now=now)
             case Ask():
-                self._on_ask(sender, entry, now)
-            case Consent(ip, term):
-                for part in self._parts.of_record(ip):
-                    part.consent = term
-                    self._agenda.decide_again((part.key,))
+                self._on_ask(HandoverRequest(sender, entry, now))
+            case Consent():
+                self._on_consent(sender, entry)
             case Withdrawn(ip):
-                parts = self._parts.of_record(ip)
-                self._agenda.add(
-                    *(AnnounceAgain(part.addresses) for part in parts if part.answering)
-                )
+                answering = (each for each in self._groups.following(ip) if each.answering)
+                self._pending.add(*(AnnounceAgain(each.addresses) for each in answering))
             case _:
-                pass  # a report about this node, or the end of a routine exchange
+                pass  # a ping, a report about this node, or the end of a routine exchange
 
-    def _on_ask(self, sender: NodeName, ask: Ask, now: float) -> None:
-        parts, record = [*self._parts.of_record(ask.ip)], self._replica.records.get(ask.ip)
-        for part in parts:
-            if sender in part.asks:
-                self._agenda.add(CheckApi())
-            part.asks[sender] = (ask, now)
-            self._agenda.decide_again((part.key,))
-        if record is not None and (record.node, record.term) != (self._node, ask.term):
-            self._replica.channel.send(sender, (record,), now=now)
-        elif not parts and self._rules.has_decided:
-            self._replica.channel.send(sender, (Consent(ask.ip, ask.term),), now=now)
+    def _on_ask(self, request: HandoverRequest) -> None:
+        (sender, ask, now), replica = request, self._ctx.replica
+        announcements, record = self._groups.following(ask.ip), replica.records.get(ask.ip)
+        for announcement in announcements:
+            if sender in announcement.requests:
+                self._pending.add(CheckApi())
+            announcement.requests[sender] = request
+            self._pending.decide_again((announcement.key,))
+        if record is not None and (record.node, record.term) != (self._ctx.node, ask.term):
+            replica.channel.send(sender, (record,), now=now)
+        elif not announcements and self._ctx.has_decided:
+            replica.channel.send(sender, (Consent(ask.ip, ask.term),), now=now)
+
+    def _on_consent(self, sender: NodeName, consent: Consent) -> None:
+        for announcement in self._groups.following(consent.ip):
+            match announcement.state:
+                case Asking(record) as state if (record.node, record.term) == (
+                    sender,
+                    consent.term,
+                ):
+                    announcement.enter(replace(state, has_consent=True))
+                    self._pending.decide_again((announcement.key,))
+                case _:
+                    pass  # this node no longer wants the address
 
     def on_cluster_changed(self) -> None:
         """Queue all Services for a new decision, because speakers or interfaces have changed."""
-        self._cluster.on_changed()
-        self._agenda.must_review = True
-        self._agenda.must_decide_all = True
+        self._ctx.cluster.on_changed()
+        self._pending.must_review = self._pending.must_decide_all = True

@@ -13,7 +13,7 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover.needs import Question
+from ferrolb.decisions.failover.dependencies import ProbeTarget
 from ferrolb.model import is_virtual_router
 from ferrolb.protocols.records import answering_ports
 
@@ -85,7 +85,8 @@ class Links:
         interface is connected after regaining its carrier.
         """
         is_first = interface not in self._clients
-        self._clients[interface] = ip
+        if is_first or ip != self.gateways.get(interface):
+            self._clients[interface] = ip
         if interface in self._returned_at:
             self._heard.add(interface)
         return is_first or interface in self._heard
@@ -106,36 +107,38 @@ class Links:
         ports = (port for ip in ips for port in answering_ports(self.ports.values(), rule, ip))
         return [*{port.name: port for port in ports}.values()]
 
-    def witness(self, interface: str) -> IPAddress | None:
-        """Return a host to probe to test an interface's connectivity: its gateway, or a client."""
-        return self.gateways.get(interface) or self._clients.get(interface)
+    def witnesses(self, interface: str) -> list[IPAddress]:
+        """Return the hosts to probe to test an interface: its gateway, and its latest client."""
+        known = (self.gateways, self._clients)
+        return list({hosts[interface]: None for hosts in known if interface in hosts})
 
-    def open_questions(
+    def pending_probes(
         self,
         *,
-        is_answered: Callable[[Question], bool],
+        is_answered: Callable[[ProbeTarget], bool],
         neighbour: Callable[[Port], IPAddress | None],
         now: float,
-    ) -> list[Question]:
+    ) -> list[ProbeTarget]:
         """Return the probes that test whether interfaces are connected after regaining carrier.
 
         An interface's gateway is probed if it has one. Otherwise its last client is, and, since
         that client may be gone, also another node on its segment, whose address `neighbour`
         returns.
         """
-        questions = {}
+        targets = {}
         for name, since in self._returned_at.items():
             if name in self._heard or name != self._asker(name):
                 continue
             other = None if name in self.gateways else neighbour(self.ports[name])
-            asked = [Question(name, host, since) for host in (self.witness(name), other) if host]
+            hosts = (*self.witnesses(name)[:1], other)
+            asked = [ProbeTarget(name, host, since) for host in hosts if host]
             if asked and now < since + RETURN_S and not any(map(is_answered, asked)):
-                questions[name] = asked
+                targets[name] = asked
         self._heard.clear()
         self._muted_until = {name: at for name, at in self._muted_until.items() if now < at}
-        self._muted_until |= dict.fromkeys(self._returned_at.keys() - questions, now + CATCH_UP_S)
-        self._returned_at = {name: self._returned_at[name] for name in questions}
-        return [question for asked in questions.values() for question in asked]
+        self._muted_until |= dict.fromkeys(self._returned_at.keys() - targets, now + CATCH_UP_S)
+        self._returned_at = {name: self._returned_at[name] for name in targets}
+        return [target for asked in targets.values() for target in asked]
 
     @property
     def muted(self) -> frozenset[str]:

@@ -1,8 +1,8 @@
 """Whether this node answers for a layer-2 address: first use, handover, failover and standing in.
 
-The speakers exchange a *record* for each address (`protocols.records`), which names its node, the
-*owner*. ICMP echoes show whether a node lives (`watch`), and the gossip shows whether its speaker
-runs (`speakers`). An ARP or NDP frame can stop a takeover or reveal a foreign host, but no rule
+`states` has the states of an address and their transitions. The speakers exchange a *record* for
+each address (`groups`), which names its node, the *owner*. `evidence` says whether that node lives
+and its speaker runs. An ARP or NDP frame can stop a takeover or reveal a foreign host, but no rule
 depends on hearing one: switches may hide any of them.
 
 **1. An address leaves its owner only for one of four reasons.** Only a new record moves it, and
@@ -10,7 +10,7 @@ depends on hearing one: switches may hide any of them.
 
 - the owner has consented. It does so only if its own view of the cluster agrees, so two nodes with
   different views cannot keep taking the address from each other;
-- the owner's kernel has answered no echo for the failover time;
+- no speaker has reached the owner's kernel for the failover time;
 - the owner's speaker is absent, and its node shuts down or cannot serve any more;
 - the owner's speaker has been absent for longer than a restart may take (the *restart grace*).
 
@@ -27,13 +27,13 @@ agreement. The gossip's suspicion of a speaker does not change the order of succ
 node takes over a dead owner's address.
 
 **3. Some node answers for each address.** A former owner answers until the new one has the record.
-Two stand-ins answer while the owner's speaker is absent; at other times they answer requests that a
-client has to repeat. If a client keeps asking despite their answers, the restart grace ends early.
+Two stand-ins answer while the owner's speaker is absent; they also answer a repeated request if
+that speaker ignores a ping. If a client keeps asking despite their answers, the grace ends early.
 Two nodes ping each owner. When it is failing, its next three successors ping it and each other.
 
-Limits: without a witness, a successor announces but writes no record, and stops when the owner
-answers. Speakers that the gossip does not connect end a double announcement only if they hear each
-other on the segment. On a node that never answers an echo, a paused speaker looks like a dead node.
+Limits: a successor that knows no gateway and no third node needs no witness. It announces but
+writes no record, and stops when the owner answers. Speakers that the gossip does not connect end a
+double announcement only if they hear each other on the segment.
 
 While any speaker in the gossip keeps no records, all follow the *plain rule*: the first node in the
 election announces. The others still write records, which apply again once that speaker has been
@@ -55,29 +55,53 @@ from ferrolb.decisions.announce import (
     decide,
     unfit_reason,
 )
-from ferrolb.decisions.election import PROTOCOL
+from ferrolb.decisions.election import RECORD_PER_ADDRESS, RECORDS, OldestProtocol
 from ferrolb.decisions.failover.actions import (
     Mute,
     NodeSilent,
     Probe,
     Send,
+    Withdraw,
 )
-from ferrolb.decisions.failover.agenda import Agenda
-from ferrolb.decisions.failover.cluster import Cluster
+from ferrolb.decisions.failover.announcement import Announcement
+from ferrolb.decisions.failover.cluster import Cluster, rank
+from ferrolb.decisions.failover.dependencies import (
+    Dependencies,
+    EchoTarget,
+    Owner,
+    ProbeTarget,
+    SpeakerPing,
+    Started,
+    Takeover,
+)
+from ferrolb.decisions.failover.evaluation import Context, Evaluation
+from ferrolb.decisions.failover.evidence import Evidence
 from ferrolb.decisions.failover.first_use import FirstUse
+from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
 from ferrolb.decisions.failover.links import Links
-from ferrolb.decisions.failover.needs import Hail, Needs, Owner, Question, Takeover, Target
-from ferrolb.decisions.failover.parts import Part, Parts, Pass
+from ferrolb.decisions.failover.pending import Pending
+from ferrolb.decisions.failover.plain_rule import by_plain_rule
 from ferrolb.decisions.failover.plan import Plan
 from ferrolb.decisions.failover.prober import Prober
-from ferrolb.decisions.failover.rules import Rules, rank
+from ferrolb.decisions.failover.rules import by_record
 from ferrolb.decisions.failover.speakers import Speakers
+from ferrolb.decisions.failover.states import (
+    Elected,
+    Owning,
+    Probing,
+    Standby,
+    StandingIn,
+    TakingOver,
+    consent_of,
+    describe,
+)
 from ferrolb.decisions.failover.takeovers import Takeovers
 from ferrolb.decisions.failover.watch import Health, Watch
 from ferrolb.model.deadlines import earliest
 from ferrolb.protocols.records import (
     Facts,
+    Reached,
     Record,
     Replica,
     Silent,
@@ -86,12 +110,12 @@ from ferrolb.protocols.records import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from ferrolb.decisions.announce import View
     from ferrolb.decisions.failover.actions import Action, Echo
-    from ferrolb.decisions.failover.needs import Need
-    from ferrolb.decisions.failover.parts import ForeignHost, StandIn
+    from ferrolb.decisions.failover.announcement import ForeignHost, StandIn
+    from ferrolb.decisions.failover.dependencies import Dependency
     from ferrolb.decisions.failover.speakers import Speaker
     from ferrolb.model import Endpoints, IPAddress, MacAddress, NodeName, Service, ServiceKey
     from ferrolb.protocols.arp_ndp import ArpBudget
@@ -99,6 +123,9 @@ if TYPE_CHECKING:
 
 RECORDS_S: Final = 10.0
 """Longest time that a starting speaker waits to learn from the others who owns each address."""
+
+_SETTLED: Final = (Standby, StandingIn, Probing, Owning, Elected)
+"""The states that are normal, or that a speaker reports in another way."""
 
 
 class Ownership:
@@ -131,11 +158,10 @@ class Ownership:
         self._node = node
         self._budget = budget
         self._now, self._joined_at = now, inf
-        self._parts = Parts()
-        self._needs = Needs(begin=self._begin, end=self._end)
+        self._dependencies = Dependencies(begin=self._begin, end=self._end)
         self._replica = Replica(
             node,
-            rank=lambda record: rank(record.node, record.ip),
+            rank=lambda record: rank(record.node, record.election_key),
             chance=chance,
             relays_to=lambda name: name != node and self._cluster.watches(name),
         )
@@ -145,25 +171,28 @@ class Ownership:
         self._watch = Watch(failover_s=failover_s)
         self._prober = Prober(budget, addresses_of=self._addresses_of)
         self._plan = Plan()
-        self._takeovers = Takeovers(self._links, self._watch, self._prober)
-        self._agenda = Agenda()
-        self._rules = Rules(
+        self._pending = Pending()
+        self._oldest = OldestProtocol(grace_s=grace_s)
+        self._groups = Groups(self._replica, self._plan, changed=self._on_record)
+        evidence = Evidence(self._speakers, self._watch, self._replica.facts)
+        self._takeovers = Takeovers(node, self._links, evidence, self._watch, self._prober)
+        self._ctx = Context(
             node=node,
-            parts=self._parts,
+            groups=self._groups,
             replica=self._replica,
-            speakers=self._speakers,
+            evidence=evidence,
             cluster=self._cluster,
             links=self._links,
-            watch=self._watch,
             prober=self._prober,
             plan=self._plan,
             takeovers=self._takeovers,
-            first_use=FirstUse(self._parts, self._prober, node_at=self._cluster.node_at),
-            act=self._agenda.add,
+            first_use=FirstUse(self._groups, self._prober, node_at=self._cluster.node_at),
+            pending=self._pending,
         )
-        self._inbox = Inbox(self._rules, self._needs, self._agenda)
+        self._inbox = Inbox(self._ctx, self._dependencies, self._speakers, self._watch)
         # the events of the segment, which make the machine an announcer's listener
         self.on_request, self.on_frame = self._inbox.on_request, self._inbox.on_frame
+        self.on_client, self.on_datagram = self._inbox.on_client, self._inbox.on_datagram
         self.has_records = False
         """Whether this speaker has learned the addresses' owners from the other speakers.
 
@@ -177,6 +206,8 @@ class Ownership:
         self.has_excess_facts = False
         """Whether this node's interface list and gossip metadata are too large to publish."""
         self._mark = b""
+        self._is_shutting_down = False
+        self._unsettled: dict[ServiceKey, Announcement] = {}
         self._macs: frozenset[MacAddress] = frozenset()
         self._peers: list[NodeName] = []  # the other members; if there are none, the last ones
         self._owners: set[NodeName] = set()
@@ -193,14 +224,11 @@ class Ownership:
 
         This fallback applies while some speaker does not exchange records of who owns an address.
         """
-        return self._rules.is_plain
+        return self._ctx.is_plain
 
     @property
     def records(self) -> Mapping[IPAddress, Record]:
-        """This speaker's copy of the records that say which node owns an address.
-
-        Addresses that move together share one record, whose key is the first of them.
-        """
+        """This speaker's copy of the records that say which node owns an address."""
         return self._replica.records
 
     @property
@@ -216,25 +244,25 @@ class Ownership:
     @property
     def has_news(self) -> bool:
         """Whether an ARP or NDP frame or an ICMP echo has left work for `take_actions`."""
-        return bool(self._agenda or self._prober.changed or self._watch.has_news)
+        return bool(self._pending or self._prober.changed or self._watch.has_news)
 
     def absent_owners(self) -> dict[NodeName, bool]:
         """Return the nodes that own addresses although their speaker is absent.
 
         A node maps to True if its speaker is known to have exited. The caller should then call
-        `on_going_down` if the node is shutting down. For False, it should call `on_ended` if it
-        finds that the speaker has exited by now.
+        `on_going_down` or `on_kubelet`. For False, it should call `on_ended` if it finds that the
+        speaker has exited by now.
         """
         speakers = self._speakers
         return {
             name: speakers.has_ended(name)
             for name in self._owners - speakers.running
-            if (name == self._node or Target(name) in self._watch)
+            if (name == self._node or EchoTarget(name) in self._watch)
             and self._now < speakers.grace_end(name, now=self._now)
         }
 
     def nodes_without_echo(self) -> list[NodeName]:
-        """Return the monitored nodes that answer gossip pings but never an ICMP echo."""
+        """Return the monitored nodes that live, but keep missing ICMP echoes."""
         return self._watch.without_echo()
 
     def node_at(self, mac: MacAddress) -> NodeName | None:
@@ -243,13 +271,39 @@ class Ownership:
 
     def stand_in(self, key: ServiceKey) -> StandIn | None:
         """Return how this node answers ARP or NDP for a Service on its owner's behalf, or None."""
-        part = self._parts.by_key.get(key)
-        return None if part is None else part.stand_in
+        announcement = self._groups.announcements.get(key)
+        return None if announcement is None else announcement.stand_in
+
+    def overheard(self, key: ServiceKey) -> tuple[Iterable[IPAddress], Iterable[str]]:
+        """Return another node's addresses whose requests this one must hear, and the interfaces."""
+        match self._groups.announcements.get(key):
+            case Announcement(addresses=addresses, state=TakingOver(interfaces=interfaces)):
+                return addresses, interfaces
+            case Announcement(stand_in=stand_in) if stand_in is not None:
+                return stand_in.addresses, stand_in.macs
+            case _:
+                return (), ()
 
     def has_consented(self, key: ServiceKey) -> bool:
         """Return whether this node has agreed that another one take over a Service's addresses."""
-        part = self._parts.by_key.get(key)
-        return part is not None and part.consented_to is not None
+        announcement = self._groups.announcements.get(key)
+        return announcement is not None and consent_of(announcement.state) is not None
+
+    def describe(self, key: ServiceKey) -> tuple[str, str]:
+        """Return the state of a Service's addresses on this node, and its reason."""
+        announcement = self._groups.announcements.get(key)
+        return describe(Standby() if announcement is None else announcement.state)
+
+    def unsettled(self) -> Iterator[tuple[IPAddress, str, str]]:
+        """Yield the addresses that are on their way to or from this node, with state and reason."""
+        return ((each.ip, *describe(each.state)) for each in self._unsettled.values())
+
+    def election_key(self, key: ServiceKey) -> IPAddress | None:
+        """Return the address whose hash ranks the nodes for a Service, unless it is the first."""
+        if (announcement := self._groups.announcements.get(key)) is None:
+            return None
+        group = self._groups.election_of(self._groups.of(announcement))
+        return None if group is None or group.key == announcement.ip else group.key
 
     # The decision
 
@@ -270,37 +324,42 @@ class Ownership:
         self._now = now
         self.foreign_hosts.pop(key, None)
         is_fit = service is not None and unfit_reason(service, view) is None
-        part = self._follow(key, addresses_of(service) if service and is_fit else ())
-        if part is None or service is None:
+        self._unsettled.pop(key, None)
+        announcement = self._follow(key, addresses_of(service) if service and is_fit else ())
+        if announcement is None or service is None:
             return decide(service, endpoints, view, node=self._node, now=now)
         if not self.has_records:
             return Withhold(reason=WithholdReason.NOT_OWNER)
-        run, part.stand_in = Pass(part, service, endpoints, view, now), None
-        part.may_be_announced |= service.allocated_from in view.routed_pools
-        record = self.records.get(part.ip)
-        rules = self._rules
-        decision = rules.by_plain_rule(run) if self.is_plain else rules.by_record(run)
-        written = self.records.get(part.ip)
-        if written is not record:
-            self._inbox.on_record(part.ip)
-        if run.foreign_hosts:
-            self.foreign_hosts[key] = run.foreign_hosts
-        answering = decision if isinstance(decision, Announce) else None
-        has_answered = part.answering is not None or part.ip in self._inherited
-        self._inherited.discard(part.ip)
-        if has_answered and not answering and written and written.node != self._node:
-            self._replica.channel.send(written.node, (Withdrawn(part.ip),), now=now)
-        part.answering = answering
-        self._needs.set(key, run.needs)
-        is_busy = answering or any(isinstance(need, Question | Takeover) for need in run.needs)
-        self._count_arp(key, part.addresses if is_busy else ())
-        return replace(decision, recheck_at=earliest(decision.recheck_at, run.recheck_at))
+        group, announcement.stand_in = self._groups.of(announcement), None
+        announcement.may_be_announced |= service.allocated_from in view.routed_pools
+        election_group = self._groups.election_of(group)
+        ev = Evaluation(announcement, group, election_group, service, endpoints, view, now)
+        decision = (by_plain_rule if self.is_plain else by_record)(self._ctx, ev)
+        self._apply(ev, decision if isinstance(decision, Announce) else None)
+        if ev.recheck_at is None:
+            return decision
+        return replace(decision, recheck_at=earliest(decision.recheck_at, ev.recheck_at))
+
+    def _apply(self, ev: Evaluation, answering: Announce | None) -> None:
+        announcement, key, record = ev.announcement, ev.announcement.key, ev.group.record
+        if ev.foreign_hosts:
+            self.foreign_hosts[key] = ev.foreign_hosts
+        if not isinstance(announcement.state, _SETTLED):
+            self._unsettled[key] = announcement
+        has_answered = announcement.answering is not None or announcement.ip in self._inherited
+        self._inherited.discard(announcement.ip)
+        if has_answered and not answering and record and record.node != self._node:
+            self._replica.channel.send(record.node, (Withdrawn(record.ip),), now=ev.now)
+        announcement.answering = answering
+        self._dependencies.set(key, ev.dependencies)
+        is_probing = any(isinstance(each, ProbeTarget | Takeover) for each in ev.dependencies)
+        self._count_arp(key, announcement.addresses if answering or is_probing else ())
 
     def check_held(self, ip: IPAddress, *, now: float) -> None:
         """Probe once by ARP or NDP whether another host also has an address announced here."""
-        for part in self._parts.having(ip):
-            if part.answering:
-                for port in self._links.admitted(part.answering.interfaces, ip):
+        for announcement in self._groups.having(ip):
+            if announcement.answering:
+                for port in self._links.admitted(announcement.answering.interfaces, ip):
                     self._prober.send_once(Probe(port.name, ip, None), now=now)
 
     def on_joined(self, *, now: float) -> None:
@@ -310,18 +369,20 @@ class Ownership:
         """
         self._joined_at = min(self._joined_at, now)
 
-    def on_reported(self, ip: IPAddress, node: NodeName, *, now: float) -> None:
+    def on_reported(
+        self, ip: IPAddress, node: NodeName, *, election_key: IPAddress | None = None, now: float
+    ) -> None:
         """At startup, take a ServiceL2Status's node as the address's owner if none is known."""
         self._now = now
         if node == self._node:
             self._inherited.add(ip)
-        if ip not in self.records and self._replica.merge(Record(ip, 0, node), now=now):
-            self._inbox.on_record(ip)
+        if ip not in self.records:
+            self._groups.merge(Record(election_key or ip, 0, node).copy_for(ip), now=now)
 
     def on_decided(self) -> None:
         """Let this node take over addresses, now that it has evaluated every Service once."""
-        self._rules.has_decided = self._rules.may_acquire = True
-        self._agenda.must_decide_all |= not self.is_plain
+        self._ctx.has_decided = True
+        self._pending.decide_again(self._dependencies.users(Started()))
 
     def on_leaving(self) -> None:
         """Stop taking over addresses, because this speaker is about to exit.
@@ -329,12 +390,16 @@ class Ownership:
         It also stops answering ARP and NDP on behalf of absent speakers, because the other speakers
         no longer tell it who owns each address.
         """
-        self._rules.may_acquire, self._inbox.stands_in = False, False
+        self._ctx.is_leaving = True
+
+    def on_kubelet_stopped(self) -> None:
+        """Tell the others that this node shuts down, so that its leaving speaker gets no grace."""
+        self._is_shutting_down = self._pending.must_review = True
 
     def set_api(self, *, is_reachable: bool) -> None:
         """Record whether the API server is reachable, and so whether cached objects are current."""
-        self._agenda.must_decide_all |= is_reachable != self._rules.has_api
-        self._rules.has_api = is_reachable
+        self._pending.must_decide_all |= is_reachable != self._ctx.has_api
+        self._ctx.has_api = is_reachable
 
     # Events of this node and of the gossip
 
@@ -347,11 +412,11 @@ class Ownership:
 
     def set_macs(self, macs: frozenset[MacAddress]) -> None:
         """Set this node's MAC addresses, by which speakers recognize its ARP and NDP frames."""
-        self._macs, self._agenda.must_review = macs, True
+        self._macs, self._pending.must_review = macs, True
 
     def set_mark(self, mark: bytes) -> None:
         """Set the metadata that this speaker sends to the others along with its interface list."""
-        self._mark, self._agenda.must_review = mark, True
+        self._mark, self._pending.must_review = mark, True
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
         """Update which speakers run from the gossip's member list, which includes this one."""
@@ -363,7 +428,8 @@ class Ownership:
         for name in members:
             replica.use(name)
         speakers.on_members(members, owners=self._owners, now=now)
-        others = [name for name, member in members.items() if member.protocol >= PROTOCOL]
+        self._oldest.on_members((member.protocol for member in members.values()), now=now)
+        others = [name for name, member in members.items() if member.protocol >= RECORDS]
         others = sorted(name for name in others if name != self._node)
         self._peers = sorted(others, key=lambda name: name not in speakers.running) or self._peers
         replica.on_members(others, started=speakers.running, now=now)
@@ -372,29 +438,35 @@ class Ownership:
     def on_ended(self, node: NodeName, *, now: float) -> None:
         """Record that a node's speaker has exited: it left the gossip, or its sockets closed."""
         self._speakers.on_ended(node, now=now)
-        self._agenda.decide_again(self._needs.users(Owner(node)))
+        self._pending.decide_again(self._dependencies.users(Owner(node)))
 
-    def on_going_down(self, node: NodeName) -> None:
+    def on_going_down(self, node: NodeName, reason: str = "its node shuts down") -> None:
         """Let the addresses of a node that is shutting down move without awaiting its speaker."""
-        if self._speakers.end_grace(node):
-            self._agenda.decide_again(self._needs.users(Owner(node)))
+        if self._speakers.end_grace(node, reason):
+            self._pending.decide_again(self._dependencies.users(Owner(node)))
 
-    def on_datagram(self, data: bytes, *, now: float) -> NodeName | None:
-        """Handle another speaker's failover datagram, which may be malformed; return its sender."""
-        sender, news = self._replica.on_datagram(data, now=now)
-        if sender is not None:
-            self._speakers.on_heard(sender, now=now)
-            for entry in news:
-                self._inbox.on_entry(sender, entry, now)
-        return sender
+    def on_kubelet(self, node: NodeName, *, is_open: bool) -> None:
+        """Record whether the kubelet of a node whose speaker has exited accepts a connection."""
+        if self._speakers.on_kubelet(node, is_open=is_open):
+            self._pending.decide_again(self._dependencies.users(Owner(node)))
 
     def on_echo_reply(
-        self, node: NodeName, address: IPAddress | None, *, by_kernel: bool, now: float
+        self, node: NodeName, address: IPAddress | None, *, is_echo: bool, now: float
     ) -> None:
         """Record that a node is alive: it has answered an ICMP echo, or its speaker a ping."""
-        self._watch.on_reply(Target(node, address), by_kernel=by_kernel, now=now)
+        self._watch.on_reply(EchoTarget(node, address), is_echo=is_echo, now=now)
         for owner in self._takeovers.on_echo_reply(now=now):
-            self._agenda.decide_again(self._needs.users(Takeover(owner)))
+            self._pending.decide_again(self._dependencies.users(Takeover(owner)))
+
+    def on_gossip_port(
+        self, node: NodeName, address: IPAddress | None, *, is_open: bool, now: float
+    ) -> None:
+        """Record that a TCP connection to the gossip's port was accepted or refused.
+
+        Where a speaker listens, a refusal is a firewall's, which may go on after the node's death.
+        """
+        if is_open or address is not None or node not in self._speakers.present:
+            self.on_echo_reply(node, address, is_echo=False, now=now)
 
     # Time and actions
 
@@ -411,7 +483,7 @@ class Ownership:
 
     def next_deadline(self) -> float:
         """Return when the next failover timer expires, so that `take_actions` must be called."""
-        timed = (self._replica, self._speakers, self._prober, self._plan)
+        timed = (self._replica, self._speakers, self._prober, self._plan, self._inbox)
         own = min(inf if self.has_records else self._records_deadline(), self._review_deadline())
         return min(own, *(component.next_deadline() for component in timed))
 
@@ -421,39 +493,56 @@ class Ownership:
         watch, prober, replica = self._watch, self._prober, self._replica
         if not self.has_records and (replica.is_complete or now >= self._records_deadline()):
             self.has_records = replica.is_complete = True
-            self._agenda.must_decide_all = True
-        if self._agenda.must_review or prober.changed or now >= self._review_deadline():
+            self._pending.must_decide_all = True
+        if self._pending.must_review or prober.changed or now >= self._review_deadline():
             self._review(now)
         replica.on_deadline(now=now)
-        self._agenda.add(*prober.probes_to_send(now=now))
-        if silent := [Silent(name) for name in self._watched if watch.must_report(name, now=now)]:
-            replica.tell_all(silent, now=now)
-        owners = {target.node for target in watch.changed}
-        for name in owners:
-            if name in watch.silent:
-                self._agenda.add(NodeSilent(name, watch.silent_since(name)))
-            is_doubted = watch.health(Target(name)) is not Health.ANSWERING
-            self._speakers.on_doubted(name, is_doubted=is_doubted, now=now)
-            if not is_doubted:
-                replica.channel.retract(Silent(name))
+        self._pending.add(*prober.probes_to_send(now=now))
+        self._inbox.on_deadline(now=now)
+        owners = self._share_watch(now)
         owners.update(self._speakers.take_overdue(now=now))
-        changed: tuple[Need, ...] = (*watch.changed, *prober.changed, *map(Owner, sorted(owners)))
-        for need in changed:
-            self._agenda.decide_again(self._needs.users(need))
+        changed: tuple[Dependency, ...] = (
+            *watch.changed,
+            *prober.changed,
+            *map(Owner, sorted(owners)),
+        )
+        for dependency in changed:
+            self._pending.decide_again(self._dependencies.users(dependency))
         watch.changed, prober.changed = [], []
         for ip in self._plan.take_changes(now=now):
-            self._agenda.decide_again(part.key for part in self._parts.of_record(ip))
-        self._agenda.add(*starmap(Send, replica.channel.datagrams_to_send(now=now)))
-        return self._agenda.take()
+            self._pending.decide_again(each.key for each in self._groups.following(ip))
+        self._pending.add(*starmap(Send, replica.channel.datagrams_to_send(now=now)))
+        return self._pending.take()
+
+    def _share_watch(self, now: float) -> set[NodeName]:
+        """Tell other speakers which owners this one misses or reaches; return those with news."""
+        watch, channel = self._watch, self._replica.channel
+        for speaker, name in watch.contradictions:
+            channel.send(speaker, (Reached(name),), now=now)
+        watch.contradictions = []
+        changed = {target.node for target in watch.changed}
+        for name in sorted(changed):
+            if name in watch.silent:
+                self._pending.add(NodeSilent(name, watch.silent_since(name)))
+            is_doubted = watch.health(EchoTarget(name)) is not Health.ANSWERING
+            self._speakers.on_doubted(name, is_doubted=is_doubted, now=now)
+            channel.retract(Reached(name) if is_doubted else Silent(name))
+        for name in watch.take_reports(now=now):
+            if name in self._watched:
+                self._replica.tell_all((Silent(name),), now=now)
+            elif name in self._owners:
+                for watcher in self._cluster.watchers(name):
+                    channel.send(watcher, (Silent(name),), now=now)
+        return changed
 
     def _records_deadline(self) -> float:
         members, present = self._speakers.members, self._speakers.present - {self._node}
-        has_old = any(speaker.protocol < PROTOCOL for speaker in members.values())
+        has_old = any(speaker.protocol < RECORDS for speaker in members.values())
         return self._joined_at + (RECORDS_S if present and not has_old else 0.0)
 
     def _review_deadline(self) -> float:
-        saw_old = self._replica.facts[self._node].saw_old_speaker
-        return min(self._links.next_deadline(), self._speakers.old_until if saw_old else inf)
+        oldest = self._replica.facts[self._node].oldest_protocol
+        return min(self._links.next_deadline(), self._oldest.until(oldest))
 
     def _review(self, now: float) -> None:
         """Update what this speaker tells others about its interfaces, and which nodes it pings.
@@ -461,32 +550,35 @@ class Ownership:
         Also update the set of interfaces on which it must not answer or announce for now.
         """
         was_catching_up = self._links.is_catching_up
-        questions = self._links.open_questions(
-            is_answered=lambda question: self._prober[question].answer is not None,
+        targets = self._links.pending_probes(
+            is_answered=lambda target: self._prober[target].answer is not None,
             neighbour=self._cluster.neighbour,
             now=now,
         )
         if self._links.is_catching_up and not was_catching_up:
             self._replica.catch_up(self._peers, now=now)
-        self._publish(is_returning=bool(questions) or self._links.is_catching_up, now=now)
+        self._publish(is_returning=bool(targets) or self._links.is_catching_up, now=now)
         known = self._replica.facts
-        if self._agenda.must_review:
+        if self._pending.must_review:
             members = (name for name in (self._node, *self._speakers.members) if name in known)
-            self._rules.is_plain = any(known[name].saw_old_speaker for name in members)
+            oldest = min(known[name].oldest_protocol for name in members)
+            self._ctx.is_plain = oldest < RECORDS
+            self._groups.set_per_address(is_per_address=oldest >= RECORD_PER_ADDRESS, now=now)
             self._watched = sorted(filter(self._cluster.watches, self._owners - {self._node}))
-        self._needs.set(None, (*questions, *map(Target, self._watched)))
-        self._agenda.must_review = False
+        self._dependencies.set(None, (*targets, *map(EchoTarget, self._watched)))
+        self._pending.must_review = False
         muted = self._links.muted if self._peers and not self.is_plain else frozenset()
-        if muted != self._rules.muted:
-            self._rules.muted = muted
-            self._agenda.add(Mute(muted))
+        if muted != self._ctx.muted:
+            self._ctx.muted = muted
+            self._pending.add(Mute(muted))
 
     def _publish(self, *, is_returning: bool, now: float) -> None:
         before = self._replica.facts[self._node]
         facts = Facts(
             ports=self._links.published(),
             is_returning=is_returning,
-            saw_old_speaker=now < self._speakers.old_until,
+            oldest_protocol=self._oldest.at(now),
+            is_shutting_down=self._is_shutting_down,
             mark=self._mark,
             macs=self._macs,
         )
@@ -499,31 +591,36 @@ class Ownership:
         if facts != replace(before, mark=facts.mark, macs=facts.macs):
             self._inbox.on_cluster_changed()
 
-    def _follow(self, key: ServiceKey, addresses: tuple[IPAddress, ...]) -> Part | None:
-        """Create, update or drop a Service's failover state to match its addresses; return it."""
+    def _follow(self, key: ServiceKey, addresses: tuple[IPAddress, ...]) -> Announcement | None:
+        """Create, update or drop a Service's announcement to match its addresses; return it."""
         addresses = tuple(dict.fromkeys(addresses))  # a status may name one twice
-        before = self._parts.by_key.get(key)
-        if before is not None and before.addresses == addresses:
-            return before
-        # at the start, every address may be in service already
-        new = {ip for ip in addresses if self._rules.has_decided and not self._parts.having(ip)}
-        new = {ip for ip in new if ip not in self.records or ip in self.records[ip].withheld}
-        for ip in addresses:
-            new.update(ip for other in self._parts.having(ip) if ip in other.unchecked)
-        part = Part(key, addresses, unchecked=new) if addresses else None
-        if before is not None:
-            self._needs.set(key, ())
-            self._count_arp(key, ())
-            self._parts.remove(before)
-            if part is not None and part.ip == before.ip:
-                part = replace(before, addresses=addresses, unchecked=new)
-            elif not any(self._parts.of_record(before.ip)):
-                self._replica.release(before.ip, now=self._now)
-                self._plan.discard(before.ip, now=self._now)
-        if part is not None:
-            self._parts.add(part)
-            self._replica.revive(part.ip, now=self._now)
-        return part
+        announcement = self._groups.announcements.get(key) or Announcement(key)
+        if announcement.addresses != addresses:
+            unchecked = set(filter(self._is_unchecked, addresses))
+            if announcement.addresses and set(announcement.addresses).isdisjoint(addresses):
+                self._dependencies.set(key, ())
+                self._count_arp(key, ())
+                self._groups.put(announcement, (), now=self._now)
+                announcement = Announcement(key)
+            announcement.unchecked = unchecked
+            self._groups.put(announcement, addresses, now=self._now)
+        return announcement if addresses else None
+
+    def _is_unchecked(self, ip: IPAddress) -> bool:
+        """Return whether an address needs probes. At the start, any may be in service already."""
+        if others := self._groups.having(ip):
+            return any(ip in other.unchecked for other in others)
+        return self._ctx.has_decided and (ip not in self.records or ip in self.records[ip].withheld)
+
+    def _on_record(self, announcement: Announcement) -> None:
+        """Evaluate a Service whose record has changed; withdraw it at once if it has moved."""
+        record, stand_in = self._groups.of(announcement).record, announcement.stand_in
+        announcement.contradiction = None
+        self._pending.decide_again((announcement.key,))
+        if record is None or (stand_in and stand_in.owner != record.node):
+            announcement.stand_in = None
+        if announcement.answering and record and record.node != self._node and not self.is_plain:
+            self._pending.add(Withdraw(announcement.key))
 
     def _count_arp(self, key: ServiceKey, addresses: Iterable[IPAddress]) -> None:
         count = sum(ip.version == 4 for ip in addresses)
@@ -531,41 +628,41 @@ class Ownership:
         if count:
             self._arp_users[key] = count
 
-    def _addresses_of(self, question: Question) -> list[IPAddress]:
-        return [self._parts.by_key[key].ip for key in self._needs.users(question)]
+    def _addresses_of(self, target: ProbeTarget) -> list[IPAddress]:
+        return [self._groups.announcements[key].ip for key in self._dependencies.users(target)]
 
-    def _begin(self, need: Need) -> None:
-        match need:
+    def _begin(self, dependency: Dependency) -> None:
+        match dependency:
             case Owner(node):
                 self._owners.add(node)
                 self._replica.use(node)
-                self._agenda.must_review = True
-            case Hail(node):
+                self._pending.must_review = True
+            case SpeakerPing(node):
                 self._replica.catch_up([node], now=self._now)
-            case Target():
-                self._watch.begin(need, now=self._now)
-            case Question():
-                self._prober.begin(need, now=self._now)
-            case Takeover():
-                pass  # the checks have begun with the decision
+            case EchoTarget():
+                self._watch.begin(dependency, now=self._now)
+            case ProbeTarget():
+                self._prober.begin(dependency, now=self._now)
+            case Takeover() | Started():
+                pass  # only a wait: the checks have begun with the decision
             case _:
-                assert_never(need)
+                assert_never(dependency)
 
-    def _end(self, need: Need) -> None:
-        match need:
+    def _end(self, dependency: Dependency) -> None:
+        match dependency:
             case Owner(node):
                 self._owners.remove(node)
-                self._agenda.must_review = True
+                self._pending.must_review = True
                 if node != self._node and node not in self._speakers.members:
                     self._replica.release(node, now=self._now)
-                    self._rules.claims.pop(node, None)
-            case Hail():
-                pass  # the channel gives up by itself
-            case Target():
-                self._watch.end(need)
-            case Question():
-                self._prober.end(need)
+                    self._ctx.claims.pop(node, None)
+            case SpeakerPing() | Started():
+                pass  # nothing to stop: the channel gives up by itself
+            case EchoTarget():
+                self._watch.end(dependency)
+            case ProbeTarget():
+                self._prober.end(dependency)
             case Takeover(node):
                 self._takeovers.end(node)
             case _:
-                assert_never(need)
+                assert_never(dependency)

@@ -7,7 +7,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.actions import Probe
-from ferrolb.decisions.failover.needs import Question
+from ferrolb.decisions.failover.dependencies import ProbeTarget
 from ferrolb.model.deadlines import DueQueue, earliest
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ The pause starts at `REPEAT_S`, and doubles with each reply.
 
 
 @dataclass(slots=True)
-class Inquiry:
+class ProbeResult:
     """The progress and the result of the ARP or NDP probes for one IP or MAC address."""
 
     is_pending: bool = True
@@ -49,14 +49,14 @@ class Inquiry:
     pause_s: float = REPEAT_S
 
 
-_NOT_ASKED: Final = Inquiry()
+_NOT_ASKED: Final = ProbeResult()
 
 
 class Prober:
     """Schedules repeated ARP or NDP probes, and keeps who replied. `now` is monotonic seconds."""
 
     def __init__(
-        self, budget: ArpBudget, *, addresses_of: Callable[[Question], list[IPAddress]]
+        self, budget: ArpBudget, *, addresses_of: Callable[[ProbeTarget], list[IPAddress]]
     ) -> None:
         """Create an idle prober that sends within the rate limit `budget`.
 
@@ -64,31 +64,31 @@ class Prober:
         """
         self._budget = budget
         self._addresses_of = addresses_of
-        self._inquiries: dict[Question, Inquiry] = {}
-        self._by_subject: dict[Question, dict[Question, None]] = {}  # without their times
-        self._due: DueQueue[Question] = DueQueue()
+        self._results: dict[ProbeTarget, ProbeResult] = {}
+        self._by_subject: dict[ProbeTarget, dict[ProbeTarget, None]] = {}  # without their times
+        self._due: DueQueue[ProbeTarget] = DueQueue()
         self._single: DueQueue[Probe] = DueQueue()
-        self.changed: list[Question] = []
+        self.changed: list[ProbeTarget] = []
         """The ARP or NDP probes with a new result; the caller empties the list."""
 
-    def __getitem__(self, question: Question) -> Inquiry:
-        return self._inquiries.get(question, _NOT_ASKED)
+    def __getitem__(self, target: ProbeTarget) -> ProbeResult:
+        return self._results.get(target, _NOT_ASKED)
 
-    def begin(self, question: Question, *, now: float) -> None:
+    def begin(self, target: ProbeTarget, *, now: float) -> None:
         """Start repeated ARP or NDP probes for an IP or MAC address on one interface."""
-        self._inquiries[question] = Inquiry()
-        subject = Question(question.interface, question.about)
-        self._by_subject.setdefault(subject, {})[question] = None
-        self._due.set(question, now)
+        self._results[target] = ProbeResult()
+        subject = ProbeTarget(target.interface, target.about)
+        self._by_subject.setdefault(subject, {})[target] = None
+        self._due.set(target, now)
 
-    def end(self, question: Question) -> None:
+    def end(self, target: ProbeTarget) -> None:
         """Stop the ARP or NDP probes for an IP or MAC address, and forget their result."""
-        del self._inquiries[question]
-        subject = Question(question.interface, question.about)
-        del self._by_subject[subject][question]
+        del self._results[target]
+        subject = ProbeTarget(target.interface, target.about)
+        del self._by_subject[subject][target]
         if not self._by_subject[subject]:
             del self._by_subject[subject]
-        self._due.discard(question)
+        self._due.discard(target)
 
     def send_once(self, probe: Probe, *, now: float) -> None:
         """Queue a single ARP or NDP probe, without tracking its reply."""
@@ -98,17 +98,17 @@ class Prober:
         self, interface: str, about: IPAddress | MacAddress, mac: MacAddress, *, now: float
     ) -> None:
         """Record a frame from `mac` as the reply to the running probes for an IP or MAC address."""
-        for question in self._by_subject.get(Question(interface, about), ()):
-            inquiry = self._inquiries[question]
-            if inquiry.answer is not None and not inquiry.misses:
+        for target in self._by_subject.get(ProbeTarget(interface, about), ()):
+            result = self._results[target]
+            if result.answer is not None and not result.misses:
                 continue  # a host that keeps sending must not set the pace of decisions
-            inquiry.answers = inquiry.answers + 1 if mac == inquiry.answer else 1
-            inquiry.is_pending, inquiry.answer, inquiry.answered_at = False, mac, now
-            inquiry.misses = 0
-            self.changed.append(question)
-            self._due.set(question, now + inquiry.pause_s)
-            if question.since is None:
-                inquiry.pause_s = min(2 * inquiry.pause_s, REPEAT_MAX_S)
+            result.answers = result.answers + 1 if mac == result.answer else 1
+            result.is_pending, result.answer, result.answered_at = False, mac, now
+            result.misses = 0
+            self.changed.append(target)
+            self._due.set(target, now + result.pause_s)
+            if target.since is None:
+                result.pause_s = min(2 * result.pause_s, REPEAT_MAX_S)
 
     def next_deadline(self) -> float:
         """Return when the next ARP or NDP probe is due or times out."""
@@ -119,22 +119,22 @@ class Prober:
         """Time out unanswered ARP and NDP probes, and return those to send now."""
         probes = []
         while (popped := self._due.pop(now)) is not None:
-            question = popped[0]
-            inquiry = self._inquiries[question]
-            was_speaker = inquiry.answer is not None and isinstance(question.about, bytes)
-            is_open = inquiry.is_pending or inquiry.answer is not None
-            if is_open and inquiry.misses >= (TRIES_AFTER_ANSWER if was_speaker else TRIES):
-                inquiry.is_pending, inquiry.answer = False, None
-                self.changed.append(question)
-                if question.since is not None:
-                    self._due.set(question, now + REPEAT_S)
+            target = popped[0]
+            result = self._results[target]
+            was_speaker = result.answer is not None and isinstance(target.about, bytes)
+            is_open = result.is_pending or result.answer is not None
+            if is_open and result.misses >= (TRIES_AFTER_ANSWER if was_speaker else TRIES):
+                result.is_pending, result.answer = False, None
+                self.changed.append(target)
+                if target.since is not None:
+                    self._due.set(target, now + REPEAT_S)
                 continue
-            probe = self._probe(question, inquiry)
+            probe = self._probe(target, result)
             if (later := self._wait_until(probe, now)) is None:
-                inquiry.misses += 1
+                result.misses += 1
                 probes.append(probe)
                 later = now + (TRY_S if is_open else REPEAT_S)
-            self._due.set(question, later)
+            self._due.set(target, later)
         while (single := self._single.pop(now)) is not None:
             if (later := self._wait_until(single[0], now)) is None:
                 probes.append(single[0])
@@ -148,8 +148,8 @@ class Prober:
             return None
         return self._budget.take(probe.interface, frames=1, is_probe=True, now=now)
 
-    def _probe(self, question: Question, inquiry: Inquiry) -> Probe:
-        if not isinstance(question.about, bytes):
-            return Probe(question.interface, question.about, None, question.since is not None)
-        addresses = self._addresses_of(question)  # in turn: the host may have dropped one
-        return Probe(question.interface, addresses[inquiry.misses % len(addresses)], question.about)
+    def _probe(self, target: ProbeTarget, result: ProbeResult) -> Probe:
+        if not isinstance(target.about, bytes):
+            return Probe(target.interface, target.about, None, target.since is not None)
+        addresses = self._addresses_of(target)  # in turn: the host may have dropped one
+        return Probe(target.interface, addresses[result.misses % len(addresses)], target.about)

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 if TYPE_CHECKING:
-    from ferrolb.model import IPAddress
+    from ferrolb.model import IPAddress, MacAddress, NodeName
 
 REPEAT_S: Final = 3.0
 """A client's second ARP or NDP request within this time is a retry; hosts retry after 1 or 2 s."""
@@ -23,6 +24,24 @@ UNHEARD_S: Final = 10.0
 MAX_CLIENTS: Final = 4096
 """The most pairs of client and address whose ARP or NDP requests are counted; the oldest go."""
 
+PING_S: Final = 0.15
+"""How long a stand-in waits for the owner's speaker before it answers a repeated request.
+
+Monitors repeat requests that were answered, and take a second answer for an address conflict.
+"""
+
+MAX_HELD: Final = 1024
+"""The most requests that wait for one speaker's answer to a ping. Further clients ask again."""
+
+
+class ClientRequest(NamedTuple):
+    """An ARP or NDP request, with all that is needed to answer it later."""
+
+    interface: str
+    ip: IPAddress
+    client: IPAddress
+    client_mac: MacAddress
+
 
 class Asked(NamedTuple):
     """Whether a client is retrying an ARP or NDP request, and whether it seems to get no reply."""
@@ -36,6 +55,27 @@ class Requests:
 
     def __init__(self) -> None:
         self._times: dict[tuple[IPAddress, IPAddress], tuple[float, ...]] = {}
+        self._held: dict[NodeName, tuple[float, list[ClientRequest]]] = {}
+
+    def hold(self, owner: NodeName, request: ClientRequest, *, now: float) -> bool:
+        """Keep a request until the owner's speaker is heard; return whether to ping that now."""
+        _, requests = self._held.setdefault(owner, (now + PING_S, []))
+        if len(requests) < MAX_HELD:
+            requests.append(request)
+        return len(requests) == 1
+
+    def on_heard(self, node: NodeName) -> None:
+        """Drop the requests for a node's addresses: its speaker runs, and answers them itself."""
+        self._held.pop(node, None)
+
+    def next_deadline(self) -> float:
+        """Return when the wait for a speaker's answer ends."""
+        return min((until for until, _ in self._held.values()), default=inf)
+
+    def take_overdue(self, *, now: float) -> list[ClientRequest]:
+        """Return the requests whose speaker has stayed silent."""
+        silent = [owner for owner, (until, _) in self._held.items() if now >= until]
+        return [request for owner in silent for request in self._held.pop(owner)[1]]
 
     def on_broadcast(self, ip: IPAddress, client: IPAddress, *, since: float, now: float) -> Asked:
         """Count an ARP or NDP request; return whether its client is retrying or gets no reply.

@@ -9,7 +9,6 @@ from functools import lru_cache
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.decisions.election import PROTOCOL
 from ferrolb.model.deadlines import DueQueue
 
 if TYPE_CHECKING:
@@ -51,7 +50,9 @@ class _Absence:
     heard_at: float
     ended_at: float | None
     """When the absent speaker's process was seen to have ended; None while it may only hang."""
-    is_cut_short: bool = False
+    had_kubelet: bool = False
+    """Whether this speaker has found the kubelet's port open during this absence."""
+    why_no_grace: str = ""
 
 
 class Speakers:
@@ -69,12 +70,9 @@ class Speakers:
         """The speakers in the gossip that are not suspected of having failed."""
         self.running: frozenset[NodeName] = frozenset()
         """The unsuspected members that have finished starting. All other speakers are *absent*."""
-        self.old_until = -inf
-        """Until when to assume that some speaker does not gossip which node owns each address.
-
-        MetalLB's speakers do not. The time is infinite while such a speaker is a gossip member, and
-        ends `grace_s` after the last one has left, since it may only be restarting.
-        """
+        self._ended_at: dict[
+            NodeName, float
+        ] = {}  # of those that the gossip still lists as running
         self._ring: list[NodeName] = []
         self._absences: dict[NodeName, _Absence] = {}
         self._doubted: set[NodeName] = set()
@@ -94,10 +92,9 @@ class Speakers:
         )
         self.running = frozenset(name for name in self.present if not members[name].is_starting)
         self._ring = sorted(self.running - {self._node}, key=_position)
-        has_old = any(speaker.protocol < PROTOCOL for speaker in members.values())
-        self.old_until = inf if has_old else min(self.old_until, now + self._grace_s)
+        self._ended_at = {name: at for name, at in self._ended_at.items() if now < at + LEAVING_S}
         for name in were_running - self.running:
-            self._absences.setdefault(name, _Absence(now, now, None))
+            self._absences[name] = _Absence(now, now, self._ended_at.pop(name, None))
         for name in self.present - self.running:
             absence = self._absences.setdefault(name, _Absence(now, now, None))
             if absence.ended_at is None:
@@ -113,6 +110,9 @@ class Speakers:
 
     def on_ended(self, name: NodeName, *, now: float) -> None:
         """Record that a speaker exited: it left the gossip, or its kernel closed its sockets."""
+        if name in self.running:
+            self._ended_at[name] = now
+            return
         absence = self._absences.setdefault(name, _Absence(now, now, None))
         if absence.ended_at is None:
             absence.ended_at = now
@@ -136,15 +136,29 @@ class Speakers:
                 self._absences[name].heard_at = now
                 self._grace_ends.set(name, self.grace_end(name, now=now))
 
-    def end_grace(self, name: NodeName) -> bool:
+    def on_kubelet(self, name: NodeName, *, is_open: bool) -> bool:
+        """Note whether an absent speaker's kubelet accepts; return whether that ends its grace.
+
+        A firewall refuses connections too, so only a port that was open a moment ago counts.
+        """
+        if (absence := self._absences.get(name)) is None:
+            return False
+        was_open, absence.had_kubelet = absence.had_kubelet, is_open
+        return was_open and not is_open and self.end_grace(name, "its kubelet has stopped")
+
+    def why_no_grace(self, name: NodeName) -> str:
+        """Return why an absent speaker's grace was cut short; empty if it was not."""
+        return self._absences[name].why_no_grace
+
+    def end_grace(self, name: NodeName, reason: str) -> bool:
         """Stop waiting for an absent speaker to return, so that its addresses can move at once.
 
         Return False if the speaker is not absent, or if this was done before.
         """
         absence = self._absences.get(name)
-        if absence is None or absence.is_cut_short or name in self.running:
+        if absence is None or absence.why_no_grace:
             return False
-        absence.is_cut_short = True
+        absence.why_no_grace = reason
         return True
 
     def grace_end(self, name: NodeName, *, now: float) -> float:
@@ -158,7 +172,7 @@ class Speakers:
             self._absences[name] = _Absence(now, now, ended_at=-inf)
             self._grace_ends.set(name, now + self._grace_s)
         absence = self._absences[name]
-        if absence.is_cut_short:
+        if absence.why_no_grace:
             return -inf
         if absence.ended_at is not None:
             return absence.since + self._grace_s

@@ -1,7 +1,8 @@
 """The checks before this node takes addresses from a node that has not agreed to hand them over.
 
 First, any other host must answer a new probe. Without such a *witness*, this node may be the one
-that is cut off from the network.
+that is cut off from the network. Gateway, latest client and other nodes are asked together. A
+client's request alone is no proof, since this node may receive and not send.
 
 Then the owning node gets unicast ARP or NDP probes on each segment. A reply from its speaker is a
 *veto*: it prevents the takeover.
@@ -12,32 +13,38 @@ The checks run once per owning node, however many addresses it has.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import Enum, auto
+from enum import Enum
 from itertools import islice
+from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover.needs import Question, Takeover, Target
+from ferrolb.decisions.failover.dependencies import EchoTarget, ProbeTarget, Takeover
 from ferrolb.decisions.failover.watch import Health
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from ferrolb.decisions.failover.evaluation import Evaluation
+    from ferrolb.decisions.failover.evidence import Evidence
     from ferrolb.decisions.failover.links import Links
-    from ferrolb.decisions.failover.parts import Pass
     from ferrolb.decisions.failover.prober import Prober
     from ferrolb.decisions.failover.watch import Watch
     from ferrolb.model import MacAddress, NodeName
     from ferrolb.protocols.records import Port
 
 WITNESS_S: Final = 0.05
-"""How long a takeover waits for any host to answer, which shows that this node is connected."""
+"""How long a takeover waits for a witness, if this node knows no gateway and no third node."""
 
 CUT_OFF_S: Final = 10.0
-"""How long a takeover waits for a reply from any other host, if this node has a gateway.
+CLIENT_S: Final = 1.0
+"""A node that has also lost its gateway or a third node is probably cut off, and takes nothing.
 
-If even the gateway is silent, this node is probably cut off. If it took the addresses, it would
-draw clients away from a working node as soon as its network returned.
+It would draw clients away from a working node. But some clients answer no probe. So it announces
+after `CUT_OFF_S`, if a request has shown at least `CLIENT_S` earlier that it receives.
 """
+
+NEW_CLIENT_S: Final = 0.2
+"""The least time between two evaluations that clients' requests cause during a takeover."""
 
 WITNESSES: Final = 2
 """How many other nodes this node pings before it takes over a failed node's addresses.
@@ -47,11 +54,13 @@ A reply shows that this node is not itself cut off from the network.
 
 
 class Finding(Enum):
-    """Whether this node may take a failed node's addresses, and has proved its own connectivity."""
+    """The result of the checks. Its value says why this node waits, if it does."""
 
-    WAIT = auto()
-    FREE = auto()
-    FREE_WITHOUT_WITNESS = auto()
+    CHECKING = "the checks have not ended"
+    NO_WITNESS = "no other host answers this node either"
+    VETOED = "a speaker still answers for the address"
+    FREE = "the failover time is not over"
+    FREE_WITHOUT_WITNESS = "no host shows that this node is connected"
 
 
 @dataclass(slots=True)
@@ -59,6 +68,11 @@ class _Checks:
     since: float
     witnessed_at: float | None = None
     counts_echoes: bool = False
+    knows_others: bool = False
+    """Whether a gateway or a third node should have answered."""
+    interfaces: frozenset[str] = frozenset()
+    first_request_at: float = inf
+    last_request_at: float = -inf
     was_cut_off: bool = False
     """Whether all hosts that could prove this node's connection have failed to reply."""
 
@@ -69,7 +83,11 @@ class Takeovers:
     `now` is monotonic seconds.
     """
 
-    def __init__(self, links: Links, watch: Watch, prober: Prober) -> None:
+    def __init__(
+        self, node: NodeName, links: Links, evidence: Evidence, watch: Watch, prober: Prober
+    ) -> None:
+        self._node = node
+        self._evidence = evidence
         self._links = links
         self._watch = watch
         self._prober = prober
@@ -93,66 +111,88 @@ class Takeovers:
             self._on_witness(owner, now)
         return owners
 
+    def on_client(self, interface: str, *, now: float) -> list[NodeName]:
+        """Note a client's request; return the nodes whose takeover should probe that client."""
+        owners = []
+        for owner, checks in self._checks.items():
+            is_news = (
+                interface in checks.interfaces and now >= checks.last_request_at + NEW_CLIENT_S
+            )
+            if is_news and checks.witnessed_at is None:
+                checks.first_request_at = min(checks.first_request_at, now)
+                checks.last_request_at = now
+                owners.append(owner)
+        return owners
+
     def check(
         self,
         owner: NodeName,
-        run: Pass,
+        ev: Evaluation,
         *,
         ports: Sequence[Port],
-        others: Iterable[NodeName] | None,
+        is_segment_alone: bool,
         vetoes: Iterable[tuple[str, MacAddress]],
     ) -> Finding:
         """Return whether this node may take `owner`'s addresses, and request the probes for that.
 
         Args:
             owner: the node that has the address.
-            run: the current evaluation of the Service, to which the needed probes are added.
+            ev: the current evaluation of the Service, to which the needed probes are added.
             ports: the interfaces through which this node would announce.
-            others: nodes to ping, to prove that this node is connected. None if the owner is
-                unreachable only on the address's segment: pings over another network prove nothing
-                then.
+            is_segment_alone: whether the owner is unreachable only on the address's segment. Pings
+                to other nodes may take another network, and prove nothing then.
             vetoes: pairs of local interface and MAC address to probe; a reply forbids the takeover.
         """
-        checks, vetoes = self._checks.setdefault(owner, _Checks(run.now)), [*vetoes]
-        run.needs.append(Takeover(owner))
+        checks, vetoes = self._checks.setdefault(owner, _Checks(ev.now)), [*vetoes]
+        ev.dependencies.append(Takeover(owner))
         if checks.witnessed_at is not None:
-            inquiries = [self._prober[Question(*way, checks.witnessed_at)] for way in vetoes]
-            was_vetoed = any(inquiry.answered_at is not None for inquiry in inquiries)
-            if was_vetoed and all(inquiry.answer is None for inquiry in inquiries):
-                checks.since, checks.witnessed_at = run.now, None  # it may be this node's link now
-        if checks.witnessed_at is None and not self._seek_witness(owner, run, ports, others):
-            return Finding.WAIT
+            results = [self._prober[ProbeTarget(*way, checks.witnessed_at)] for way in vetoes]
+            was_vetoed = any(result.answered_at is not None for result in results)
+            if was_vetoed and all(result.answer is None for result in results):
+                checks = self._checks[owner] = _Checks(ev.now)  # it may be this node's link now
+        if checks.witnessed_at is None:
+            self._seek_witness(owner, ev, ports, is_segment_alone=is_segment_alone)
+        if checks.witnessed_at is None and not ev.wait_until(_without_witness_at(checks)):
+            return Finding.NO_WITNESS
         since = checks.since if checks.witnessed_at is None else checks.witnessed_at
-        questions = [Question(*way, since) for way in vetoes]
-        run.needs += questions
-        if any(self._prober[veto].is_pending or self._prober[veto].answer for veto in questions):
-            return Finding.WAIT
+        targets = [ProbeTarget(*way, since) for way in vetoes]
+        ev.dependencies += targets
+        if any(self._prober[veto].answer for veto in targets):
+            return Finding.VETOED
+        if any(self._prober[veto].is_pending for veto in targets):
+            return Finding.CHECKING
         return Finding.FREE_WITHOUT_WITNESS if checks.witnessed_at is None else Finding.FREE
 
     def _seek_witness(
-        self, owner: NodeName, run: Pass, ports: Sequence[Port], others: Iterable[NodeName] | None
-    ) -> bool:
-        """Probe other hosts to prove that this node is connected; return whether the wait is over.
-
-        It is over once a host has replied, or the time limit has passed.
-        """
-        checks = self._checks[owner]
-        since = checks.since
-        hosts = ((port.name, self._links.witness(port.name)) for port in ports)
-        questions = [Question(name, host, since) for name, host in hosts if host is not None]
-        if any(self._prober[question].answer for question in questions):
-            self._on_witness(owner, run.now)
-            return True
-        checks.counts_echoes |= others is not None or not questions
-        targets = [*map(Target, islice(others or (), WITNESSES))]
-        run.needs += (*questions, *targets)
-        failed = [not self._prober[question].is_pending for question in questions]
-        failed += (self._watch.health(target) is not Health.ANSWERING for target in targets)
+        self, owner: NodeName, ev: Evaluation, ports: Sequence[Port], *, is_segment_alone: bool
+    ) -> None:
+        """Probe gateways and clients, and ping other nodes, to show that this one is connected."""
+        checks, evidence, both = self._checks[owner], self._evidence, {self._node, owner}
+        names = [port.name for port in ports]
+        hosts = ((name, host) for name in names for host in self._links.witnesses(name))
+        probed = [ProbeTarget(name, host, checks.since) for name, host in hosts]
+        if any(self._prober[target].answer for target in probed):
+            self._on_witness(owner, ev.now)
+            return
+        others = () if is_segment_alone else sorted(evidence.working() - both)
+        pinged = [*map(EchoTarget, islice(others, WITNESSES))]
+        ev.dependencies += (*probed, *pinged)
+        failed = [not self._prober[target].is_pending for target in probed]
+        failed += (self._watch.health(target) is not Health.ANSWERING for target in pinged)
+        lost = (evidence.silent | evidence.unheard(now=ev.now)) - both
+        checks.interfaces = checks.interfaces.union(names)
+        checks.counts_echoes |= not (is_segment_alone and probed)
         checks.was_cut_off |= bool(failed) and all(failed)
-        has_gateway = any(port.name in self._links.gateways for port in ports)
-        return run.has_come(since + (CUT_OFF_S if has_gateway else WITNESS_S))
+        checks.knows_others |= bool(others or lost or self._links.gateways.keys() & names)
 
     def _on_witness(self, owner: NodeName, now: float) -> None:
         checks = self._checks[owner]
         self._watch.recount(owner, was_cut_off=checks.was_cut_off, now=now)
         checks.witnessed_at, checks.was_cut_off = now, False
+
+
+def _without_witness_at(checks: _Checks) -> float:
+    """Return from when a takeover goes on although no host has answered."""
+    if not checks.knows_others:
+        return checks.since + WITNESS_S
+    return max(checks.since + CUT_OFF_S, checks.first_request_at + CLIENT_S)

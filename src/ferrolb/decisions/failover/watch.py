@@ -1,14 +1,20 @@
-"""Detects dead nodes by ICMP echoes, which a kernel answers however busy its node is."""
+"""Detects dead nodes by asking their kernels, which answer however busy a node is.
+
+ICMP echoes are the cheap way. Firewalls drop or limit them, so a node that misses one is also asked
+at the gossip's port, where its kernel accepts or resets a connection without a speaker. The way
+from one node may be blocked altogether. So a speaker that misses a node reports that, and any
+speaker that still reaches the node contradicts it, until it misses the node too.
+"""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import IntEnum
 from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.actions import Echo
-from ferrolb.decisions.failover.needs import Target
+from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.model.deadlines import DueQueue, earliest
 
 if TYPE_CHECKING:
@@ -43,6 +49,9 @@ REPORT_S: Final = 1.0
 A report counts for twice as long.
 """
 
+STEADY: Final = 15
+"""ICMP echoes answered in a row that show a way to be unfiltered; rate limits allow bursts."""
+
 
 class Health(IntEnum):
     """Whether a node answers ICMP echoes, in four steps from answering to dead."""
@@ -59,12 +68,31 @@ class _Watched:
     since: float = inf
     """When the first unanswered echo was sent."""
     misses: int = 0
-    pongs: int = 0
-    """How many gossip pings the node's speaker has answered."""
     sent_at: float = -inf
     answered_at: float = -inf
     health: Health = Health.ANSWERING
     reported_at: float = -inf
+    has_echo: bool = False
+    """Whether the latest ICMP echo itself was answered."""
+    echoes_in_row: int = 0
+    filtered: int = 0
+    """How often only the gossip's port has answered, since ICMP echoes last were `STEADY`."""
+    is_proven: bool = False
+    """Whether the target has answered so that its silence would mean something."""
+    reached_by: dict[NodeName, float] = field(default_factory=dict)
+    """The speakers that reach the node although this one does not, and until when that counts."""
+    is_needed: bool = True
+    """False if the node is watched only for the sake of speakers that miss it."""
+
+    def end_round(self) -> None:
+        if self.has_echo:
+            self.echoes_in_row += 1
+        elif self.sent_at > -inf:
+            self.echoes_in_row = 0
+            self.filtered += not self.misses
+        if self.echoes_in_row >= STEADY:
+            self.filtered, self.is_proven = 0, True
+        self.has_echo = False
 
 
 class Watch:
@@ -72,30 +100,39 @@ class Watch:
 
     def __init__(self, *, failover_s: float) -> None:
         self._failover_s = failover_s
-        self._watched: dict[Target, _Watched] = {}
-        self._due: DueQueue[Target] = DueQueue()
+        self._watched: dict[EchoTarget, _Watched] = {}
+        self._due: DueQueue[EchoTarget] = DueQueue()
         self._reports: DueQueue[NodeName] = DueQueue()  # those of others, until they expire
-        self._kernels: set[Target] = set()  # the watched that have answered an echo
+        # by node, the speakers that have reported it, and whether each has been contradicted
+        self._reporters: dict[NodeName, dict[NodeName, bool]] = {}
+        self.contradictions: list[tuple[NodeName, NodeName]] = []
+        """Pairs of a speaker to tell, and the node that answers here; the caller empties it."""
         self.silent: set[NodeName] = set()
         """The nodes that count as dead: they have answered no ICMP echo for the failover time."""
-        self.changed: list[Target] = []
+        self.changed: list[EchoTarget] = []
         """The pinged nodes whose health has changed; the caller empties the list."""
 
-    def begin(self, target: Target, *, now: float) -> None:
+    def begin(self, target: EchoTarget, *, now: float) -> None:
         """Start monitoring a node by ICMP echoes."""
+        if target in self._watched:
+            self._watched[target].is_needed = True
+            return
         self._watched[target] = _Watched()
         self._due.set(target, now)
         if target.address is None and target.node in self._reports:
             self._believe(target, now)
 
-    def end(self, target: Target) -> None:
-        """Stop monitoring a node by ICMP echoes, and forget its health."""
+    def end(self, target: EchoTarget) -> None:
+        """Stop monitoring a node and forget its health, once no speaker relies on that."""
+        watched = self._watched[target]
+        watched.is_needed = False
+        if target.address is None and target.node in self._reports and not watched.health:
+            return
         self._set_health(target, Health.ANSWERING)
         del self._watched[target]
         self._due.discard(target)
-        self._kernels.discard(target)
 
-    def health(self, target: Target) -> Health:
+    def health(self, target: EchoTarget) -> Health:
         """Return a node's health, judged by its replies to this speaker's ICMP echoes.
 
         A node that this speaker does not ping is DOUBTED if another speaker reports it as silent,
@@ -109,46 +146,66 @@ class Watch:
     @property
     def has_news(self) -> bool:
         """Whether any monitored node has changed its health, or is not answering ICMP echoes."""
-        return bool(self.changed) or any(watched.health for watched in self._watched.values())
+        is_missed = any(watched.health or watched.reached_by for watched in self._watched.values())
+        return is_missed or bool(self.changed or self.contradictions)
 
-    def __contains__(self, target: Target) -> bool:
+    def __contains__(self, target: EchoTarget) -> bool:
         return target in self._watched
 
     def silent_since(self, node: NodeName) -> float:
         """Return when the first of the ICMP echoes that a node is not answering was sent."""
-        return self._watched[Target(node)].since
+        return self._watched[EchoTarget(node)].since
 
     def without_echo(self) -> list[NodeName]:
-        """Return the nodes that keep answering gossip pings, but never answered an ICMP echo."""
-        pinged = (target for target, watched in self._watched.items() if watched.pongs >= MISSES)
-        return sorted(target.node for target in pinged if target not in self._kernels)
+        """Return the nodes that keep missing this speaker's ICMP echoes although they live."""
+        return sorted(
+            target.node
+            for target, watched in self._watched.items()
+            if target.address is None
+            and (watched.misses if watched.reached_by else watched.filtered) >= MISSES
+        )
 
-    def proven_health(self, target: Target) -> Health:
-        """Return a node's health; ANSWERING if it never answered ICMP, which may be filtered."""
-        return self.health(target) if target in self._kernels else Health.ANSWERING
+    def segment_health(self, target: EchoTarget) -> Health:
+        """Return a node's health at one of its addresses; ANSWERING if that may be filtered."""
+        watched, node = self._watched.get(target), self._watched.get(EchoTarget(target.node))
+        if watched is None or not watched.is_proven or (node is not None and node.reached_by):
+            return Health.ANSWERING
+        return watched.health
 
-    def on_reply(self, target: Target, *, by_kernel: bool, now: float) -> None:
-        """Mark a node as alive: it has answered an ICMP echo, or its speaker a gossip ping."""
+    def on_reply(self, target: EchoTarget, *, is_echo: bool, now: float) -> None:
+        """Mark a node as alive: it has answered an ICMP echo, or else at the gossip's port."""
         if (watched := self._watched.get(target)) is None:
             return
+        if target.address is None and (reporters := self._reporters.get(target.node)):
+            untold = [name for name, is_told in reporters.items() if watched.health or not is_told]
+            self.contradictions += ((name, target.node) for name in untold)
+            reporters.update(dict.fromkeys(untold, True))
         watched.since, watched.misses, watched.answered_at = inf, 0, now
         watched.reported_at = -inf
+        watched.has_echo |= is_echo
+        watched.is_proven |= not is_echo
+        watched.reached_by.clear()
         self._set_health(target, Health.ANSWERING)
-        if by_kernel:
-            self._kernels.add(target)
-        else:
-            watched.pongs += 1
-        if target.address is None:
-            self._reports.discard(target.node)
 
-    def on_report(self, node: NodeName, *, now: float) -> None:
-        """Mark a node as possibly dead, because another speaker's ICMP echoes go unanswered."""
-        target = Target(node)
-        if node not in self._reports:
+    def on_report(self, node: NodeName, *, by: NodeName, now: float) -> None:
+        """Mark a node as possibly dead, and ask it at once, because another speaker misses it."""
+        target = EchoTarget(node)
+        if node not in self._reports and target not in self._watched:
             self.changed.append(target)
         self._reports.set(node, now + 2 * REPORT_S)
-        if target in self._watched:
+        self._reporters.setdefault(node, {})[by] = False
+        if (watched := self._watched.get(target)) is not None:
+            self._drop_reached(target, [by], now)
             self._believe(target, now)
+            if not watched.misses:
+                self._due.set(target, now)
+
+    def on_reached(self, node: NodeName, *, by: NodeName, now: float) -> None:
+        """Count a node that this speaker misses as alive, because another speaker reaches it."""
+        watched = self._watched.get(EchoTarget(node))
+        if watched is not None and watched.misses >= DOUBT_MISSES:
+            watched.reached_by[by] = now + 2 * REPORT_S
+            self._set_health(EchoTarget(node), Health.ANSWERING)
 
     def recount(self, node: NodeName, *, was_cut_off: bool, now: float) -> None:
         """Lower a node's count of missed echoes to `DOUBT_MISSES`, so that it is tested again.
@@ -163,13 +220,15 @@ class Watch:
                 self._set_health(target, min(watched.health, Health.FAILING))
                 self._due.set(target, now + RETRY_S)
 
-    def must_report(self, node: NodeName, *, now: float) -> bool:
-        """Return whether it is time to tell all speakers that a node misses ICMP echoes."""
-        watched = self._watched[Target(node)]
-        if watched.health is Health.ANSWERING or now < watched.reported_at + REPORT_S:
-            return False
-        watched.reported_at = now
-        return True
+    def take_reports(self, *, now: float) -> list[NodeName]:
+        """Return the nodes that this speaker misses, each once in `REPORT_S`."""
+        nodes = []
+        for target, watched in self._watched.items():
+            is_missed = target.address is None and (watched.health or watched.reached_by)
+            if is_missed and now >= watched.reported_at + REPORT_S:
+                watched.reported_at = now
+                nodes.append(target.node)
+        return nodes
 
     def next_deadline(self) -> float:
         """Return when the next ICMP echo is due, or a report of a silent node expires."""
@@ -179,7 +238,7 @@ class Watch:
     def echoes_to_send(self, *, now: float) -> list[Echo]:
         """Update each node's health from its missed ICMP echoes; return the echoes to send now."""
         while (expired := self._reports.pop(now)) is not None:
-            self.changed.append(Target(expired[0]))
+            self._end_report(EchoTarget(expired[0]))
         echoes = []
         if len(self._watched) > 1 and self.next_deadline() <= now:
             self._join_beat(now)
@@ -188,13 +247,32 @@ class Watch:
             watched = self._watched[target]
             if now - due > BEAT_S:
                 watched.since += now - due  # this speaker's own stall is no silence
+            if watched.reached_by:
+                old = [name for name, until in watched.reached_by.items() if due >= until]
+                self._drop_reached(target, old, now)
+            watched.end_round()
+            tests_gossip_port = bool(watched.filtered) or not watched.echoes_in_row
             self._set_health(target, self._judge(watched))
             self._due.set(target, now + self._pause_s(watched, now))
             watched.since, watched.sent_at = min(watched.since, now), now
             watched.misses += 1
-            with_ping = target.address is None and target not in self._kernels
-            echoes.append(Echo(target.node, target.address, with_ping))
+            echoes.append(Echo(target.node, target.address, tests_gossip_port))
         return echoes
+
+    def _end_report(self, target: EchoTarget) -> None:
+        del self._reporters[target.node]
+        if target not in self._watched:
+            self.changed.append(target)
+        elif not self._watched[target].is_needed:
+            self.end(target)
+
+    def _drop_reached(self, target: EchoTarget, speakers: list[NodeName], now: float) -> None:
+        """Forget that these speakers reach a node. Its silence counts from the last one's doubt."""
+        watched = self._watched[target]
+        dropped = [watched.reached_by.pop(name) for name in speakers if name in watched.reached_by]
+        if dropped and not watched.reached_by:
+            watched.since, watched.misses, watched.reported_at = inf, 0, -inf
+            self._believe(target, now)
 
     def _join_beat(self, now: float) -> None:
         """Send nearly due ICMP echoes early, in one batch: each wake-up costs CPU time."""
@@ -202,7 +280,7 @@ class Watch:
             if not watched.misses and now - watched.sent_at >= BEAT_S / 2:
                 self._due.set(target, now)
 
-    def _believe(self, target: Target, now: float) -> None:
+    def _believe(self, target: EchoTarget, now: float) -> None:
         """Raise a node's missed echoes to `DOUBT_MISSES`, as another speaker reports it silent.
 
         Nothing changes if the node has answered this speaker within `DOUBT_S`.
@@ -216,20 +294,20 @@ class Watch:
 
     def _judge(self, watched: _Watched) -> Health:
         remaining_s = self._failover_s - (watched.sent_at - watched.since)
-        if watched.misses < DOUBT_MISSES:
+        if watched.misses < DOUBT_MISSES or watched.reached_by:
             return Health.ANSWERING
         if watched.misses >= MISSES and remaining_s <= 0:
             return Health.SILENT
         return Health.FAILING if remaining_s <= LEAD_S else Health.DOUBTED
 
     def _pause_s(self, watched: _Watched, now: float) -> float:
-        if not watched.misses or watched.health is Health.SILENT:
+        if not watched.misses or watched.reached_by or watched.health is Health.SILENT:
             return BEAT_S
         if watched.misses < MISSES:
             return RETRY_S
         return min(max(watched.since + self._failover_s - LEAD_S - now, RETRY_S), BEAT_S)
 
-    def _set_health(self, target: Target, health: Health) -> None:
+    def _set_health(self, target: EchoTarget, health: Health) -> None:
         watched = self._watched[target]
         if health is not watched.health:
             watched.health = health

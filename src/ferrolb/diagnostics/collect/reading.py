@@ -331,6 +331,14 @@ class Survey:
                     if ips
                 },
             },
+            election_keys={
+                **self._snapshot.election_keys,
+                **{
+                    found.key: found.election_key
+                    for status_object, _ in layer2
+                    if (found := status_object.labels) and found.election_key
+                },
+            },
             bgp={**self._snapshot.bgp, **_by_service(bgp)},
         )
 

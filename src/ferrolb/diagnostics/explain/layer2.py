@@ -81,9 +81,12 @@ class Layer2:
     def examine(self) -> Announcement:
         """Return which node announces, or why none does."""
         absent = segment.standing_in(self._decisions)
+        states = tuple(segment.unsettled(self._decisions, self._ips))
         for node in self._decisions.reporting(self._service):
             if node in absent:
-                return Announcement(summary=f"for {node}", nodes=(node,), problem=absent[node])
+                return Announcement(
+                    summary=f"for {node}", nodes=(node,), problem=absent[node], causes=states
+                )
         elected = self._decide(NodeName(""))
         leader = elected.verdict.leader
         decision = elected if leader is None else self._decide(leader)
@@ -114,7 +117,7 @@ class Layer2:
             summary=f"by {name_some(nodes)}{where}" if nodes else "",
             nodes=nodes,
             problem=next(filter(None, self._problems(decision, leader, nodes)), None),
-            causes=tuple(causes) if nodes else (),
+            causes=(*causes, *states) if nodes else states,
         )
 
     def _decide(self, node: NodeName) -> Announce | Withhold:

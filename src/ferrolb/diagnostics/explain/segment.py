@@ -33,6 +33,8 @@ KUBE_PROXY: Final = ObjectRef("ConfigMap", "kube-system", "kube-proxy")
 
 def failed_interface(node: NodeName, failed: FailedInterface) -> Finding:
     """Return the finding that an interface on which a node announced addresses has failed."""
+    if failed.lacks_ndp:
+        return of_layer2.NO_NDP(node=node, name=failed.name)
     return of_layer2.INTERFACE_FAILED(node=node, name=failed.name, networks=failed.networks)
 
 
@@ -65,6 +67,17 @@ def other_host(decisions: Decisions, ips: Sequence[IPAddress]) -> Finding | None
             if kept.address in map(str, ips):
                 return of_layer2.KEPT_BY_NODE(node=node, ip=kept.address, name=kept.interface)
     return None
+
+
+def unsettled(decisions: Decisions, ips: Sequence[IPAddress]) -> list[Cause]:
+    """Return a line for each node on which one of these addresses is about to come or go."""
+    texts = set(map(str, ips))
+    return [
+        Cause(node, f"{address.state}: {address.reason}")
+        for node, facts in sorted(decisions.facts.items())
+        for address in facts.unsettled
+        if address.address in texts
+    ]
 
 
 def is_range_asked_for(decisions: Decisions, prefixes: Sequence[IPNetwork]) -> bool:

@@ -92,6 +92,8 @@ class Record(Struct, frozen=True):
     state: str = ""
     reason: str = ""
     text: str = ""
+    why: str = ""
+    """For the kind `layer2`, why the addresses are in their `state` on the node that wrote this."""
     pool: str = ""
     source: str = field(default="", name="from")
     """The node that announced before this decision; for an assignment, the previous pool."""

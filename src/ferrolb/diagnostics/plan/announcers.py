@@ -71,6 +71,7 @@ class Announcers:
             view,
             members=self._running if has_gossip else None,
             lost_interfaces=self._lost if has_gossip else {},
+            election_keys=_election_keys(present),
         )
         self._peers = {node: self._working_peers(node) for node in sorted(self._running)}
         self._sessions = {
@@ -165,18 +166,18 @@ class Announcers:
         return None if self._lacks_interface(part, node) else node
 
     def _decide(self, part: Service, node: NodeName) -> Announce | Withhold:
-        holder = self._holders.get(next(iter(addresses_of(part)), None))
+        holder = next(filter(None, map(self._holders.get, addresses_of(part))), None)
         return decide(part, self._endpoints(part), self._view, node=node, holder=holder)
 
     @cached_property
-    def _holders(self) -> dict[IPAddress | None, NodeName]:
+    def _holders(self) -> dict[IPAddress, NodeName]:
         """The node that announces each address on layer 2.
 
         It is the present announcer, except for addresses that are spread over the nodes: for those
         it is the node on which they are predicted to end up.
         """
         present = self._present
-        holders: dict[IPAddress | None, NodeName] = {
+        holders: dict[IPAddress, NodeName] = {
             ip: node
             for key in present.snapshot.layer2.keys() & present.snapshot.services.keys()
             for part in parts_of(present.snapshot.services[key], present.view)
@@ -255,6 +256,15 @@ class Announcers:
 
 def _session_of(peer: BgpPeer) -> BgpPeer:
     return replace(peer, node_selectors=())
+
+
+def _election_keys(present: Decisions) -> dict[IPAddress, IPAddress]:
+    """Return by what each announced address is elected, which it keeps through any edit."""
+    view, services = present.view, present.snapshot.services
+    announced = (services[key] for key in sorted(present.snapshot.layer2) if key in services)
+    groups = (addresses_of(part) for service in announced for part in parts_of(service, view))
+    keys = {ip: view.election_keys.get(ip, group[0]) for group in groups for ip in group}
+    return keys if view.fitness.has_record_per_address else {}
 
 
 def _session_ids(peers: Iterable[BgpPeer]) -> frozenset[str]:

@@ -74,6 +74,8 @@ class Snapshot:
 
     Only Services whose addresses may be on different nodes have such lists.
     """
+    election_keys: Mapping[ServiceKey, str] = field(default_factory=dict)
+    """From ServiceL2Status: the address whose hash ranks the nodes, if it is not the first."""
     bgp: Mapping[ServiceKey, Mapping[NodeName, tuple[str, ...]]] = field(default_factory=dict)
     """From ServiceBGPStatus: the announcing nodes with the names of their BGPPeers."""
     objects: Mapping[str, Sequence[JsonObject]] = field(default_factory=dict)

@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import View, guests_of
+from ferrolb.decisions.announce import View, addresses_of, guests_of
 from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.config import (
     POOL_KIND,
@@ -34,7 +34,15 @@ from ferrolb.decisions.last_valid import (
 )
 from ferrolb.diagnostics.snapshot.assigning import Assigner
 from ferrolb.diagnostics.snapshot.guests import refused_guests
-from ferrolb.model import NodeName, ObjectRef, ServiceKey, text_at
+from ferrolb.model import (
+    BadAddress,
+    IPAddress,
+    NodeName,
+    ObjectRef,
+    ServiceKey,
+    parse_address,
+    text_at,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -225,8 +233,19 @@ class Decisions:
             skips_terminating=installation.has_gossip and not installation.is_metallb,
             ignores_exclude_label=installation.ignores_exclude_label,
             lb_class=installation.lb_class,
+            election_keys=self._election_keys(),
         )
         return replace(view, guests=guests_of(self.snapshot.services.values(), view))
+
+    def _election_keys(self) -> dict[IPAddress, IPAddress]:
+        services = self.snapshot.services
+        reported = ((key, parse_address(text)) for key, text in self.snapshot.election_keys.items())
+        return {
+            ip: election_key
+            for key, election_key in reported
+            if key in services and not isinstance(election_key, BadAddress)
+            for ip in addresses_of(services[key])
+        }
 
     @cached_property
     def refused_guests(self) -> dict[ServiceKey, str]:

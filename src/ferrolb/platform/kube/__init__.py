@@ -39,6 +39,7 @@ from ferrolb.platform.kube.decoding.passwords import PASSWORD_CANDIDATES, decode
 from ferrolb.platform.kube.decoding.service_status_objects import (
     NODE_LABEL,
     BgpStatusContent,
+    NodeOwner,
     PodOwner,
     ServiceStatusContent,
     ServiceStatusLabels,
@@ -243,6 +244,7 @@ __all__ = [
     "Need",
     "NodeIndex",
     "NodeObject",
+    "NodeOwner",
     "NotFoundError",
     "ObjectKey",
     "ObjectMeta",

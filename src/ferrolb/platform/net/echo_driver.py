@@ -20,8 +20,8 @@ if TYPE_CHECKING:
 MAX_UNANSWERED: Final = 1024
 """Most addresses tracked as awaiting an ICMP echo reply; the oldest is forgotten first."""
 
-MAX_CONNECTING: Final = 64
-"""Most concurrent TCP connection attempts that test nodes which do not answer ICMP echoes."""
+MAX_CONNECTING: Final = 256
+"""Most concurrent TCP connection attempts. A node that has just died takes up to 50."""
 
 
 class Gossip(Protocol):
@@ -89,7 +89,7 @@ class EchoDriver:
         self.set_timer()
 
     def _echo(self, echo: Echo) -> None:
-        """Send an ICMP echo to a node; with `echo.with_ping`, also test its gossip port.
+        """Send an ICMP echo to a node; with `echo.tests_gossip_port`, also test its gossip port.
 
         Nothing is sent if the node's address is unknown, so the node appears not to answer.
         """
@@ -100,17 +100,17 @@ class EchoDriver:
             del self._unanswered[next(iter(self._unanswered))]
         self._unanswered.setdefault(ip, set()).add((echo.node, echo.address))
         self._echoes.send(ip)
-        if echo.with_ping and self._members.is_present(echo.node):
+        if echo.tests_gossip_port and echo.address is None and self._members.is_present(echo.node):
             self._members.ping(echo.node)
-        elif echo.with_ping and len(self._connecting) < MAX_CONNECTING:
-            task = asyncio.create_task(self._connect(echo.node, ip))
+        if echo.tests_gossip_port and len(self._connecting) < MAX_CONNECTING:
+            task = asyncio.create_task(self._connect(echo, ip))
             self._connecting.add(task)
             task.add_done_callback(self._connecting.discard)
 
     def _read(self) -> None:
         for ip in self._echoes.take_replies():
             for node, address in self._unanswered.pop(ip, ()):
-                self._machine.on_echo_reply(node, address, by_kernel=True, now=now())
+                self._machine.on_echo_reply(node, address, is_echo=True, now=now())
 
     def _on_readable(self) -> bool:
         self._read()
@@ -118,11 +118,9 @@ class EchoDriver:
             self._act()
         return has_news
 
-    async def _connect(self, name: NodeName, ip: IPAddress) -> None:
-        """Test by a TCP connection to the gossip port whether a node without a speaker is alive.
-
-        Both an accepted and a refused connection show that its kernel runs.
-        """
-        if await is_listening(ip, self._members.port) is not None:
-            self._machine.on_echo_reply(name, None, by_kernel=False, now=now())
-            self._act()
+    async def _connect(self, echo: Echo, ip: IPAddress) -> None:
+        """Test by a TCP connection to the gossip's port whether a node's kernel answers."""
+        if (is_open := await is_listening(ip, self._members.port)) is not None:
+            self._machine.on_gossip_port(echo.node, echo.address, is_open=is_open, now=now())
+            if self._machine.has_news:
+                self._act()

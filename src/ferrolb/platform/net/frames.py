@@ -224,6 +224,12 @@ class FrameDriver:
         """Ask for an address by ARP or NDP on one interface; replies go to the announcer."""
         self._send(self._announcer.probes_through(name, ip, mac, is_ordinary=is_ordinary))
 
+    def answer(self, replies: Iterable[Gratuitous]) -> None:
+        """Send and count replies to requests that were read earlier."""
+        for reply in replies:
+            self._send((reply,))
+            self._observer.answered(reply.ip)
+
     def greet(self, *, now: float) -> None:
         """Send the due test broadcasts, which detect this node's interfaces on one segment."""
         self._send(self._announcer.greetings(now=now))

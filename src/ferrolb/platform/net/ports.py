@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import socket
+import struct
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.timeouts import timeout
@@ -14,15 +16,24 @@ KUBELET_PORT: Final = 10250
 
 _TIMEOUT_S: Final = 0.3
 
+_RESET_AT_CLOSE: Final = struct.pack("ii", 1, 0)
+
 
 async def is_listening(ip: IPAddress, port: int) -> bool | None:
-    """Return True if a connection is accepted, False if it is refused, and None otherwise."""
+    """Return True if a connection is accepted, False if it is refused, and None otherwise.
+
+    A reset replaces the handshake's last ACK. So the program at that port sees no connection: it
+    logs nothing, and its queue does not fill while it is paused.
+    """
+    family = socket.AF_INET if ip.version == 4 else socket.AF_INET6
     try:
-        async with timeout(_TIMEOUT_S):
-            _, writer = await asyncio.open_connection(str(ip), port)
+        with socket.socket(family, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as sock:
+            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, _RESET_AT_CLOSE)
+            async with timeout(_TIMEOUT_S):
+                await asyncio.get_running_loop().sock_connect(sock, (str(ip), port))
     except ConnectionRefusedError:
         return False
     except OSError:  # includes the time-out
         return None
-    writer.close()
     return True

@@ -23,7 +23,7 @@ from ferrolb.protocols.arp_ndp.outcome import (
 )
 from ferrolb.protocols.arp_ndp.reach import Reach
 from ferrolb.protocols.arp_ndp.responder import DROPS, InterfaceResponder, greeter_of
-from ferrolb.protocols.arp_ndp.stand_in import answer_for, read_request
+from ferrolb.protocols.arp_ndp.stand_in import Request, answer_for, read_request
 from ferrolb.protocols.arp_ndp.twins import ECHO_S, TwinWatch
 
 if TYPE_CHECKING:
@@ -57,7 +57,14 @@ class Listener(Protocol):
     """Receives other hosts' ARP and NDP requests for Services' addresses, and all replies."""
 
     def on_request(
-        self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
+        self,
+        interface: str,
+        ip: IPAddress,
+        *,
+        client: IPAddress,
+        client_mac: MacAddress,
+        is_broadcast: bool,
+        now: float,
     ) -> MacAddress | None:
         """Handle a client's ARP or NDP request for a Service's address.
 
@@ -353,6 +360,25 @@ class Announcer:
         is_held = mac is None and ip.packed in self._held
         return [responder.question(ip) if is_held else responder.probe(ip, mac)]
 
+    def answers_for(
+        self,
+        name: str,
+        ip: IPAddress,
+        mac: MacAddress,
+        *,
+        client: IPAddress,
+        client_mac: MacAddress,
+    ) -> list[Gratuitous]:
+        """Return the late reply that sends a client to another node's `mac`, if it can be sent."""
+        responder = self._responders.get(self._indexes.get(name, 0))
+        if responder is None or not responder.speaks_protocol_of(ip):
+            return []
+        own, request = (
+            responder.interface,
+            Request(ip.packed, client.packed, client_mac, is_broadcast=True),
+        )
+        return [Gratuitous(own.index, ip, answer_for(mac, request, own).frame)]
+
     def probes_held(self, ip: IPAddress) -> list[Gratuitous]:
         """Return ARP or NDP requests that ask whether another host also has this address.
 
@@ -510,6 +536,7 @@ class Announcer:
             responder.interface.name,
             ip_address(request.target),
             client=ip_address(request.client),
+            client_mac=MacAddress(request.client_mac),
             is_broadcast=request.is_broadcast,
             now=now,
         )

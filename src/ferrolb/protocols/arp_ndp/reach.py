@@ -4,6 +4,8 @@ An interface serves an address that lies in one of its subnets, or that a host h
 through it. It fails when it loses its carrier, is set down, or is deleted. It still counts with
 the subnets that it had: network managers remove the addresses of an interface without carrier.
 The failure ends when it works again, or when another interface has replaced it.
+
+An interface without a usable link-local address cannot do NDP, so it has failed for IPv6 alone.
 """
 
 from __future__ import annotations
@@ -29,6 +31,8 @@ More addresses get shorter prefixes.
 
 MAX_FAILED: Final = 64
 """Failed interfaces that are remembered; the oldest is forgotten first."""
+
+_ALL_IPV6: Final = IPv6Network("::/0")
 
 
 class Reach:
@@ -110,7 +114,7 @@ class Reach:
 
     def inherit(self, failed: FailedInterface) -> None:
         """Restore an interface failure recorded before this speaker restarted, if it persists."""
-        if failed.name in self._down:
+        if failed.name in self._down and not failed.lacks_ndp:
             self._inherited[failed.name] = failed.networks
             self._failed[failed.name] = failed
             self._subnets.setdefault(failed.name, frozenset())
@@ -144,7 +148,32 @@ class Reach:
             networks = tuple(dict.fromkeys((*subnets, *failure.networks)))
             if networks and failure.segments.isdisjoint(attached) and not self._is_replaced(name):
                 found.append(replace(failure, networks=networks))
-        return tuple(found)
+        return (*found, *self._without_ndp(is_pooled))
+
+    def _without_ndp(self, is_pooled: Callable[[IPNetwork], bool]) -> Iterator[FailedInterface]:
+        """Yield the working interfaces that should serve IPv6 addresses, and cannot.
+
+        One with IPv6 switched off has no IPv6 subnet. Unless another interface is in the subnet of
+        an IPv6 pool, it counts if it is in that of an IPv4 pool, or if no other can do NDP.
+        """
+        used = [c for c in self._working.values() if c.subnets or self._requested.get(c.name)]
+        able = [card for card in used if card.has_ndp]
+        if len(able) == len(used) or not is_pooled(_ALL_IPV6):
+            return
+        served = {net for card in able for net in card.subnets if is_pooled(net)}
+        serves_ipv6 = any(net.version == 6 for net in served)
+        for card in (card for card in used if not card.has_ndp):
+            pooled = sorted(filter(is_pooled, card.subnets - served), key=str)
+            networks = [net for net in pooled if net.version == 6]
+            if not able or (pooled and not networks and not serves_ipv6):
+                networks = [_ALL_IPV6]
+            if networks:
+                yield FailedInterface(
+                    name=card.name,
+                    segments=frozenset(segments_of(card)),
+                    networks=tuple(networks),
+                    lacks_ndp=True,
+                )
 
     def _is_replaced(self, name: str) -> bool:
         """Return whether a working interface now gets a failed one's ARP and NDP requests.

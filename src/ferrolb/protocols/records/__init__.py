@@ -10,11 +10,15 @@ from __future__ import annotations
 from ferrolb.protocols.records.channel import Channel
 from ferrolb.protocols.records.entries import (
     MAX_DATAGRAM_BYTES,
+    MAX_TERM,
+    MAX_WITHHELD,
     Ask,
     Complete,
     Consent,
     Entry,
     Message,
+    Ping,
+    Reached,
     Record,
     Silent,
     Withdrawn,
@@ -26,6 +30,8 @@ from ferrolb.protocols.records.replica import FactsChanged, Replica, fits
 
 __all__ = [
     "MAX_DATAGRAM_BYTES",
+    "MAX_TERM",
+    "MAX_WITHHELD",
     "Ask",
     "Channel",
     "Complete",
@@ -34,7 +40,9 @@ __all__ = [
     "Facts",
     "FactsChanged",
     "Message",
+    "Ping",
     "Port",
+    "Reached",
     "Record",
     "Replica",
     "Silent",

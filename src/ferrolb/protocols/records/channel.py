@@ -17,6 +17,8 @@ from ferrolb.protocols.records.entries import (
     Consent,
     Digest,
     FactsPart,
+    Ping,
+    Reached,
     Record,
     Silent,
     Withdrawn,
@@ -147,7 +149,7 @@ def _subject(entry: Entry) -> Hashable:
             return type(entry), ip
         case FactsPart(node, _, index):
             return FactsPart, node, index
-        case Silent() | Complete():
+        case Silent() | Reached() | Ping() | Complete():
             return entry
         case Digest():
             return Digest

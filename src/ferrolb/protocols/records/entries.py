@@ -32,6 +32,9 @@ It leaves room in the datagram for two node names of the greatest length.
 
 MAX_TERM: Final = 2**64 - 1
 
+MAX_WITHHELD: Final = 32
+"""The most withheld addresses that a record is given, so that it fits into a datagram."""
+
 BUCKETS: Final = 64
 """How many hash buckets of ownership records two speakers compare, by one checksum each.
 
@@ -41,7 +44,7 @@ So one missing record causes a 64th of all to be sent.
 
 @dataclass(frozen=True, slots=True)
 class Record:
-    """Says which node owns a layer-2 address, and the addresses that are elected along with it."""
+    """Says which node owns a layer-2 address."""
 
     ip: IPAddress
     term: int
@@ -53,6 +56,18 @@ class Record:
     withheld: tuple[IPAddress, ...] = ()
     """The addresses that the node does not announce, because a foreign host has or may have
     them."""
+    elected_as: IPAddress | None = None
+    """The `election_key`, unless that is `ip`."""
+
+    @property
+    def election_key(self) -> IPAddress:
+        """The address whose hash ranks the nodes: the first that the group of `ip` has had."""
+        return self.elected_as or self.ip
+
+    def copy_for(self, ip: IPAddress) -> Record:
+        """Return the record that says the same about another address."""
+        key = self.election_key
+        return Record(ip, self.term, self.node, self.withheld, None if key == ip else key)
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +117,18 @@ class Silent:
 
 
 @dataclass(frozen=True, slots=True)
+class Reached:
+    """Contradicts `Silent`: the node has answered the sender since that report arrived."""
+
+    node: NodeName
+
+
+@dataclass(frozen=True, slots=True)
+class Ping:
+    """Only asks for an acknowledgement, which also speakers send that do not know this kind."""
+
+
+@dataclass(frozen=True, slots=True)
 class Digest:
     """Checksums of what the sending speaker knows about address owners and about nodes.
 
@@ -118,7 +145,9 @@ class Complete:
     """Says that the sender has sent all ownership records that a checksum comparison called for."""
 
 
-Entry: TypeAlias = Record | FactsPart | Ask | Consent | Withdrawn | Silent | Digest | Complete
+Entry: TypeAlias = (
+    Record | FactsPart | Ask | Consent | Withdrawn | Silent | Reached | Ping | Digest | Complete
+)
 
 
 class Message(NamedTuple):
@@ -132,7 +161,8 @@ class Message(NamedTuple):
 
 def _read_record(reader: Reader) -> Record:
     ip, term, node = read_address(reader), reader.u64(), _read_node(reader)
-    return Record(ip, term, node, tuple(read_address(reader) for _ in range(reader.u8())))
+    withheld = tuple(read_address(reader) for _ in range(reader.u8()))
+    return Record(ip, term, node, withheld, read_address(reader) if reader.remaining else None)
 
 
 def _read_node(reader: Reader) -> NodeName:
@@ -159,6 +189,8 @@ _READERS: Final[dict[int, Callable[[Reader], Entry]]] = {
     6: lambda reader: Silent(_read_node(reader)),
     7: lambda reader: Digest(tuple(reader.u32() for _ in range(BUCKETS)), bool(reader.u8())),
     8: lambda _: Complete(),
+    9: lambda reader: Reached(_read_node(reader)),
+    10: lambda _: Ping(),
 }
 
 _KINDS: Final = {
@@ -170,6 +202,8 @@ _KINDS: Final = {
     Silent: 6,
     Digest: 7,
     Complete: 8,
+    Reached: 9,
+    Ping: 10,
 }
 
 
@@ -184,12 +218,12 @@ def encode_entry(entry: Entry) -> bytes:
 
 def _write_fields(entry: Entry, writer: Writer) -> None:  # noqa: C901, PLR0912 - a case for each kind
     match entry:
-        case Record(ip, term, node, withheld):
+        case Record(ip, term, node, withheld, elected_as):
             write_address(ip, writer)
             writer.u64(term)
             write_name(node, writer)
             writer.u8(len(withheld))
-            for other in withheld:
+            for other in withheld if elected_as is None else (*withheld, elected_as):
                 write_address(other, writer)
         case FactsPart(node, version, index, count, data):
             write_name(node, writer)
@@ -206,13 +240,13 @@ def _write_fields(entry: Entry, writer: Writer) -> None:  # noqa: C901, PLR0912 
             writer.u64(term)
         case Withdrawn(ip):
             write_address(ip, writer)
-        case Silent(node):
+        case Silent(node) | Reached(node):
             write_name(node, writer)
         case Digest(sums, wants_digest):
             for checksum in sums:
                 writer.u32(checksum)
             writer.u8(wants_digest)
-        case Complete():
+        case Complete() | Ping():
             pass
         case _:
             assert_never(entry)

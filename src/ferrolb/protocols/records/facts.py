@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from ferrolb.model import InterfaceRule, IPAddress, IPNetwork
 
 _RETURNING: Final = 1
-_SAW_OLD_SPEAKER: Final = 2
+_SAW_PROTOCOL: Final = {0: 2, 1: 4}
+_SHUTTING_DOWN: Final = 8
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -73,11 +74,10 @@ class Facts:
     """The node's working interfaces; of several on one segment, the preferred one comes first."""
     is_returning: bool = False
     """An interface's link has come back up, and no host has answered through it since."""
-    saw_old_speaker: bool = False
-    """Whether a speaker that does not support ownership records is in the gossip.
-
-    It stays true after that speaker has gone, for as long as a speaker may take to restart.
-    """
+    is_shutting_down: bool = False
+    """The speaker is leaving, and the kubelet has stopped before it."""
+    oldest_protocol: int = len(_SAW_PROTOCOL)
+    """The lowest protocol of a speaker in the gossip, or of one that may only be restarting."""
     mark: bytes = b""
     """The speaker's complete gossip metadata, used to elect the owners of layer-2 addresses.
 
@@ -90,7 +90,8 @@ class Facts:
 def encode_facts(facts: Facts) -> bytes:
     """Encode a node's interfaces and failover state for sending to other speakers."""
     writer = Writer()
-    writer.u8(facts.is_returning * _RETURNING | facts.saw_old_speaker * _SAW_OLD_SPEAKER)
+    flags = facts.is_returning * _RETURNING | facts.is_shutting_down * _SHUTTING_DOWN
+    writer.u8(flags | _SAW_PROTOCOL.get(facts.oldest_protocol, 0))
     writer.u16(len(facts.ports))
     for port in facts.ports:
         write_name(port.name, writer)
@@ -115,12 +116,14 @@ def decode_facts(data: bytes) -> Facts:
     """
     reader = Reader(data)
     flags = reader.u8()
+    seen = (protocol for protocol, flag in _SAW_PROTOCOL.items() if flags & flag)
     return Facts(
         ports=tuple(_read_port(reader) for _ in range(reader.u16())),
         mark=reader.take(reader.u32()),
         macs=frozenset(MacAddress(reader.take(6)) for _ in range(reader.u16())),
         is_returning=bool(flags & _RETURNING),
-        saw_old_speaker=bool(flags & _SAW_OLD_SPEAKER),
+        is_shutting_down=bool(flags & _SHUTTING_DOWN),
+        oldest_protocol=min(seen, default=len(_SAW_PROTOCOL)),
     )
 
 

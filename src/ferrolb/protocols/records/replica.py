@@ -187,17 +187,19 @@ class Replica:
         if key in self.records:
             self._released.set(key, now + RELEASED_S)
 
-    def write(
-        self, ip: IPAddress, node: NodeName, withheld: tuple[IPAddress, ...], *, now: float
-    ) -> Record:
-        """Record a node as an address's new owner, and tell all speakers, the old owner first."""
-        before = self.records.get(ip)
-        record = Record(ip, min(before.term + 1, MAX_TERM) if before else 1, node, withheld)
-        self.merge(record, now=now)
+    def is_released(self, ip: IPAddress) -> bool:
+        """Return whether an address still has the record from a Service that is gone."""
+        return ip in self._released
+
+    def write(self, record: Record, *, now: float) -> bool:
+        """Store a record and tell all speakers, the old owner first; False if it is no news."""
+        before = self.records.get(record.ip)
+        if not self.merge(record, now=now):
+            return False
         if before is not None and before.node != self._node:
             self.channel.send(before.node, (record,), now=now)
         self.tell_all((record,), now=now)
-        return record
+        return True
 
     def publish(self, facts: Facts, *, now: float) -> None:
         """Store this node's interfaces and failover state, and send them to all other speakers.
@@ -229,7 +231,7 @@ class Replica:
         Return whether it was stored. It is not sent to other speakers.
         """
         known = self.records.get(record.ip)
-        if known is not None and self._order(known) <= self._order(record):
+        if known is not None and self.precedence(known) <= self.precedence(record):
             return False
         if not self._store(record.ip, (record,), now):
             return False
@@ -304,7 +306,8 @@ class Replica:
             self.channel.send(sender, (known,), now=now)
         return ()
 
-    def _order(self, record: Record) -> tuple[int, bytes, list[bytes]]:
+    def precedence(self, record: Record) -> tuple[int, bytes, list[bytes]]:
+        """Return the key by which the lower of two records supersedes the other."""
         return -record.term, self._rank(record), [ip.packed for ip in record.withheld]
 
     def _pick(self, names: Sequence[NodeName]) -> NodeName:

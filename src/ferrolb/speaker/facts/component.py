@@ -21,6 +21,7 @@ from ferrolb.decisions.config import (
     QuestionFacts,
     StandInFacts,
     UnreachedFacts,
+    UnsettledFacts,
     facts_condition,
 )
 from ferrolb.decisions.election import MARK, with_report
@@ -96,6 +97,7 @@ class Facts:
         self._read_at = 0.0
         self._unreadable: Onsets[int, float] = Onsets()
         self._missing: Onsets[NodeName, float] = Onsets()
+        self._states: Onsets[tuple[IPAddress, str, str], float] = Onsets()
         self._claims: Onsets[tuple[IPAddress, MacAddress], datetime] = Onsets()
 
     def conditions(self) -> list[Condition]:
@@ -139,6 +141,7 @@ class Facts:
                 StandInFacts(node=node, services=count)
                 for node, count in sorted(Counter(self._speakers.stood_in_for()).items())
             ),
+            unsettled=self._unsettled(),
             claimants=self._claimants(wall),
             kept=tuple(
                 KeptFacts(address=str(ip), interface=name.encode(errors="replace").decode())
@@ -197,6 +200,16 @@ class Facts:
             UnreachedFacts(node=name, was_member=name in dead)
             for name, since in self._missing.observe(missing, now).items()
             if now - since >= patience_s
+        )
+
+    def _unsettled(self) -> tuple[UnsettledFacts, ...]:
+        """Return the failover states that have lasted since the previous sample."""
+        states = islice(self._speakers.failover.machine.unsettled(), MAX_FACTS + 1)
+        now = self._shared.now()
+        return tuple(
+            UnsettledFacts(address=str(ip), state=state, reason=reason)
+            for (ip, state, reason), since in self._states.observe(states, now).items()
+            if since < now
         )
 
     def _claimants(self, wall: datetime) -> tuple[ClaimantFacts, ...]:

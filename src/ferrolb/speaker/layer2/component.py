@@ -6,8 +6,8 @@ import asyncio
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of, service_key
-from ferrolb.model import NodeName
-from ferrolb.platform.kube import ServiceStatusWriter, announced_service_from
+from ferrolb.model import BadAddress, NodeName, parse_address
+from ferrolb.platform.kube import NodeOwner, ServiceStatusWriter, announced_service_from
 from ferrolb.speaker.layer2.cards import Cards
 from ferrolb.speaker.layer2.conflicts import Conflicts
 from ferrolb.speaker.layer2.fitness import FitnessReporter
@@ -77,6 +77,8 @@ class Layer2:
             stand_ins=speakers.stand_ins,
             shares=self._shares_of,
             report_rivals=self.rivals.report,
+            election_key=lambda key: str(speakers.failover.machine.election_key(key) or ""),
+            node_owner=self._node_owner,
             observer=shared.failures,
         )
         self._unannounced = UnannouncedReporter(
@@ -112,6 +114,10 @@ class Layer2:
             endpoints=shared.endpoints,
             recorder=shared.recorder,
         )
+
+    def _node_owner(self, name: str) -> NodeOwner | None:
+        node = self._shared.watches.nodes.get(("", name))
+        return NodeOwner(name, node.metadata.uid) if node and node.metadata.uid else None
 
     def _status_of(self, key: ServiceKey) -> InterfaceRule | None:
         """Return the interfaces for this node's ServiceL2Status; None if it should have none.
@@ -168,8 +174,15 @@ class Layer2:
             if obj is None or status.labels is None or not status.status.node:
                 continue
             ips, listed = addresses_of(announced_service_from(obj)), status.labels.addresses
-            for ip in (ip for ip in ips if str(ip) in listed.split(",")) if listed else ips[:1]:
-                machine.on_reported(ip, NodeName(status.status.node), now=self._shared.now())
+            named = [ip for ip in ips if str(ip) in listed.split(",")] if listed else ips[:1]
+            key = parse_address(status.labels.election_key)
+            for ip in (ip for ip in named if ip.version == named[0].version):
+                machine.on_reported(
+                    ip,
+                    NodeName(status.status.node),
+                    election_key=None if isinstance(key, BadAddress) else key,
+                    now=self._shared.now(),
+                )
 
     def subscribe(self) -> None:
         """Have Service changes trigger the checks for unannounced and leftover addresses."""
@@ -204,8 +217,8 @@ class Layer2:
         """
         self._unannounced.set_others(speakers)
 
-    def on_stand_in(self, key: ServiceKey) -> None:
-        """Update a ServiceL2Status: this node starts or stops answering for an absent speaker."""
+    def touch_status(self, key: ServiceKey) -> None:
+        """Update the ServiceL2Status of a Service whose failover state has changed."""
         self._statuses.touch(key)
 
     def on_endpoints(self, key: ServiceKey) -> None:

@@ -184,11 +184,7 @@ class FitnessReporter:
         )
 
     async def _find_kubelet(self) -> bool:
-        """Return whether this node's kubelet accepts connections at the node's gossip address.
-
-        Other speakers connect there to see whether the node lives while its speaker is absent. Call
-        this sparingly, because the kubelet logs each connection.
-        """
+        """Return whether this node's kubelet accepts connections at the node's gossip address."""
         members = self._speakers.members
         own = members.address_of(self._shared.node) if members and members.grace_s else None
         return own is not None and bool(await is_listening(own.ip, KUBELET_PORT))

@@ -55,7 +55,7 @@ class OtherSpeakers:
         *,
         changed: Callable[[Members], None],
         wake: Callable[[Collection[ServiceKey] | None], None],
-        stood_in: Callable[[ServiceKey], None],
+        status_changed: Callable[[ServiceKey], None],
         withheld: Callable[[], None],
     ) -> None:
         """Create the gossip membership, failover, partition recovery and their metrics.
@@ -79,7 +79,7 @@ class OtherSpeakers:
         callbacks = FailoverCallbacks(
             wake=wake,
             node_at=MacCache(self._node_at, keep_s=NODE_KNOWN_S).get,
-            stood_in=stood_in,
+            status_changed=status_changed,
             withheld=withheld,
             silent=self._on_silent,
             claimed=lambda ip: self._outages.on_answer(ip, now=shared.now()),
@@ -153,7 +153,7 @@ class OtherSpeakers:
 
     async def leave(self) -> bool:
         """Leave the gossip; return whether another speaker can take over the addresses."""
-        self._machine.on_leaving()
+        await self.failover.leave()
         if self.members is None or len(self.members.names) <= 1:
             return False
         await self.members.leave()
@@ -225,7 +225,9 @@ class OtherSpeakers:
         if is_stranger and service and not held.keys().isdisjoint(service.addresses_in_status):
             self.recovery.on_merged()  # both have announced it, and events may name this node last
         inputs = (service, endpoints, view)
-        self._shared.decision_logger.on_layer2(key, inputs, decision, outage_s=seconds)
+        self._shared.decision_logger.on_layer2(
+            key, inputs, decision, outage_s=seconds, state_of=self._machine.describe
+        )
         return decision
 
     def follow_members(self) -> None:
@@ -304,7 +306,7 @@ class OtherSpeakers:
         self._machine.on_ended(name, now=self._shared.now())
 
     def _on_heard(self, name: NodeName) -> None:
-        self._machine.on_echo_reply(name, None, by_kernel=False, now=self._shared.now())
+        self._machine.on_echo_reply(name, None, is_echo=False, now=self._shared.now())
         self.failover.act()
 
     def _on_suspected(self) -> None:

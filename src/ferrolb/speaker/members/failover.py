@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, assert_never
 from ferrolb.decisions.announce import service_key
 from ferrolb.decisions.failover import (
     AnnounceAgain,
+    Answer,
     CheckApi,
     Decide,
     Mute,
@@ -49,11 +50,8 @@ class FailoverCallbacks:
     """Queues these Services to have their announcement re-evaluated first; None queues all."""
     node_at: Callable[[MacAddress], NodeName | None]
     """Returns the node that has a MAC address, by the kernel's neighbour table; None if unknown."""
-    stood_in: Callable[[ServiceKey], None]
-    """Called when this node starts, changes or stops answering ARP or NDP for another node.
-
-    It answers while that node's speaker is absent. The argument is the Service concerned.
-    """
+    status_changed: Callable[[ServiceKey], None]
+    """Called with a Service whose election key, or for whom this node stands in, has changed."""
     withheld: Callable[[], None]
     """Called when the set of addresses withheld because outside hosts use them has changed."""
     silent: Callable[[NodeName, float], None]
@@ -103,6 +101,7 @@ class Failover:
         self._checks = NodeChecks(shared, members, self.machine, act=self.act) if members else None
         self._api = ApiCheck(shared.client, self._on_api)
         self._timer = Timer(self.act)
+        self._election_keys: dict[ServiceKey, IPAddress] = {}
         self._is_scheduled = False
         self._ports: object = None
         self._macs: object = None
@@ -131,8 +130,15 @@ class Failover:
         if hosts != self.machine.foreign_hosts.get(key):
             self._on.withheld()
         self._stand_in(key, self.machine.stand_in(key))
+        self._follow_election_key(key)
         self.act_soon()  # so the records of passes that run together share a datagram
         return decision
+
+    async def leave(self) -> None:
+        """Take no more addresses, and tell the other speakers if the whole node shuts down."""
+        self.machine.on_leaving()
+        if self._checks is not None:
+            await self._checks.check_own_kubelet()
 
     def check_held(self, ip: IPAddress) -> None:
         """Probe for other hosts with an address that is announced here."""
@@ -153,11 +159,20 @@ class Failover:
                 get_logger().warning("too many interfaces to tell the other speakers: exclude some")
 
     def on_request(
-        self, interface: str, ip: IPAddress, *, client: IPAddress, is_broadcast: bool, now: float
+        self,
+        interface: str,
+        ip: IPAddress,
+        *,
+        client: IPAddress,
+        client_mac: MacAddress,
+        is_broadcast: bool,
+        now: float,
     ) -> MacAddress | None:
         """Return the MAC with which to answer ARP or NDP for an absent speaker's node, if any."""
         machine = self.machine
-        mac = machine.on_request(interface, ip, client=client, is_broadcast=is_broadcast, now=now)
+        mac = machine.on_request(
+            interface, ip, client=client, client_mac=client_mac, is_broadcast=is_broadcast, now=now
+        )
         if machine.has_news:
             self.act_soon()
         return mac
@@ -220,6 +235,10 @@ class Failover:
                 self._on.wake(keys and [*map(service_key, keys)])
             case Probe(interface, ip, mac, is_ordinary):
                 frames.probe_through(interface, ip, mac, is_ordinary=is_ordinary)
+            case Answer(interface, ip, client, client_mac, mac):
+                frames.answer(
+                    announcer.answers_for(interface, ip, mac, client=client, client_mac=client_mac)
+                )
             case Withdraw(key):
                 self._interfaces.handover.release(key)
                 frames.wake()
@@ -241,8 +260,15 @@ class Failover:
         self.machine.set_api(is_reachable=is_reachable)
         self.act()
 
+    def _follow_election_key(self, key: ServiceKey) -> None:
+        before, current = self._election_keys.pop(key, None), self.machine.election_key(key)
+        if current is not None:
+            self._election_keys[key] = current
+        if current != before:
+            self._on.status_changed(service_key(key))
+
     def _stand_in(self, key: ServiceKey, stand_in: StandIn | None) -> None:
-        ips, names = ((), ()) if stand_in is None else (stand_in.addresses, stand_in.macs)
+        ips, names = self.machine.overheard(key)
         if self._interfaces.announcer.stand_in(key, ips, names):
             self._interfaces.frames.wake()
         reported = stand_in if stand_in is not None and stand_in.is_reporting else None
@@ -255,4 +281,4 @@ class Failover:
         else:
             self.stand_ins[key] = reported
             log.info("standing in for a speaker", node=reported.owner, ips=[*map(str, ips)])
-        self._on.stood_in(service_key(key))
+        self._on.status_changed(service_key(key))

@@ -22,8 +22,8 @@ from ferrolb.decisions.election import (
     knows_draining,
     knows_preferences,
     lost_interfaces,
-    protocol_of,
     read_report,
+    reads_long_marks,
     reports_of,
     shortened,
     with_lost,
@@ -336,7 +336,7 @@ class Members:
 
         Otherwise no member may use those full copies, since all must elect from the same data.
         """
-        return all(protocol_of(member.meta) for member in self._membership.members)
+        return all(reads_long_marks(member.meta) for member in self._membership.members)
 
     def _marks(self) -> dict[NodeName, bytes]:
         marks = {member.name: member.meta for member in self._membership.members}
@@ -405,12 +405,6 @@ class Members:
     def is_present(self, name: NodeName) -> bool:
         """Return whether a node's speaker is a member, and not suspected."""
         return (member := self._find(name)) is not None and member.state is MemberState.ALIVE
-
-    def had_kubelet(self, name: NodeName) -> bool:
-        """Return whether a speaker has last reported its kubelet's port as open."""
-        member = self._find(name) or self._former.get(name)
-        report = None if member is None else read_report(member.meta)
-        return report is not None and report.has_kubelet
 
     def _find(self, name: NodeName) -> Member | None:
         if (members := self._membership.members) is not self._indexed:

@@ -38,6 +38,7 @@ class NodeChecks:
 
         `act` is called when a result leaves `machine` with actions to carry out.
         """
+        self._node = shared.node
         self._nodes = shared.watches.nodes
         self._members = members
         self._machine = machine
@@ -61,6 +62,13 @@ class NodeChecks:
         finally:
             self._echoes.close()
 
+    async def check_own_kubelet(self) -> None:
+        """Report if this node's kubelet has stopped. Others could not tell that from a firewall."""
+        ip = self._address_of(self._node) if self._members.report.has_kubelet else None
+        if ip is not None and await is_listening(ip, KUBELET_PORT) is False:
+            self._machine.on_kubelet_stopped()
+            self._act()
+
     def _address_of(self, name: NodeName) -> IPAddress | None:
         if (address := self._members.address_of(name)) is not None:
             return address.ip
@@ -76,19 +84,18 @@ class NodeChecks:
             if ip is None or await is_listening(ip, self._members.port) is not False:
                 return
             self._machine.on_ended(name, now=now())
-        if sign := await self._sign_of_shutdown(name, ip):
+        if sign := self._sign_of_shutdown(name):
             get_logger().info("a node gets no restart grace", node=name, reason=sign)
-            self._machine.on_going_down(name)
+            self._machine.on_going_down(name, sign)
+        elif ip and not self._members.is_present(name):
+            is_open = await is_listening(ip, KUBELET_PORT)
+            if is_open is not None:
+                self._machine.on_kubelet(name, is_open=is_open)
         self._act()
 
-    async def _sign_of_shutdown(self, name: NodeName, ip: IPAddress | None) -> str:
+    def _sign_of_shutdown(self, name: NodeName) -> str:
         node = self._nodes.get(("", name))
         if node is None or not node.is_ready:
             return "its Node is not ready"
-        if self._members.is_present(name):
-            return ""  # its next speaker is starting
-        if node.is_cordoned:
-            return "its Node is cordoned"
-        if ip and self._members.had_kubelet(name) and await is_listening(ip, KUBELET_PORT) is False:
-            return "its kubelet has stopped"
-        return ""
+        has_next_speaker = self._members.is_present(name)
+        return "its Node is cordoned" if node.is_cordoned and not has_next_speaker else ""

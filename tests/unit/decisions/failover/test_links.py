@@ -26,7 +26,7 @@ def after(first, *later):
 
 
 def asking_and_muted(links):
-    questions = links.open_questions(is_answered=lambda _: False, neighbour=lambda _: None, now=1.0)
+    questions = links.pending_probes(is_answered=lambda _: False, neighbour=lambda _: None, now=1.0)
     links.on_caught_up()
     return {question.interface for question in questions}, links.muted
 

@@ -63,7 +63,9 @@ def test_a_stand_in_answers_a_repeated_request_but_no_polling(pause_s, is_answer
     world.strike(owner, "paused")
     assert world.answers(ip) == set()
     world.run(pause_s)
-    assert world.answers(ip) == ({owner.name} if is_answered else set())
+    request = world.request(ip, CLIENT_IP)
+    world.run(0.2)
+    assert request.answers == ({owner.name} if is_answered else set())
 
 
 @pytest.mark.parametrize(("pause_s", "moves"), [(0.05, False), (1.0, True), (2.5, False)])
@@ -100,7 +102,7 @@ def test_at_rest_two_nodes_send_ten_echoes_a_second_to_the_owner_alone():
     echoes, send = [], world.echo
     world.echo = lambda asker, echo: (echoes.append(echo), send(asker, echo))
     world.run(1)
-    assert echoes == [Echo(owner.name, None, with_ping=False)] * 20
+    assert echoes == [Echo(owner.name, None, tests_gossip_port=False)] * 20
 
 
 def test_a_node_without_a_carrier_takes_nothing_and_knows_that_it_is_cut_off():

@@ -10,11 +10,11 @@ def without_echo(*nodes):
     return [*OURS, facts("n2", gossip={"port": 7946, "nodesWithoutEcho": nodes})]
 
 
-@pytest.mark.parametrize("words", [("preflight",), ("explain", "node", "n1")])
-def test_it_is_a_warning_with_both_remedies(run, words):  # noqa: F811
+@pytest.mark.parametrize("words", [("preflight",), ("status",), ("explain", "node", "n1")])
+def test_it_is_a_warning_with_its_remedy(run, words):  # noqa: F811
     output = run(without_echo("n1"), *words)
     assert json.loads(run(without_echo("n1"), *words, "-ojson").text)["severity"] == "warning"
-    for text in ("ICMP echo from n2 to n1 is dropped", "allow ICMP echo", "--failover-time"):
+    for text in ("ICMP echo from n2 to n1 is dropped", "allow ICMP echo"):
         assert text in output.text
 
 

@@ -42,7 +42,7 @@ class Node:
         self.announcer.reach.watch(WEB, [ip])
         self.announcer.announce(WEB, {ip: InterfaceRule()} if holds else {}, now=0)
 
-    def on_request(self, interface, ip, *, client, is_broadcast, now):
+    def on_request(self, interface, ip, *, client, client_mac, is_broadcast, now):
         self.requests.append((interface, ip, client, is_broadcast))
         return OWNER
 

@@ -15,7 +15,9 @@ from ferrolb.protocols.records import (
     Ask,
     Consent,
     Facts,
+    Ping,
     Port,
+    Reached,
     Record,
     Replica,
     Silent,
@@ -31,11 +33,13 @@ IP = ip_address("192.0.2.10")
 IPS, TERMS = st.ip_addresses(), st.integers(0, 2**64 - 1)
 NAMES = st.text("abcxyz019-.", min_size=1, max_size=253)
 ENTRIES = st.one_of(
-    st.builds(Record, IPS, TERMS, NAMES, st.lists(IPS, max_size=2).map(tuple)),
+    st.builds(Record, IPS, TERMS, NAMES, st.lists(IPS, max_size=2).map(tuple), st.none() | IPS),
     st.builds(Ask, IPS, TERMS, st.booleans()),
     st.builds(Consent, IPS, TERMS),
     st.builds(Withdrawn, IPS),
     st.builds(Silent, NAMES),
+    st.builds(Reached, NAMES),
+    st.builds(Ping),
 )
 
 
@@ -127,7 +131,7 @@ def test_a_thousand_records_travel_as_a_batch():
     speakers.run(0.1)
     speakers.sent.clear()
     for number in range(1000):
-        speakers["n1"].write(IP + number, "n1", (), now=speakers.now)
+        speakers["n1"].write(Record(IP + number, 1, "n1"), now=speakers.now)
     speakers.run(0.5)
     assert len(speakers["n2"].records) == 1000
     assert len(speakers.sent) < 50
@@ -136,7 +140,7 @@ def test_a_thousand_records_travel_as_a_batch():
 def test_large_facts_and_records_arrive_despite_losses():
     speakers, facts = Speakers("n1", "n2", "n3", loss=0.3), Facts(ports=ports(200))
     speakers["n1"].publish(facts, now=0.0)
-    record = speakers["n1"].write(IP, "n1", (), now=0.0)
+    speakers["n1"].write(record := Record(IP, 1, "n1"), now=0.0)
     speakers.run(4)
     assert [(speakers[n].facts["n1"], speakers[n].records[IP]) for n in ("n2", "n3")] == [
         (facts, record)
@@ -156,7 +160,7 @@ def test_a_restarted_speaker_gets_the_records_and_replaces_its_facts():
     for count in (1, 2, 3):
         speakers["n1"].publish(Facts(ports=ports(count)), now=speakers.now)
     speakers["n2"].use(IP)
-    record = speakers["n1"].write(IP, "n1", (), now=speakers.now)
+    speakers["n1"].write(record := Record(IP, 1, "n1"), now=speakers.now)
     speakers.run(0.1)
     restarted = speakers.start("n1")
     restarted.publish(Facts(), now=speakers.now)
@@ -182,7 +186,7 @@ def test_records_of_unknown_addresses_are_bounded_counted_and_expire(monkeypatch
     speakers["n2"].use(IP + 19)
     for number in range(20):
         speakers["n1"].use(IP + number)
-        speakers["n1"].write(IP + number, "n1", (), now=0.0)
+        speakers["n1"].write(Record(IP + number, 1, "n1"), now=0.0)
     speakers["n2"].on_datagram(speakers["n1"].channel.datagrams_to_send(now=0.0)[0][1], now=0.0)
     assert (len(speakers["n2"].records), speakers["n2"].refused) == (11, 9)
     del speakers.by_name["n1"]

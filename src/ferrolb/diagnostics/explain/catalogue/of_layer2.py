@@ -40,6 +40,16 @@ INTERFACE_FAILED = NO_INTERFACE.variant(
     severity=Severity.WARNING,
 )
 
+NO_NDP = Entry(
+    "noNdp",
+    Severity.WARNING,
+    (Kind.NODE,),
+    "the interface {name:q} of {node} has no usable link-local address, so it cannot answer NDP",
+    ("enable IPv6 on that interface, and look for `dadfailed` in `ip -6 address`",),
+    meaning="An interface cannot answer NDP, so other nodes get the IPv6 addresses.",
+    remedy="Enable IPv6 on it, and give it a link-local address that no other host has.",
+)
+
 WRONG_INTERFACE = Entry(
     "wrongInterface",
     Severity.ERROR,
@@ -285,12 +295,12 @@ NO_ECHO = Entry(
     Severity.WARNING,
     (Kind.LAYER2, Kind.NODE),
     (
-        "ICMP echo from {watchers:some} to {node:some} is dropped, so a pause of the speaker there "
-        "looks like the node's death"
+        "ICMP echo from {watchers:some} to {node:some} is dropped or limited, so only the "
+        "gossip's port or another speaker shows that the node lives"
     ),
-    ("allow ICMP echo between the nodes, or raise --failover-time of the speakers",),
-    meaning="A node answers no ICMP echo, so a pause of its speaker moves its addresses.",
-    remedy="Allow ICMP echo between the nodes, or raise `--failover-time`.",
+    ("allow ICMP echo between the nodes, without a rate limit",),
+    meaning="A firewall drops or limits ICMP echo, which weakens the watch on a node.",
+    remedy="Allow ICMP echo between the nodes, without a rate limit.",
 )
 
 NO_GOSSIP = Entry(

@@ -10,7 +10,7 @@ from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
 from ferrolb.diagnostics.explain.checks.health import ANNOUNCERS, HEALTH, LEADER, POOL_USAGE
 from ferrolb.diagnostics.explain.checks.leftovers import LEFTOVERS
-from ferrolb.diagnostics.explain.checks.network import NETWORK, POSSIBLE_RP_FILTER
+from ferrolb.diagnostics.explain.checks.network import ECHO, NETWORK, POSSIBLE_RP_FILTER
 from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.configuration import broken_rules, configuration_remarks
 from ferrolb.diagnostics.explain.events import REVIEWED_KINDS, other_warnings
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
 
 PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK, LEFTOVERS)
-STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP)
+STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP, ECHO)
 """The cluster checks of `ferrolb status`.
 
 The command also reports the Services' problems, `POOL_USAGE`, `SPREAD`, and those findings of

@@ -294,6 +294,8 @@ POSSIBLE_RP_FILTER: Final = _of_each_node("possible rp_filter", _Node.possible_r
 Only `ferrolb explain` shows it, because such an interface is usually just unused.
 """
 
+ECHO: Final = Check("ICMP echo", _echo, ("Node",), needs_facts=True)
+
 NETWORK: Final = (
     Check("advertisements", _advertisements, _RULES, needs_installation=True),
     Check("node addresses", _node_addresses, (POOL_KIND, "Node"), needs_installation=True),
@@ -304,5 +306,5 @@ NETWORK: Final = (
     _of_each_node("rp_filter", _Node.rp_filter),
     _of_each_node("forwarding", _Node.forwarding),
     Check("gossip settings", _gossip_settings, needs_facts=True),
-    Check("ICMP echo", _echo, ("Node",), needs_facts=True),
+    ECHO,
 )

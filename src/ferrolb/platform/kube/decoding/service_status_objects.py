@@ -23,6 +23,7 @@ NODE_LABEL: Final = "metallb.io/node"
 SERVICE_LABEL: Final = "metallb.io/service-name"
 NAMESPACE_LABEL: Final = "metallb.io/service-namespace"
 CONTESTED_ANNOTATION: Final = "ferrolb.io/contested"
+ELECTION_KEY_ANNOTATION: Final = "ferrolb.io/election-key"
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +36,18 @@ class PodOwner:
     def to_json(self) -> JsonObject:
         """Return the Pod as an item of `ownerReferences`, without the `controller` flag."""
         return {"apiVersion": "v1", "kind": "Pod", "name": self.name, "uid": self.uid}
+
+
+@dataclass(frozen=True, slots=True)
+class NodeOwner:
+    """A Node that owns objects together with a Pod, so that they outlast the Pod."""
+
+    name: str
+    uid: str
+
+    def to_json(self) -> JsonObject:
+        """Return the Node as an item of `ownerReferences`."""
+        return {"apiVersion": "v1", "kind": "Node", "name": self.name, "uid": self.uid}
 
 
 class ServiceStatusMeta(Identity, frozen=True, gc=False):
@@ -62,6 +75,8 @@ class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
 
     A speaker sets this when it has deleted another node's status object, and that was re-created.
     """
+    election_key: str = ""
+    """The address whose hash ranks the nodes, if that is not the first of the Service."""
 
     @property
     def key(self) -> ServiceKey:
@@ -137,6 +152,7 @@ class _WireLabels(msgspec.Struct, frozen=True, gc=False):
 class _WireAnnotations(msgspec.Struct, frozen=True, gc=False):
     addresses: str = msgspec.field(default="", name=ADDRESSES_ANNOTATION)
     contested: str = msgspec.field(default="", name=CONTESTED_ANNOTATION)
+    election_key: str = msgspec.field(default="", name=ELECTION_KEY_ANNOTATION)
 
 
 class _WireOwner(msgspec.Struct, frozen=True, gc=False):
@@ -234,4 +250,5 @@ def _labels(meta: _WireMeta) -> ServiceStatusLabels | None:
         sys.intern(wire.namespace),
         annotations.addresses,
         is_contested=annotations.contested == "true",
+        election_key=annotations.election_key,
     )

@@ -8,6 +8,7 @@ from ferrolb.model import ADDRESSES_ANNOTATION
 from ferrolb.platform.kube.api.client import decode_answer
 from ferrolb.platform.kube.decoding.service_status_objects import (
     CONTESTED_ANNOTATION,
+    ELECTION_KEY_ANNOTATION,
     NAMESPACE_LABEL,
     NODE_LABEL,
     SERVICE_LABEL,
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.api.client import ApiClient
     from ferrolb.platform.kube.decoding.service_status_objects import (
         BgpStatusContent,
+        NodeOwner,
         PodOwner,
         ServiceStatusContent,
         ServiceStatusLabels,
@@ -61,7 +63,7 @@ class ServiceStatusWriter:
         self._metrics = metrics
 
     async def create(
-        self, labels: ServiceStatusLabels, owner: PodOwner | None
+        self, labels: ServiceStatusLabels, owner: PodOwner | None, node: NodeOwner | None = None
     ) -> ServiceStatusObject | None:
         """Create and return an object without a status; the server would ignore one on create."""
         body: JsonObject = {
@@ -70,16 +72,20 @@ class ServiceStatusWriter:
             "metadata": {
                 "generateName": _PREFIXES[self.resource],
                 "namespace": self._namespace,
-                **_metadata(labels, owner),
+                **_metadata(labels, owner, node),
             },
         }
         return await self._write(self._client.create(self.resource.path(self._namespace), body))
 
     async def patch_metadata(
-        self, obj: ServiceStatusObject, labels: ServiceStatusLabels, owner: PodOwner | None
+        self,
+        obj: ServiceStatusObject,
+        labels: ServiceStatusLabels,
+        owner: PodOwner | None,
+        node: NodeOwner | None = None,
     ) -> ServiceStatusObject | None:
         """Set a status object's node and Service labels and its owner; None if it is gone."""
-        metadata: JsonObject = {"uid": obj.metadata.uid, **_metadata(labels, owner)}
+        metadata: JsonObject = {"uid": obj.metadata.uid, **_metadata(labels, owner, node)}
         if obj.labels is not None and (former := _annotations(obj.labels)):
             metadata["annotations"] = {**dict.fromkeys(former), **_annotations(labels)}
         change: JsonObject = {"metadata": metadata}
@@ -124,7 +130,9 @@ class ServiceStatusWriter:
         return self.resource.path(self._namespace, obj.metadata.name, subresource)
 
 
-def _metadata(labels: ServiceStatusLabels, owner: PodOwner | None) -> JsonObject:
+def _metadata(
+    labels: ServiceStatusLabels, owner: PodOwner | None, node: NodeOwner | None
+) -> JsonObject:
     metadata: JsonObject = {
         "labels": {
             NODE_LABEL: labels.node,
@@ -135,10 +143,14 @@ def _metadata(labels: ServiceStatusLabels, owner: PodOwner | None) -> JsonObject
     if annotations := _annotations(labels):
         metadata["annotations"] = annotations
     if owner is not None:
-        metadata["ownerReferences"] = [owner.to_json()]
+        metadata["ownerReferences"] = [each.to_json() for each in (owner, node) if each]
     return metadata
 
 
 def _annotations(labels: ServiceStatusLabels) -> JsonObject:
-    found: JsonObject = {ADDRESSES_ANNOTATION: labels.addresses} if labels.addresses else {}
-    return {**found, CONTESTED_ANNOTATION: "true"} if labels.is_contested else found
+    found = {
+        ADDRESSES_ANNOTATION: labels.addresses,
+        CONTESTED_ANNOTATION: "true" if labels.is_contested else "",
+        ELECTION_KEY_ANNOTATION: labels.election_key,
+    }
+    return {name: value for name, value in found.items() if value}

@@ -25,14 +25,14 @@ class Owner:
 
 
 @dataclass(frozen=True, slots=True)
-class Hail:
+class SpeakerPing:
     """A request to message a speaker that is missing from the gossip, to see if it still runs."""
 
     node: NodeName
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class EchoTarget:
     """A node to monitor by ICMP echoes, at `address` or else at its gossip or Node address."""
 
     node: NodeName
@@ -40,7 +40,7 @@ class Target:
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class ProbeTarget:
     """What to probe by ARP or NDP on an interface: who has an IP, or whether a MAC answers."""
 
     interface: str
@@ -60,16 +60,23 @@ class Takeover:
     node: NodeName
 
 
-Need: TypeAlias = Owner | Hail | Target | Question | Takeover
+@dataclass(frozen=True, slots=True)
+class Started:
+    """A Service's wait until this speaker has seen every Service, and may take addresses."""
 
 
-class Needs:
+Dependency: TypeAlias = Started | Owner | SpeakerPing | EchoTarget | ProbeTarget | Takeover
+
+
+class Dependencies:
     """Tracks the ARP or NDP probes and the nodes that each Service's announcement depends on.
 
     The speaker's own dependencies, which belong to no Service, are stored under the key None.
     """
 
-    def __init__(self, *, begin: Callable[[Need], None], end: Callable[[Need], None]) -> None:
+    def __init__(
+        self, *, begin: Callable[[Dependency], None], end: Callable[[Dependency], None]
+    ) -> None:
         """Create an empty tracker of dependencies.
 
         `begin` is called with a dependency when the first Service needs it, and `end` when no
@@ -77,26 +84,26 @@ class Needs:
         """
         self._begin = begin
         self._end = end
-        self._by_key: dict[ServiceKey | None, Collection[Need]] = {}
-        self._users: dict[Need, dict[ServiceKey | None, None]] = {}
+        self._by_key: dict[ServiceKey | None, Collection[Dependency]] = {}
+        self._users: dict[Dependency, dict[ServiceKey | None, None]] = {}
 
-    def set(self, key: ServiceKey | None, needs: Iterable[Need]) -> None:
+    def set(self, key: ServiceKey | None, dependencies: Iterable[Dependency]) -> None:
         """Replace the probes and nodes that a Service depends on; start new ones, stop unused."""
-        before, current = self._by_key.pop(key, ()), dict.fromkeys(needs)
+        before, current = self._by_key.pop(key, ()), dict.fromkeys(dependencies)
         if current:
             self._by_key[key] = current
-        for need in current:
-            if need not in self._users:
-                self._users[need] = {}
-                self._begin(need)
-            self._users[need][key] = None
-        for need in before:
-            if need not in current:
-                del self._users[need][key]
-                if not self._users[need]:
-                    del self._users[need]
-                    self._end(need)
+        for dependency in current:
+            if dependency not in self._users:
+                self._users[dependency] = {}
+                self._begin(dependency)
+            self._users[dependency][key] = None
+        for dependency in before:
+            if dependency not in current:
+                del self._users[dependency][key]
+                if not self._users[dependency]:
+                    del self._users[dependency]
+                    self._end(dependency)
 
-    def users(self, need: Need) -> list[ServiceKey]:
-        """Return the Services whose announcement depends on `need`, such as a node's health."""
-        return [key for key in self._users.get(need, ()) if key is not None]
+    def users(self, dependency: Dependency) -> list[ServiceKey]:
+        """Return the Services whose announcement depends on something, such as a node's health."""
+        return [key for key in self._users.get(dependency, ()) if key is not None]

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from ferrolb.model import ServiceKey
 
 
-class Agenda:
+class Pending:
     """The queue of actions that the failover state machine asks its caller to perform.
 
     Requests to re-evaluate Services are merged. The object is falsy while nothing is pending.
@@ -23,11 +23,13 @@ class Agenda:
         self._actions: list[Action] = []
         self._undecided: dict[ServiceKey, None] = {}
         self.must_decide_all = False
+        self.has_datagrams = False
         self.must_review = True
         """Whether to recompute what to tell other speakers about this node, and whom to ping."""
 
     def __bool__(self) -> bool:
-        return bool(self._actions or self._undecided or self.must_decide_all or self.must_review)
+        is_due = self.must_decide_all or self.must_review or self.has_datagrams
+        return is_due or bool(self._actions or self._undecided)
 
     def add(self, *actions: Action) -> None:
         """Queue actions for the failover state machine's caller to perform."""
@@ -44,4 +46,5 @@ class Agenda:
         if self.must_decide_all:
             self.add(Decide(None))
         actions, self._actions, self._undecided, self.must_decide_all = self._actions, [], {}, False
+        self.has_datagrams = False
         return actions

@@ -1,0 +1,90 @@
+"""What other speakers can do, by their gossip metadata.
+
+A speaker publishes one number, such as `#2`. Each includes those before it:
+
+| protocol | speakers | adds |
+|---|---|---|
+| 0 | MetalLB, FerroLB up to 0.5, `--failover-profile=metallb` | |
+| 1 | FerroLB 0.6 | records, echoes, lifelines, stand-ins, failback, `spread`, long metadata |
+| 2 | later ones | a record for each address, which names its election key |
+
+Within protocol 0, single words tell the releases apart. Give a new ability a new number.
+"""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.election.marks import DRAINS, knows_preferences, words
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+RECORDS: Final = 1
+RECORD_PER_ADDRESS: Final = 2
+
+PROTOCOL: Final = RECORD_PER_ADDRESS
+"""The protocol of this release."""
+
+
+def knows_draining(mark: bytes) -> bool:
+    """Return whether a speaker's gossip metadata has the flag `DRAINS`.
+
+    When electing the node to announce a Service, such a speaker avoids nodes on which the Service's
+    endpoints are terminating.
+    """
+    return DRAINS + b" " in mark + b" " and knows_preferences(mark)
+
+
+@lru_cache(maxsize=8192)  # more than a speaker knows members
+def protocol_of(mark: bytes) -> int:
+    """Return the failover protocol version in a speaker's gossip metadata."""
+    return max(
+        (int(word) for word in words(mark, b"#") if word.isdecimal() and len(word) < 10), default=0
+    )
+
+
+def keeps_lifelines(mark: bytes) -> bool:
+    """Return whether a speaker, by its metadata, keeps idle TCP connections to detect crashes."""
+    return protocol_of(mark) >= RECORDS
+
+
+def reads_long_marks(mark: bytes) -> bool:
+    """Return whether a speaker reads the metadata that exceeds the gossip's limit."""
+    return protocol_of(mark) >= RECORDS
+
+
+def knows_placement(mark: bytes) -> bool:
+    """Return whether a speaker elects each address of a Service, and follows their placement."""
+    return b" +place" in mark
+
+
+def all_know_failback(marks: Collection[bytes]) -> bool:
+    """Return whether these speakers delay a failback. Those of 0.5 do so only among themselves."""
+    have_records = all(protocol_of(mark) >= RECORDS for mark in marks)
+    return bool(marks) and (have_records or all(b" +failback" in mark for mark in marks))
+
+
+class OldestProtocol:
+    """The lowest protocol among the speakers. One that has left counts for the restart grace."""
+
+    def __init__(self, *, grace_s: float) -> None:
+        self._grace_s = grace_s
+        self._until = {PROTOCOL: inf}
+
+    def on_members(self, protocols: Iterable[int], *, now: float) -> None:
+        """Follow the protocols of the gossip's members."""
+        present = set(protocols)
+        for older in range(PROTOCOL):
+            left = min(self.until(older), now + self._grace_s)
+            self._until[older] = inf if older in present else left
+
+    def at(self, now: float) -> int:
+        """Return the lowest protocol that counts at this time."""
+        return min(protocol for protocol, until in self._until.items() if now < until)
+
+    def until(self, protocol: int) -> float:
+        """Return until when a protocol counts."""
+        return self._until.get(protocol, -inf)

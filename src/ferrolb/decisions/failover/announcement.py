@@ -1,0 +1,91 @@
+"""What this node knows about one Service's layer-2 addresses."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from math import inf
+from typing import TYPE_CHECKING, NamedTuple
+
+from ferrolb.decisions.failover.states import Standby
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ferrolb.decisions.announce import Announce
+    from ferrolb.decisions.failover.states import Claim, HandoverRequest, State
+    from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName, ServiceKey
+
+
+class StandIn(NamedTuple):
+    """What this node needs to answer ARP or NDP for a Service with the owning node's MAC."""
+
+    owner: NodeName
+    addresses: tuple[IPAddress, ...]
+    interfaces: InterfaceRule
+    """The interfaces on which the node whose speaker is absent should announce the addresses."""
+    macs: Mapping[str, Mapping[IPAddress, MacAddress]]
+    """The MAC addresses to put into ARP or NDP replies, by local interface and Service address.
+
+    Each belongs to the node that owns the Service address, on that local interface's segment.
+    """
+    is_reporting: bool
+    """Whether this node reports, in status objects, that it answers for an absent speaker.
+
+    Several nodes may answer ARP or NDP with that speaker's MAC address; only the first reports it.
+    """
+
+
+class ForeignHost(NamedTuple):
+    """A host outside the cluster that uses a Service's IP, so this node does not announce it."""
+
+    mac: MacAddress
+    is_replaceable: bool
+    """Whether it is safe to give the Service another address because of this conflict.
+
+    The host must have answered at least two probes, and the address must not have been announced in
+    another way, such as by BGP.
+    """
+
+
+@dataclass(slots=True, eq=False)
+class Announcement:
+    """A Service's addresses, at most one of each family, with their state on this node.
+
+    Services that share an address have one each, because their endpoints differ. They follow the
+    same record.
+    """
+
+    key: ServiceKey
+    addresses: tuple[IPAddress, ...] = ()
+    state: State = field(default_factory=Standby)
+
+    # The results of the last evaluation
+    answering: Announce | None = None
+    stand_in: StandIn | None = None
+    has_candidates: bool = False
+    able_since: float = inf
+    """Since when this node has been eligible and fit. The failback delay starts then."""
+
+    # What has been observed, in whichever state
+    unchecked: set[IPAddress] = field(default_factory=set)
+    """The addresses not yet shown, by ARP or NDP probes, to be unused outside the cluster."""
+    may_be_announced: bool = False
+    """Whether clients may know the addresses already, by BGP or from a speaker without records."""
+    requests: dict[NodeName, HandoverRequest] = field(default_factory=dict)
+    """The recent requests for a handover to which this node has not consented."""
+    claimed_at: float = -inf
+    """When another host last sent gratuitous ARP or NDP for one of the addresses."""
+    contradiction: Claim | None = None
+    """The latest gratuitous frame under the present record, if its sender is not the owner.
+
+    It suggests a takeover by a node that the gossip does not reach.
+    """
+
+    @property
+    def ip(self) -> IPAddress:
+        """The first address, which probes ask for."""
+        return self.addresses[0]
+
+    def enter(self, state: State) -> None:
+        """Change the state. This is the only place that does."""
+        self.state = state

@@ -1,0 +1,277 @@
+"""The rules for an address of another node: asking for it, standing in, and taking it over."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from math import inf
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.decisions.announce import (
+    Announce,
+    Withhold,
+    interfaces_of,
+)
+from ferrolb.decisions.failover.actions import CheckApi
+from ferrolb.decisions.failover.announcement import StandIn
+from ferrolb.decisions.failover.cluster import NEIGHBOURS
+from ferrolb.decisions.failover.dependencies import (
+    EchoTarget,
+    ProbeTarget,
+    SpeakerPing,
+)
+from ferrolb.decisions.failover.evidence import Presence
+from ferrolb.decisions.failover.plan import Urgency
+from ferrolb.decisions.failover.states import (
+    Asking,
+    Claim,
+    Owning,
+    Provisional,
+    Standby,
+    StandingIn,
+    TakingOver,
+)
+from ferrolb.decisions.failover.steps import (
+    ASK_S,
+    announce,
+    failback_s,
+    has_failed,
+    is_able,
+    may_acquire,
+    next_node,
+    take,
+)
+from ferrolb.decisions.failover.takeovers import Finding
+from ferrolb.decisions.failover.watch import Health
+from ferrolb.protocols.records import Ask
+
+if TYPE_CHECKING:
+    from ferrolb.decisions.announce import Judgement
+    from ferrolb.decisions.failover.evaluation import Context, Evaluation
+    from ferrolb.decisions.failover.evidence import Verdict
+    from ferrolb.decisions.failover.states import State
+    from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName
+    from ferrolb.protocols.records import Port, Record
+
+SUCCESSORS: Final = 3
+"""How many of the nodes next in line for an address monitor its failing owner.
+
+They also ping each other, so the takeover works even if two nodes die at once.
+"""
+
+
+class _Step(NamedTuple):
+    """The next state, and the election without the owner if it has led to that state."""
+
+    state: State
+    succession: Judgement | None = None
+
+
+def as_successor(
+    ctx: Context, ev: Evaluation, record: Record, election: Judgement
+) -> Announce | Withhold:
+    """Find the next state of an address whose record names another node."""
+    announcement, owner = ev.announcement, record.node
+    verdict = ctx.evidence.verdict(owner, now=ev.now)
+    if ev.now < verdict.grace_end and verdict.kernel is not Health.SILENT:
+        announcement.stand_in = _stand_in(ctx, ev, record, election, verdict)
+    if verdict.is_working:
+        state, succession = _beside_working_owner(ctx, ev, record, election), None
+    else:
+        state, succession = _beside_failing_owner(ctx, ev, record, election, verdict)
+    if isinstance(state, Owning | Provisional):
+        decision = announce(ctx, ev, succession or election, state)
+        if isinstance(state, Owning):
+            take(ctx, ev)
+        return decision
+    if isinstance(state, Standby) and announcement.stand_in and verdict.is_absent:
+        state = StandingIn(owner, verdict.reason)
+    announcement.enter(state)
+    # Events and logs take the first node of the ranking for the announcer.
+    if owner in (order := election.verdict.order)[1:]:
+        order = (owner, *(other for other in order if other != owner))
+        election = replace(election, verdict=replace(election.verdict, order=order))
+    return election.withhold(ctx.node)
+
+
+def _beside_working_owner(
+    ctx: Context, ev: Evaluation, record: Record, election: Judgement
+) -> State:
+    keeper = record.node if is_able(record.node, election.verdict) else None
+    if next_node(ctx, ev, election, keeper=keeper) != ctx.node or not may_acquire(ctx, ev):
+        return Standby()
+    due = ev.announcement.able_since + failback_s(election.verdict) if keeper else ev.now
+    return _ask(ctx, ev, record) if ev.wait_until(due) else Standby()
+
+
+def _ask(ctx: Context, ev: Evaluation, record: Record) -> Asking | Owning:
+    state = ev.announcement.state
+    if not (isinstance(state, Asking) and state.record == record):
+        state = Asking(record, -inf)
+    if state.has_consent:
+        return Owning(f"{record.node} has handed the address over")
+    if ev.now >= state.asked_at + ASK_S:
+        if state.asked_at > -inf:
+            ctx.pending.add(CheckApi())
+        ask, state = Ask(record.ip, record.term, ctx.has_api), Asking(record, ev.now)
+        ctx.replica.channel.send(record.node, (ask,), now=ev.now)
+    ev.wait_until(state.asked_at + ASK_S)
+    return state
+
+
+def _beside_failing_owner(
+    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: Verdict
+) -> _Step:
+    """Watch an owner whose speaker is absent or whose kernel is in doubt, and be ready for it."""
+    owner, can_keep = record.node, is_able(record.node, election.verdict)
+    # A view without the API may be old, and the owner would have handed the address over.
+    is_unable = not can_keep and ctx.has_api and ev.wait_until(verdict.surely_absent_at)
+    is_due = is_unable or ev.now >= verdict.grace_end or verdict.kernel is not Health.ANSWERING
+    succession, first, line = _succession(ctx, ev, owner, election, is_due=is_due)
+    if ctx.node not in line:
+        return _Step(Standby())
+    segments = _shared_segments(ctx, election, owner, ev.announcement.ip)
+    verdict = _watch(ctx, ev, verdict, segments)
+    if verdict.kernel is not Health.ANSWERING:
+        ev.dependencies += map(EchoTarget, line[: line.index(ctx.node)])
+    if first != ctx.node or not may_acquire(ctx, ev):
+        return _Step(Standby())
+    if is_unable:
+        reason = f"{verdict.reason}, and its node may not keep the address"
+        verdict = replace(verdict, grace_end=-inf, reason=reason)
+    state: State = _ask(ctx, ev, record) if not can_keep and verdict.is_member else Standby()
+    is_failing = ev.now >= verdict.grace_end or verdict.health >= Health.FAILING
+    if is_failing and not isinstance(state, Owning):
+        rule = interfaces_of(succession.advertisements, ctx.node)
+        checked = _take_over(ctx, ev, verdict, rule, segments)
+        # While it can be asked, the owner's consent may come before the checks end.
+        if not (isinstance(state, Asking) and isinstance(checked, TakingOver)):
+            state = checked
+    return _Step(state, succession)
+
+
+def _watch(
+    ctx: Context, ev: Evaluation, verdict: Verdict, segments: list[tuple[Port, Port]]
+) -> Verdict:
+    """Gather this node's own evidence on the owner, and return the verdict with it."""
+    owner = verdict.node
+    ev.dependencies.append(EchoTarget(owner))
+    if not verdict.is_absent:  # its speaker reports an interface that fails
+        return ctx.evidence.verdict(owner, now=ev.now)
+    if verdict.speaker is Presence.UNHEARD:
+        ev.dependencies.append(SpeakerPing(owner))
+    served = (port.address_beside(ip) for _, port in segments for ip in ev.announcement.addresses)
+    targets = [EchoTarget(owner, ip) for ip in served if ip is not None]
+    ev.dependencies += targets
+    return ctx.evidence.verdict(owner, targets, now=ev.now)
+
+
+def _take_over(
+    ctx: Context,
+    ev: Evaluation,
+    verdict: Verdict,
+    rule: InterfaceRule,
+    segments: list[tuple[Port, Port]],
+) -> TakingOver | Provisional | Owning:
+    """Run the checks before a takeover, which begin shortly before the owner counts as dead."""
+    owner, ports = verdict.node, ctx.links.admitted(rule, ev.announcement.ip)
+    is_grace_over, finding = ev.now >= verdict.grace_end, Finding.CHECKING
+    if segments or not _is_locating(ctx, ev, owner, ports):
+        finding = ctx.takeovers.check(
+            owner,
+            ev,
+            ports=ports,
+            is_segment_alone=not is_grace_over and verdict.kernel is Health.ANSWERING,
+            vetoes=_vetoes(ctx, ev, verdict, segments),
+        )
+    # a witness makes the watch count the owner's silence again
+    if is_grace_over or _watch(ctx, ev, verdict, segments).health is Health.SILENT:
+        if finding is Finding.FREE:
+            return Owning(verdict.reason)
+        if finding is Finding.FREE_WITHOUT_WITNESS and not has_failed(ctx, ev, rule):
+            return Provisional(owner)
+    reason = f"{verdict.reason}, but {finding.value}"
+    return TakingOver(owner, reason, tuple(port.name for port in ports))
+
+
+def _succession(
+    ctx: Context, ev: Evaluation, owner: NodeName, election: Judgement, *, is_due: bool
+) -> tuple[Judgement, NodeName | None, list[NodeName]]:
+    """Return the election without `owner`, the successor, and the first few candidates in order.
+
+    A node whose speaker is missing from the gossip remains a candidate while it answers pings and
+    its restart grace lasts. So speakers that only lost their gossip still agree on one successor.
+    """
+    unheard = ctx.evidence.unheard(now=ev.now) - {owner} if is_due else set()
+    silent = (ctx.evidence.silent & {*election.verdict.order, *unheard}) - {owner}
+    succession = ctx.cluster.elect(ev, without={owner, *silent}, also=unheard)
+    keeper = owner if is_able(owner, election.verdict) else None
+    urgency = Urgency.NOW if is_due else Urgency.IN_RESERVE
+    first = next_node(ctx, ev, succession, keeper=keeper, urgency=urgency)
+    line = [*dict.fromkeys(filter(None, (first, *succession.verdict.order[:SUCCESSORS])))]
+    awaited = [name for name in line if name in unheard]
+    for name in awaited:
+        ev.wait_until(ctx.evidence.verdict(name, now=ev.now).grace_end)
+    ev.dependencies += map(EchoTarget, (*awaited, *sorted(silent)))
+    return succession, first, line
+
+
+def _stand_in(
+    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: Verdict
+) -> StandIn | None:
+    """Return how to answer with the owner's MAC address while its speaker does not.
+
+    Return None if this node shares no segment with it, or if enough others are ahead in line.
+    """
+    owner, addresses = record.node, ev.announcement.addresses
+    macs: dict[str, dict[IPAddress, MacAddress]] = {}
+    places = []
+    for ip in addresses:
+        for own, other in _shared_segments(ctx, election, owner, ip):
+            if (place := ctx.cluster.stand_ins_before(owner, own)) < NEIGHBOURS:
+                macs.setdefault(own.name, {}).setdefault(ip, other.mac)
+                places.append(place)
+    if not macs:
+        return None
+    return StandIn(
+        owner,
+        tuple(ip for ip in addresses if ip not in record.withheld),
+        interfaces_of(election.advertisements, owner),
+        macs,
+        is_reporting=verdict.is_absent and not places[0],
+    )
+
+
+def _is_locating(ctx: Context, ev: Evaluation, owner: NodeName, ports: list[Port]) -> bool:
+    """Probe for an owner's unpublished MAC address; return whether the probe is pending."""
+    if owner in ctx.claims or owner in ctx.replica.facts:
+        return False
+    targets = [ProbeTarget(port.name, ev.announcement.ip) for port in ports]
+    ev.dependencies += targets
+    for target in targets:
+        if mac := ctx.prober[target].answer:
+            ctx.claims[owner] = Claim(owner, target.interface, mac, ev.now)
+            return False
+    return any(ctx.prober[target].is_pending for target in targets)
+
+
+def _vetoes(
+    ctx: Context, ev: Evaluation, verdict: Verdict, segments: list[tuple[Port, Port]]
+) -> list[tuple[str, MacAddress]]:
+    """Return the hosts whose reply would forbid a takeover, each with the interface to probe on."""
+    vetoes = [(own.name, other.mac) for own, other in segments]
+    if not vetoes and (claim := ctx.claims.get(verdict.node)):
+        vetoes = [(claim.interface, claim.mac)]
+    if verdict.speaker is Presence.LEAVING:
+        vetoes = []
+    if claim := ev.announcement.contradiction:  # a successor that the gossip does not reach
+        vetoes.append((claim.interface, claim.mac))
+    return vetoes
+
+
+def _shared_segments(
+    ctx: Context, election: Judgement, owner: NodeName, ip: IPAddress
+) -> list[tuple[Port, Port]]:
+    """Return pairs of this node's and the owner's interface, those in the subnet of `ip` first."""
+    rule = interfaces_of(election.advertisements, owner)
+    pairs = ctx.cluster.shared_segments([*ctx.links.ports.values()], owner, rule, ip)
+    return sorted(pairs, key=lambda pair: pair[1].address_beside(ip) is None)

@@ -1,0 +1,138 @@
+"""Turns all that is known about another node into one verdict, with its reason.
+
+A "no" counts only while no other source says "yes" to the same question:
+
+| question | no | yes |
+|---|---|---|
+| Is its kernel reachable? | ICMP echoes are lost | its gossip port answers, or a peer reaches it |
+| Does its speaker run? | the gossip suspects it | a datagram arrives from it |
+| Is it staying up? | its kubelet's port refuses | that port did so all through this absence |
+
+`watch` gathers the first, and `speakers` the others. Whether this node is itself connected is the
+question of `takeovers`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, auto
+from math import inf
+from typing import TYPE_CHECKING
+
+from ferrolb.decisions.failover.dependencies import EchoTarget
+from ferrolb.decisions.failover.watch import Health
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Set
+
+    from ferrolb.decisions.failover.speakers import Speakers
+    from ferrolb.decisions.failover.watch import Watch
+    from ferrolb.model import NodeName
+    from ferrolb.protocols.records import Facts
+
+
+class Presence(Enum):
+    """What is known about a node's speaker. Unless it is running, it is *absent*."""
+
+    RUNNING = auto()
+    UNHEARD = auto()
+    """It may be paused, or cut off from the gossip."""
+    LEAVING = auto()
+    """It has just ended or said goodbye, and may still answer ARP and NDP."""
+    ENDED = auto()
+    """Its process has ended. The next one may be starting."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Verdict:
+    """Whether a node can keep its addresses, and why not."""
+
+    node: NodeName
+    speaker: Presence = Presence.RUNNING
+    is_member: bool = True
+    kernel: Health = Health.ANSWERING
+    health: Health = Health.ANSWERING
+    """The worse of `kernel` and the node's health on the segments that were asked about."""
+    grace_end: float = inf
+    surely_absent_at: float = inf
+    """From when the speaker's silence cannot be a fault of this node's own gossip."""
+    reason: str = ""
+
+    @property
+    def is_absent(self) -> bool:
+        """Whether the node has no running speaker."""
+        return self.speaker is not Presence.RUNNING
+
+    @property
+    def is_working(self) -> bool:
+        """Whether nothing speaks against the node or its speaker."""
+        return not self.is_absent and self.health is Health.ANSWERING
+
+
+class Evidence:
+    """Judges other nodes. `now` is monotonic seconds."""
+
+    def __init__(self, speakers: Speakers, watch: Watch, facts: Mapping[NodeName, Facts]) -> None:
+        self._speakers = speakers
+        self._watch = watch
+        self._facts = facts
+
+    @property
+    def present(self) -> Set[NodeName]:
+        """The nodes whose speaker is in the gossip, and is not suspected."""
+        return self._speakers.present
+
+    @property
+    def silent(self) -> Set[NodeName]:
+        """The nodes that count as dead."""
+        return self._watch.silent
+
+    def unheard(self, *, now: float) -> Set[NodeName]:
+        """Return the nodes whose speaker may only be paused or cut off, while its grace lasts."""
+        return self._speakers.unheard(now=now)
+
+    def working(self) -> Set[NodeName]:
+        """Return the nodes that have a running speaker, and do not count as dead."""
+        return self._speakers.running - self._watch.silent
+
+    def verdict(
+        self, node: NodeName, segments: Iterable[EchoTarget] = (), *, now: float
+    ) -> Verdict:
+        """Judge a node, and its addresses on the serving `segments` if its speaker is absent."""
+        speakers, kernel = self._speakers, self._watch.health(EchoTarget(node))
+        if node in speakers.running:
+            if kernel is Health.ANSWERING:
+                return Verdict(node=node)
+            return Verdict(node=node, kernel=kernel, health=kernel, reason=_unreached(node))
+        grace_end, cause = speakers.grace_end(node, now=now), speakers.why_no_grace(node)
+        if node in self._facts and self._facts[node].is_shutting_down:
+            grace_end, cause = -inf, "its kubelet has stopped"
+        health = max((kernel, *map(self._watch.segment_health, segments)))
+        presence = self._presence(node, now)
+        absence = "is not heard" if presence is Presence.UNHEARD else "has ended"
+        reason = f"the speaker of {node} {absence}"
+        if kernel is not Health.ANSWERING:
+            reason = _unreached(node)
+        elif health is not Health.ANSWERING:
+            reason += ", and its node does not answer on the address's segment"
+        elif now >= grace_end:
+            reason += f", and {cause or 'its restart grace is over'}"
+        return Verdict(
+            node=node,
+            speaker=presence,
+            is_member=node in speakers.members,
+            kernel=kernel,
+            health=health,
+            grace_end=grace_end,
+            surely_absent_at=speakers.surely_absent_at(node, now=now),
+            reason=reason,
+        )
+
+    def _presence(self, node: NodeName, now: float) -> Presence:
+        if self._speakers.is_leaving(node, now=now):
+            return Presence.LEAVING
+        return Presence.ENDED if self._speakers.has_ended(node) else Presence.UNHEARD
+
+
+def _unreached(node: NodeName) -> str:
+    return f"no speaker reaches {node} by ICMP echo or at the gossip's port"

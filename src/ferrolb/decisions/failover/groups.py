@@ -1,0 +1,213 @@
+"""Which addresses must be on one node, and which record says where they are.
+
+A Service's IPv4 and IPv6 address belong together, and so do those of Services that share one. Each
+address has its own record, so it keeps its node whatever its Service gains or loses. The records of
+a group are normally copies of each other. Where they differ, because an address is new or two
+groups were joined, the one with precedence decides, and is copied to the others.
+
+Speakers before `RECORD_PER_ADDRESS` know only the record of a Service's first address. Beside them,
+that address alone forms the group.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.announce import ElectionGroup, service_key
+from ferrolb.protocols.records import MAX_TERM, MAX_WITHHELD, Record
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Iterable, Iterator
+
+    from ferrolb.decisions.failover.announcement import Announcement
+    from ferrolb.decisions.failover.plan import Plan
+    from ferrolb.model import IPAddress, NodeName, ServiceKey
+    from ferrolb.protocols.records import Replica
+
+
+@dataclass(slots=True, eq=False)
+class AddressGroup:
+    """Addresses that must be on one node, and the Services that have them."""
+
+    addresses: tuple[IPAddress, ...]
+    announcements: list[Announcement]
+    record: Record | None = None
+    is_aligned: bool = False
+    """Whether every address is known to have a copy of `record`."""
+
+    @property
+    def ip(self) -> IPAddress:
+        """The lowest address that is the first of a Service. It is the same on every speaker."""
+        return self.addresses[0]
+
+
+class Groups:
+    """Forms the address groups, and reads and writes their records. `now` is monotonic seconds."""
+
+    def __init__(
+        self, replica: Replica, plan: Plan, *, changed: Callable[[Announcement], None]
+    ) -> None:
+        """Create no groups. `changed` is called for each Service whose record is another now."""
+        self._replica = replica
+        self._plan = plan
+        self._changed = changed
+        self._is_per_address = True
+        self.announcements: Final[dict[ServiceKey, Announcement]] = {}
+        self._having: dict[IPAddress, dict[ServiceKey, Announcement]] = {}
+        self._groups: dict[IPAddress, AddressGroup] = {}
+        # what a group's new address still had from its former Service; it must not move the group
+        self._void: dict[IPAddress, Record] = {}
+
+    def having(self, ip: IPAddress) -> list[Announcement]:
+        """Return the announcement of each Service that has this address."""
+        return [*self._having.get(ip, {}).values()]
+
+    def of(self, announcement: Announcement) -> AddressGroup:
+        """Return the group of a Service's addresses."""
+        return self._groups[announcement.ip]
+
+    def following(self, ip: IPAddress) -> list[Announcement]:
+        """Return the announcements that the record of this address can decide."""
+        return self._groups[ip].announcements if ip in self._groups else []
+
+    def election_of(self, group: AddressGroup) -> ElectionGroup | None:
+        """Return what ranks the nodes for a group; None if each Service is elected by itself."""
+        if not self._is_per_address:
+            return None
+        key = group.ip if group.record is None else group.record.election_key
+        return ElectionGroup(key, group.addresses)
+
+    def set_per_address(self, *, is_per_address: bool, now: float) -> None:
+        """Say whether all speakers keep a record for each address."""
+        if is_per_address != self._is_per_address:
+            self._is_per_address = is_per_address
+            self._regroup([*self._having], now)
+
+    def put(
+        self, announcement: Announcement, addresses: tuple[IPAddress, ...], *, now: float
+    ) -> None:
+        """Give a Service other addresses; with none, forget it."""
+        touched = [*announcement.addresses, *addresses]
+        if self._is_per_address and any(ip in self._groups for ip in addresses):
+            released = filter(self._replica.is_released, addresses)
+            self._void |= {ip: self._replica.records[ip] for ip in released}
+        self._index(announcement, ())
+        # An address that passes between the parts of one Service does not join them.
+        service = service_key(announcement.key)
+        for other in [other for ip in addresses for other in self.having(ip)]:
+            if service_key(other.key) == service:
+                touched += other.addresses
+                kept = tuple(ip for ip in other.addresses if ip not in addresses)
+                self._index(other, kept or other.addresses)
+        self._index(announcement, addresses)
+        self._regroup(touched, now)
+
+    def on_record(self, ip: IPAddress) -> None:
+        """Follow a new record of an address."""
+        self._void.pop(ip, None)
+        if (group := self._groups.get(ip)) is None:
+            return
+        before, group.is_aligned = group.record, False
+        group.record = self._best([group.ip, ip] if before is None else [group.ip, before.ip, ip])
+        for announcement in self.having(ip) if group.record == before else group.announcements:
+            self._changed(announcement)
+
+    def merge(self, record: Record, *, now: float) -> None:
+        """Follow a record that this speaker has inferred, without sending it to others."""
+        if self._replica.merge(record, now=now):
+            self.on_record(record.ip)
+
+    def write(
+        self, group: AddressGroup, node: NodeName, withheld: Iterable[IPAddress], *, now: float
+    ) -> None:
+        """Make a node the owner of all addresses of a group, with the next term."""
+        known = filter(None, map(self._replica.records.get, group.addresses))
+        term = min(1 + max((record.term for record in known), default=0), MAX_TERM)
+        election = self.election_of(group)
+        key = group.ip if election is None else election.key
+        self._copy(Record(key, term, node, tuple(withheld)[:MAX_WITHHELD]), group, now)
+
+    def align(self, group: AddressGroup, *, now: float) -> None:
+        """Give each address of a group a copy of the record that decides."""
+        if group.is_aligned or group.record is None:
+            return
+        if any(ip in self._void for ip in group.addresses):
+            self.write(group, group.record.node, group.record.withheld, now=now)
+        else:
+            self._copy(group.record, group, now)
+
+    def _copy(self, record: Record, group: AddressGroup, now: float) -> None:
+        for ip in group.addresses:
+            if self._replica.write(record.copy_for(ip), now=now):
+                self.on_record(ip)
+        group.is_aligned = True
+
+    def _best(self, addresses: Iterable[IPAddress]) -> Record | None:
+        records = self._replica.records
+        found = [records[ip] for ip in addresses if ip in records and ip not in self._void]
+        return min(dict.fromkeys(found), key=self._replica.precedence, default=None)
+
+    def _index(self, announcement: Announcement, addresses: tuple[IPAddress, ...]) -> None:
+        key = announcement.key
+        self.announcements.pop(key, None)
+        for ip in announcement.addresses:
+            del self._having[ip][key]
+            if not self._having[ip]:
+                del self._having[ip]
+        announcement.addresses = addresses
+        for ip in addresses:
+            self.announcements[key] = self._having.setdefault(ip, {})[key] = announcement
+
+    def _regroup(self, touched: Collection[IPAddress], now: float) -> None:
+        """Dissolve the groups of these addresses, and form them anew."""
+        dissolved = dict.fromkeys(filter(None, map(self._groups.get, touched)))
+        former = {ip: self._groups.pop(ip) for group in dissolved for ip in group.addresses}
+        before = {each: group for group in dissolved for each in group.announcements}
+        for start in (*former, *touched):
+            if start in self._groups or (group := self._connected_to(start)) is None:
+                continue
+            self._groups |= dict.fromkeys(group.addresses, group)
+            for ip in group.addresses:
+                if ip in self._void:
+                    self._replica.use(ip)
+                elif ip not in former:
+                    self._replica.revive(ip, now=now)
+            for each in group.announcements:
+                if each in before and _essence(before[each]) != _essence(group):
+                    self._changed(each)
+        self._let_go(former, now)
+
+    def _let_go(self, addresses: Iterable[IPAddress], now: float) -> None:
+        for ip in addresses:
+            if ip not in self._groups:
+                self._void.pop(ip, None)
+                self._replica.release(ip, now=now)
+            if ip not in self._groups or self._groups[ip].ip != ip:
+                self._plan.discard(ip, now=now)
+
+    def _connected_to(self, start: IPAddress) -> AddressGroup | None:
+        found, waiting = {start: None}, [start]
+        announcements: dict[Announcement, None] = {}
+        while waiting:
+            for announcement in self._linked_by(waiting.pop()):
+                announcements[announcement] = None
+                new = [ip for ip in self._links(announcement) if ip not in found]
+                found |= dict.fromkeys(new)
+                waiting += new
+        if not announcements:
+            return None
+        first = min((each.ip for each in announcements), key=lambda ip: (ip.version, int(ip)))
+        addresses = tuple({first: None} | found)
+        return AddressGroup(addresses, [*announcements], self._best(addresses))
+
+    def _linked_by(self, ip: IPAddress) -> Iterator[Announcement]:
+        return (each for each in self.having(ip) if ip in self._links(each))
+
+    def _links(self, announcement: Announcement) -> tuple[IPAddress, ...]:
+        return announcement.addresses if self._is_per_address else announcement.addresses[:1]
+
+
+def _essence(group: AddressGroup) -> object:
+    """Return what a Service's evaluation reads of its group; two addresses are two families."""
+    return group.ip, group.record, len(group.addresses) > 1

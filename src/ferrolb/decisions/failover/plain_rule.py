@@ -1,0 +1,80 @@
+"""The plain rule: the first node in MetalLB's election announces, whoever owns the address."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING
+
+from ferrolb.decisions.announce import (
+    Announce,
+    Withhold,
+    WithholdReason,
+    judge,
+)
+from ferrolb.decisions.failover.dependencies import (
+    ProbeTarget,
+)
+from ferrolb.decisions.failover.states import (
+    Deferring,
+    Elected,
+    Leaving,
+)
+from ferrolb.decisions.failover.steps import (
+    DISPUTE_S,
+    FORBIDDEN_S,
+    announce,
+    consent,
+    leave,
+    stand_by,
+    take,
+)
+
+if TYPE_CHECKING:
+    from ferrolb.decisions.announce import Judgement
+    from ferrolb.decisions.failover.evaluation import Context, Evaluation
+
+
+def by_plain_rule(ctx: Context, ev: Evaluation) -> Announce | Withhold:
+    """Find the next state of an address while some speaker keeps no records."""
+    announcement, state, record = ev.announcement, ev.announcement.state, ev.group.record
+    election = judge(ev.service, ev.endpoints, ev.view, now=ev.now)
+    is_outbid = record is not None and record.node != ctx.node
+    ctx.plan.discard(ev.group.ip, now=ev.now)
+    if election.verdict.leader == ctx.node:
+        return _as_elected(ctx, ev, election, is_outbid=is_outbid)
+    request = consent(ctx, ev)
+    announcement.may_be_announced |= election.verdict.leader is not None
+    since = state.since if isinstance(state, Leaving) else ev.now
+    if is_outbid or announcement.claimed_at > since - FORBIDDEN_S:
+        return stand_by(ctx, ev, election)
+    return leave(ctx, ev, election, request)
+
+
+def _as_elected(
+    ctx: Context, ev: Evaluation, election: Judgement, *, is_outbid: bool
+) -> Announce | Withhold:
+    """Announce, and correct the record, which will count again.
+
+    A node without the API server defers to a rival, whose view is newer. The rival must answer
+    probes and also be a gossip member, because a switch may answer probes for a dead node.
+    """
+    state, members = ev.announcement.state, ev.view.members
+    rival = state.rival if isinstance(state, Elected | Deferring) else None
+    if rival is not None and not ctx.has_api and (members is None or rival.node in members):
+        target = ProbeTarget(rival.interface, ev.announcement.ip, rival.at)
+        result = ctx.prober[target]
+        if result.answer == rival.mac:
+            ev.dependencies.append(target)
+            ev.announcement.enter(Deferring(rival))
+            return Withhold(reason=WithholdReason.NOT_OWNER)
+        if result.is_pending:
+            ev.dependencies.append(target)
+        else:
+            rival = None
+    # Two views that differ correct the record in turns, so not at once.
+    since = min(state.outbid_since, ev.now) if is_outbid and isinstance(state, Elected) else inf
+    is_due = since == inf or ev.wait_until(since + DISPUTE_S)
+    decision = announce(ctx, ev, election, Elected(inf if is_due else since, rival))
+    if is_due and isinstance(decision, Announce):
+        take(ctx, ev)
+    return decision

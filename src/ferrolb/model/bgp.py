@@ -157,6 +157,7 @@ class BgpAdvertisement:
     """MULTI_EXIT_DISC; None: it is not sent."""
     prepend: int = 0
     """How many extra copies of our AS number are prepended to the AS_PATH for eBGP peers."""
+    answers_ping: bool = False
     community_names: tuple[tuple[str, Community], ...] = field(default=(), compare=False)
     """Each text of `spec.communities` with its value, so that an alias can be looked up again."""
     exceptions: tuple[RangeLength, ...] = ()

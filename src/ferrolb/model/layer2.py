@@ -11,6 +11,7 @@ from ferrolb.model.text import read_boolean
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from ferrolb.model.address import IPInterface
     from ferrolb.model.names import NodeName
     from ferrolb.model.selector import LabelSelector
 
@@ -133,3 +134,6 @@ class L2Advertisement:
 
     The restriction does not apply if none of `nodes` has such an interface.
     """
+    reply_via: tuple[IPInterface, ...] = ()
+    """The routers for replies, each with its subnet; at most one of each IP version."""
+    answers_ping: bool = False

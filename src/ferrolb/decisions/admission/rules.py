@@ -27,11 +27,13 @@ from ferrolb.decisions.config import (
     missing_names,
     peer_remarks,
     pool_issues,
+    read_answer_ping,
     read_bfd_profile,
     read_bgp_advertisement,
     read_ip_address_pool,
     read_path_annotations,
     read_peer,
+    read_reply_via,
     twin_remark,
 )
 from ferrolb.model import Json, JsonObject, object_at
@@ -80,7 +82,9 @@ def _check_with_pools(kind: str, new: Json, existing: Existing) -> Decision:
 
 def _check_l2_advertisement(new: Json, _existing: Existing) -> Decision:
     config = ConfigurationObjects(l2_advertisements=[new]).load_advertisements(nodes={})
-    return _decision(L2_ADVERTISEMENT_KIND, new, config.errors)
+    of_spec = _decision(L2_ADVERTISEMENT_KIND, new, config.errors)
+    of_annotations = _refusing([*read_reply_via(new)[1], *read_answer_ping(new)[1]])
+    return Decision(refusals=of_spec.refusals + of_annotations.refusals)
 
 
 def _check_peer(new: Json, existing: Existing) -> Decision:
@@ -116,7 +120,7 @@ def _check_bgp_advertisement(new: Json, existing: Existing) -> Decision:
     peers = frozenset(map(_name, existing.get(PEER_KIND, ())))
     missing = missing_names(advertisement.peers, peers, kind=PEER_KIND, path="spec.peers")
     return replace(
-        _refusing([*issues, *read_path_annotations(new).invalid]),
+        _refusing([*issues, *read_path_annotations(new).invalid, *read_answer_ping(new)[1]]),
         warnings=tuple(
             f"{issue.path}: {issue.message}" for issue in missing if PEER_KIND in existing
         ),

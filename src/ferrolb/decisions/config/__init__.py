@@ -104,6 +104,12 @@ from ferrolb.decisions.config.pools import (
 from ferrolb.decisions.config.reading import label_map, unreadable_object
 from ferrolb.decisions.config.references import missing_names
 from ferrolb.decisions.config.remarks import CONFIG_MAP_NAME, is_former_configuration, peer_remarks
+from ferrolb.decisions.config.reply_annotations import (
+    ANSWER_PING,
+    REPLY_VIA,
+    read_answer_ping,
+    read_reply_via,
+)
 from ferrolb.decisions.config.reservations import read_reservations
 from ferrolb.decisions.config.review import BgpReach, Review, review_configuration
 from ferrolb.decisions.config.selectors import InvalidSelector, ParsedSelectors, parse_selectors
@@ -137,6 +143,7 @@ from ferrolb.model import Community
 
 __all__ = [
     "ANNOTATED_KINDS",
+    "ANSWER_PING",
     "BFD_PROFILE_KIND",
     "BGP_ADVERTISEMENT_KIND",
     "BGP_CONDITION",
@@ -158,6 +165,7 @@ __all__ = [
     "POOL_KIND",
     "PREPEND",
     "REMARK_CONDITION",
+    "REPLY_VIA",
     "SECOND",
     "SEVERAL_ADDRESSES",
     "SPEAKER_CONDITION",
@@ -243,6 +251,7 @@ __all__ = [
     "pool_issues",
     "pools_with_bgp",
     "read_address_pool",
+    "read_answer_ping",
     "read_bfd_profile",
     "read_bgp_advertisement",
     "read_community",
@@ -255,6 +264,7 @@ __all__ = [
     "read_peer",
     "read_placement",
     "read_pool_rules",
+    "read_reply_via",
     "read_reservations",
     "read_seconds",
     "read_used_addresses",

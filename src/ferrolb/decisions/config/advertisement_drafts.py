@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config.reading import Reader, object_name
 from ferrolb.decisions.config.selectors import ParsedSelectors, parse_selectors
-from ferrolb.model import Json, JsonObject, LabelSelector, PoolName, quote
+from ferrolb.model import IPInterface, Json, JsonObject, LabelSelector, PoolName, quote
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -33,6 +33,8 @@ class AdvertisementDraft:
     """Whether `ferrolb.io/failback` is set and not `never`; only then are addresses rebalanced."""
     is_spread: bool = False
     is_in_subnet: bool = False
+    reply_via: tuple[IPInterface, ...] = ()
+    answers_ping: bool = False
 
     @property
     def selects_every_pool(self) -> bool:

@@ -17,6 +17,7 @@ from ferrolb.decisions.config.placement import read_placement
 from ferrolb.decisions.config.pool_selection import PoolSelection
 from ferrolb.decisions.config.reading import object_name
 from ferrolb.decisions.config.references import LabelIndex
+from ferrolb.decisions.config.reply_annotations import read_answer_ping, read_reply_via
 from ferrolb.model import (
     Json,
     L2Advertisement,
@@ -150,12 +151,14 @@ def parse_advertisements(
 def _annotated(
     draft: AdvertisementDraft, raw: Json, *, before: AdvertisementDraft
 ) -> AdvertisementDraft:
-    """Return the advertisement with the settings from its failback and placement annotations.
+    """Return the advertisement with the settings from its annotations.
 
     If an annotation is invalid, its setting keeps the value that it has in `before`.
     """
     failback_s, _ = read_failback(raw)
     is_spread, is_in_subnet, _ = read_placement(raw)
+    reply_via, _ = read_reply_via(raw)
+    answers_ping, _ = read_answer_ping(raw)
     return replace(
         draft,
         failback_s=before.failback_s if failback_s is None else failback_s,
@@ -164,6 +167,8 @@ def _annotated(
         else asks_for_failback(raw),
         is_spread=before.is_spread if is_spread is None else is_spread,
         is_in_subnet=before.is_in_subnet if is_in_subnet is None else is_in_subnet,
+        reply_via=before.reply_via if reply_via is None else reply_via,
+        answers_ping=before.answers_ping if answers_ping is None else answers_ping,
     )
 
 
@@ -232,6 +237,8 @@ class _Resolver:
                 is_spread=draft.is_spread,
                 evens_out=draft.is_spread and draft.asks_for_failback,
                 is_in_subnet=draft.is_in_subnet,
+                reply_via=draft.reply_via,
+                answers_ping=draft.answers_ping,
             )
         return self._advertisements[id(draft)]
 
@@ -253,7 +260,7 @@ class _Resolver:
 def _merge(advertisements: Iterable[L2Advertisement]) -> tuple[L2Advertisement, ...]:
     """Drop advertisements with the same nodes, interfaces and Service selectors as an earlier one.
 
-    Those with preferred nodes, a failback delay or a placement rule are always kept.
+    Those with preferred nodes, or with a setting from an annotation, are always kept.
     """
     found: list[L2Advertisement] = []
     seen: set[tuple[frozenset[NodeName], frozenset[str], tuple[LabelSelector, ...]]] = set()
@@ -264,6 +271,8 @@ def _merge(advertisements: Iterable[L2Advertisement]) -> tuple[L2Advertisement, 
             or advertisement.failback_s
             or advertisement.is_spread
             or advertisement.is_in_subnet
+            or advertisement.reply_via
+            or advertisement.answers_ping
         ):
             found.append(advertisement)
         elif meaning not in seen:

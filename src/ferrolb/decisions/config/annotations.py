@@ -10,6 +10,7 @@ from ferrolb.decisions.config.failback import FAILBACK
 from ferrolb.decisions.config.path_annotations import MED, PREPEND
 from ferrolb.decisions.config.placement import NODES, PLACEMENT
 from ferrolb.decisions.config.pool_rules import rule_path
+from ferrolb.decisions.config.reply_annotations import ANSWER_PING, REPLY_VIA
 from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
@@ -25,11 +26,12 @@ if TYPE_CHECKING:
 ANNOTATED_KINDS: Final[Mapping[str, str]] = {
     **dict.fromkeys((ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION), "Service"),
     **dict.fromkeys(PoolRule, "IPAddressPool"),
-    **dict.fromkeys((FAILBACK, PLACEMENT, NODES), "L2Advertisement"),
+    **dict.fromkeys((FAILBACK, PLACEMENT, NODES, REPLY_VIA), "L2Advertisement"),
     **dict.fromkeys((MED, PREPEND), "BGPAdvertisement"),
+    ANSWER_PING: "L2Advertisement or BGPAdvertisement",
     MAINTENANCE_ANNOTATION: "Node",
 }
-"""For each annotation that users set, the kind on which it is read."""
+"""For each annotation that users set, the kind on which it is read; `or` joins several."""
 
 
 def stray_annotations(kind: str, names: Iterable[str]) -> list[Issue]:
@@ -42,9 +44,9 @@ def stray_annotations(kind: str, names: Iterable[str]) -> list[Issue]:
 def explain_annotation(kind: str, name: str) -> str:
     """Return why an annotation has no effect on this kind; "" if it has, or may not be ours."""
     opening = f"annotation {quote_short(name)}"
+    readable = [known for known, kinds in ANNOTATED_KINDS.items() if kind in kinds.split(" or ")]
     if home := ANNOTATED_KINDS.get(name):
-        return "" if home == kind else f"{opening} has no effect here: set it on the {home}"
-    readable = [known for known, its_kind in ANNOTATED_KINDS.items() if its_kind == kind]
+        return "" if name in readable else f"{opening} has no effect here: set it on the {home}"
     if meant := _most_similar(name, readable):
         return f"{opening} is unknown; did you mean {quote(meant)}?"
     if not name.lower().startswith("ferrolb."):

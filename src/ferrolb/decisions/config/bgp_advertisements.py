@@ -9,6 +9,7 @@ from ferrolb.decisions.config.communities import BadCommunity, explain_community
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.path_annotations import read_path_annotations
 from ferrolb.decisions.config.reading import Reader, label_map, object_name
+from ferrolb.decisions.config.reply_annotations import read_answer_ping
 from ferrolb.decisions.config.selectors import parse_selectors
 from ferrolb.model import (
     BgpAdvertisement,
@@ -68,6 +69,7 @@ def read_bgp_advertisement(
         service_selectors=_selectors(spec, "serviceSelectors", _failed("service", name), reader),
         med=annotated.med,
         prepend=annotated.prepend,
+        answers_ping=bool(read_answer_ping(raw)[0]),
     )
     return advertisement, reader.issues
 

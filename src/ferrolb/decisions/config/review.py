@@ -34,6 +34,7 @@ from ferrolb.decisions.config.pools import POOL_KIND
 from ferrolb.decisions.config.reading import creation_time, object_name
 from ferrolb.decisions.config.references import LabelIndex, impossible_interfaces, missing_names
 from ferrolb.decisions.config.remarks import peer_remarks
+from ferrolb.decisions.config.reply_annotations import read_answer_ping, read_reply_via
 from ferrolb.decisions.config.routes_in_force import routes_in_force
 from ferrolb.model import NodeName, ObjectRef, PoolName, object_at, quote_some
 
@@ -129,6 +130,7 @@ class _Reviewer:
             remarks = self._pool_remarks(draft) + self._node_remarks(draft)
             remarks += impossible_interfaces(draft.interfaces)
             remarks += read_failback(raw)[1] + read_placement(raw)[2]
+            remarks += read_reply_via(raw)[1] + read_answer_ping(raw)[1]
             self._add(L2_ADVERTISEMENT_KIND, raw, errors=issues, remarks=remarks)
         for raw in _oldest_first(self._profiles or ()):
             self._add(BFD_PROFILE_KIND, raw, errors=read_bfd_profile(raw)[1], remarks=[])
@@ -212,6 +214,7 @@ class _Reviewer:
                 continue
             reach, remarks = self._reach(advertisement, nodes)
             remarks += [*self._pool_remarks(advertisement), *read_path_annotations(raw).invalid]
+            remarks += read_answer_ping(raw)[1]
             self._add(BGP_ADVERTISEMENT_KIND, raw, errors=[], remarks=remarks)
             yield reach
 

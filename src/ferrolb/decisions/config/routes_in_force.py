@@ -21,6 +21,7 @@ from ferrolb.decisions.config.conflicts import Candidate, resolve_conflicts
 from ferrolb.decisions.config.errors import ConfigError, Issue, errors_of
 from ferrolb.decisions.config.pool_selection import PoolSelection
 from ferrolb.decisions.config.reading import creation_time, object_name
+from ferrolb.decisions.config.reply_annotations import read_answer_ping
 from ferrolb.model import ObjectRef, RangeLength
 
 if TYPE_CHECKING:
@@ -54,6 +55,8 @@ def routes_in_force(
         if wrong and ref in before:  # it keeps the values of deleted aliases
             known = ChainMap(aliases, dict(before[ref].community_names))
             draft, wrong = read_bgp_advertisement(raw, known)
+        if ref in before and read_answer_ping(raw)[0] is None:
+            draft = replace(draft, answers_ping=before[ref].answers_ping)
         candidates.append(Candidate(ref=ref, draft=draft, issues=wrong, created=creation_time(raw)))
     scope = _Scope(objects, twins, [*before.values(), *(one.draft for one in candidates)])
     served = {

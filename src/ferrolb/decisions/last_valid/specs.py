@@ -6,11 +6,13 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config import (
+    ANSWER_PING,
     FAILBACK,
     MED,
     NODES,
     PLACEMENT,
     PREPEND,
+    REPLY_VIA,
     SECOND,
     format_duration,
 )
@@ -86,6 +88,10 @@ def layer2_annotations(draft: AdvertisementDraft) -> JsonObject:
         found[PLACEMENT] = "spread"
     if draft.is_in_subnet:
         found[NODES] = "in-subnet"
+    if draft.reply_via:
+        found[REPLY_VIA] = ",".join(map(str, draft.reply_via))
+    if draft.answers_ping:
+        found[ANSWER_PING] = "true"
     return found
 
 
@@ -103,7 +109,11 @@ def bgp_spec(advertisement: BgpAdvertisement) -> JsonObject:
 
 def bgp_annotations(advertisement: BgpAdvertisement) -> JsonObject:
     """Return the annotations of a BGPAdvertisement."""
-    values = {MED: advertisement.med, PREPEND: advertisement.prepend or None}
+    values = {
+        MED: advertisement.med,
+        PREPEND: advertisement.prepend or None,
+        ANSWER_PING: "true" if advertisement.answers_ping else None,
+    }
     return {key: str(value) for key, value in values.items() if value is not None}
 
 

@@ -143,8 +143,14 @@ def test_every_parsed_field_is_restored():
         "ferrolb.io/failback": "1m",
         "ferrolb.io/placement": "spread",
         "ferrolb.io/nodes": "in-subnet",
+        "ferrolb.io/reply-via": "192.0.2.1/24, 2001:db8::1/64",
+        "ferrolb.io/answer-ping": "true",
     }
-    path = {"ferrolb.io/med": "0", "ferrolb.io/as-path-prepend": "2"}
+    path = {
+        "ferrolb.io/med": "0",
+        "ferrolb.io/as-path-prepend": "2",
+        "ferrolb.io/answer-ping": "true",
+    }
     cluster = Cluster(
         KEY,
         made(

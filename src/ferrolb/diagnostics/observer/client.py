@@ -50,8 +50,8 @@ class ReadingClient(ApiClient):
                 self.watched.discard(path)
 
     @override
-    async def _open(self, request: httpx2.Request, timeout_s: float) -> httpx2.Response:
+    async def _open(self, request: httpx2.Request) -> httpx2.Response:
         method, path = request.method, self._api_path(request)
         if method != "GET" and (method, path) != ("PATCH", self._summary):
             raise PermissionError(f"the observer does not send {method} {path}")
-        return await super()._open(request, timeout_s)
+        return await super()._open(request)

@@ -46,7 +46,7 @@ from ferrolb.decisions.announce.guests import guests_of, has_guest_pools
 from ferrolb.decisions.announce.other_nodes import OtherNodes, Sessions, session_id
 from ferrolb.decisions.announce.outages import Outages
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts, parts_of, service_key
-from ferrolb.decisions.announce.ranking import ElectionGroup, failed_interfaces
+from ferrolb.decisions.announce.ranking import ElectionGroup, failed_interfaces, is_shared
 from ferrolb.decisions.announce.reporting import (
     HEAD_START_S,
     PROXY_WAIT_S,
@@ -133,6 +133,7 @@ __all__ = [
     "is_giving_way",
     "is_moved",
     "is_recovery",
+    "is_shared",
     "judge",
     "keyed_parts",
     "merge_routes",

@@ -43,6 +43,8 @@ class Context:
     pending: Pending
     has_api: bool = True
     is_plain: bool = False
+    has_reported: bool = False
+    """Whether the elections know if this node is ready."""
     has_decided: bool = False
     """Whether this speaker has seen every Service."""
     is_leaving: bool = False

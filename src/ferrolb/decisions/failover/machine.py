@@ -334,7 +334,13 @@ class Ownership:
         announcement.may_be_announced |= service.allocated_from in view.routed_pools
         election_group = self._groups.election_of(group)
         ev = Evaluation(announcement, group, election_group, service, endpoints, view, now)
+        has_answered = announcement.answering is not None
         decision = (by_plain_rule if self.is_plain else by_record)(self._ctx, ev)
+        has_taken = not has_answered and isinstance(announcement.state, Owning)
+        if has_taken and not (announcement.unchecked or decision.verdict.placing):
+            # its own record would cause a second evaluation, only to end the checks
+            ev.dependencies = [Owner(self._node)]
+            self._pending.on_decided(key)
         self._apply(ev, decision if isinstance(decision, Announce) else None)
         if ev.recheck_at is None:
             return decision
@@ -378,6 +384,10 @@ class Ownership:
             self._inherited.add(ip)
         if ip not in self.records:
             self._groups.merge(Record(election_key or ip, 0, node).copy_for(ip), now=now)
+
+    def on_start_reported(self) -> None:
+        """Let this node take addresses without an owner: the elections know if it is ready."""
+        self._ctx.has_reported = True
 
     def on_decided(self) -> None:
         """Let this node take over addresses, now that it has evaluated every Service once."""

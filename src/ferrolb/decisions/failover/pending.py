@@ -39,6 +39,10 @@ class Pending:
         """Queue these Services for a new decision on whether this node announces them."""
         self._undecided |= dict.fromkeys(keys)
 
+    def on_decided(self, key: ServiceKey) -> None:
+        """Take a Service out of the queue, because its decision is current."""
+        self._undecided.pop(key, None)
+
     def take(self) -> list[Action]:
         """Return the actions in their order, and forget them."""
         if self._undecided:

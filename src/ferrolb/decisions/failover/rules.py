@@ -9,24 +9,12 @@ from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import (
-    Announce,
-    Withhold,
-)
+from ferrolb.decisions.announce import Announce, Withhold, is_shared
 from ferrolb.decisions.failover.actions import AnnounceAgain
 from ferrolb.decisions.failover.as_successor import as_successor
 from ferrolb.decisions.failover.cluster import rank
-from ferrolb.decisions.failover.dependencies import (
-    Owner,
-    ProbeTarget,
-)
-from ferrolb.decisions.failover.states import (
-    HandingOver,
-    Owning,
-    Standby,
-    StandingIn,
-    is_waiting,
-)
+from ferrolb.decisions.failover.dependencies import Owner, ProbeTarget
+from ferrolb.decisions.failover.states import HandingOver, Owning, Standby, StandingIn, is_waiting
 from ferrolb.decisions.failover.steps import (
     ASK_S,
     DISPUTE_S,
@@ -84,7 +72,11 @@ def _follow_withheld(ctx: Context, ev: Evaluation, record: Record) -> None:
 
 
 def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announce | Withhold:
-    if next_node(ctx, ev, election, keeper=None) != ctx.node or not may_acquire(ctx, ev):
+    if next_node(ctx, ev, election, keeper=None) != ctx.node:
+        return stand_by(ctx, ev, election)
+    # A starting speaker need not see the other Services first, if they cannot change this result.
+    is_independent = election.verdict.placing is None and not is_shared(ev.service)
+    if ctx.is_leaving or not ((ctx.has_reported and is_independent) or may_acquire(ctx, ev)):
         return stand_by(ctx, ev, election)
     decision = announce(ctx, ev, election, Owning("it was elected, and no node had the address"))
     if isinstance(decision, Announce):

@@ -30,8 +30,10 @@ def start_steps(machine: Ownership) -> Iterator[StartStep]:
     """
     if not machine.is_plain:
         yield StartStep.RECALL_OWNERS
-    if machine.is_plain or not machine.records:
-        yield from (StartStep.REPORT_START, StartStep.DECIDE_ALL)
-    else:
-        yield from (StartStep.DECIDE_ALL, StartStep.REPORT_START)
+    if decides_first := not machine.is_plain and bool(machine.records):
+        yield StartStep.DECIDE_ALL
+    yield StartStep.REPORT_START
+    machine.on_start_reported()
+    if not decides_first:
+        yield StartStep.DECIDE_ALL
     machine.on_decided()

@@ -3,6 +3,7 @@
 import subprocess
 import sys
 import time
+from contextlib import contextmanager
 from ipaddress import ip_address
 from pathlib import Path
 
@@ -11,7 +12,8 @@ from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import LabCluster, assert_kept, lab_options
 from tests.support.repetitions import IS_LONG
 
-from ferrolb.sandbox.lab import Judge, Lab, doubles, silences
+from ferrolb.decisions.election import elect
+from ferrolb.sandbox.lab import Judge, Lab, doubles, holding, silences
 
 pytestmark = [
     pytest.mark.skipif(not IS_LONG, reason="needs the history; in the long profile"),
@@ -19,7 +21,7 @@ pytestmark = [
     pytest.mark.rule("L1", "L2"),
 ]
 
-RELEASES = {"0.4": "fb4c3c8", "0.5": "2459b60e"}
+RELEASES = {"0.4": "fb4c3c8", "0.5": "2459b60e", "0.6": "258f7030"}
 
 START = """
 case "$*" in *--node-name=n1*) export PYTHONPATH="$OLD";; esac
@@ -32,13 +34,13 @@ LONGEST_SILENCE_S = {"stop": 0.7, "kill": 10.0, "freeze": 10.0, "port-down": 10.
 
 NODES = ("n1", "n2")
 IPS = [f"192.168.100.{number}" for number in range(1, 7)]
+IPV6 = "fd00:100::1"
 
 
-@pytest.fixture(scope="module", params=RELEASES)
-def cluster(request, tmp_path_factory):
-    folder = tmp_path_factory.mktemp("lab")
+@contextmanager
+def mixed(folder, release):
     root = Path(__file__).parents[2]
-    archive = subprocess.check_output(["git", "archive", RELEASES[request.param], "src"], cwd=root)
+    archive = subprocess.check_output(["git", "archive", RELEASES[release], "src"], cwd=root)
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
     command = (
         "env",
@@ -53,6 +55,45 @@ def cluster(request, tmp_path_factory):
         up = LabCluster(folder=folder, kubeconfig=lab.kubeconfig, lab=lab)
         up.wait_members()
         assert any((folder / "src").rglob("*.pyc")), "the release has not been loaded"
+        yield up
+
+
+@pytest.mark.parametrize(("owner", "other"), [("n1", "n2"), ("n2", "n1")])
+def test_beside_0_6_both_families_stay_through_a_restart_and_move_at_a_death(
+    tmp_path, owner, other
+):
+    """It comes first, so that its lab has ended when the others' starts."""
+    with mixed(tmp_path, "0.6") as up:
+        judge = Judge(up.lab)
+        ips = (next(ip for ip in IPS if elect(ip_address(ip), NODES, scores={})[0] == owner), IPV6)
+        up.lab.add_pod("web", other, labels={"app": "web"})
+        ports = ({"port": 80, "targetPort": 8080},)
+        web = service(
+            "web", ports=ports, selector={"app": "web"}, ipFamilyPolicy="RequireDualStack"
+        )
+        up.apply(pool("main", f"{ips[0]}/32", f"{IPV6}/128"), advertisement("main"), web)
+
+        def wait_for(node):
+            wait_until(
+                f"{node} answers", lambda: all(up.nodes_answering(ip) == {node} for ip in ips)
+            )
+
+        wait_for(owner)
+        up.curl(IPV6)
+        with holding(up.lab, IPV6, 20) as held:
+            judge.fault("restart", owner)
+            up.wait_members()
+        assert held.broken == 0
+        judge.fault("port-down", owner)
+        wait_for(other)
+        judge.heal("port-down", owner)
+        wait_for(owner)
+
+
+@pytest.fixture(scope="module", params=["0.4", "0.5"])
+def cluster(request, tmp_path_factory):
+    with mixed(tmp_path_factory.mktemp("lab"), request.param) as up:
+        lab = up.lab
         up.judge = Judge(lab, interval_s=0.02)
         up.judge.permit(map(ip_address, IPS))
         lab.add_pod("web", "n1", labels={"app": "web"})

@@ -1,12 +1,17 @@
 """From each earlier release to this one and back, under traffic; `make test-upgrades` runs it."""
 
+from contextlib import nullcontext
+
 import pytest
 from tests.nodes.conftest import MANIFEST, TAG, running_nodes, wait_installed
 from tests.nodes.releases import RELEASES, manifest_of, write_images
-from tests.nodes.traffic import asked_meanwhile, serve_web
+from tests.nodes.traffic import asked_meanwhile, serve_web, unbroken
 from tests.support.cluster import pool, service, wait_until
 
 pytestmark = pytest.mark.alone
+
+WITH_RECORDS = ("0.6.0",)
+"""Beside these releases no address moves, so no connection may break."""
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +54,8 @@ def test_upgrade_and_rollback_lose_no_request_and_change_no_address(images, rele
         }
         for step, (manifest, tag) in steps.items():
             before = addresses(cluster)
-            with asked_meanwhile(cluster, web):
+            kept = unbroken(cluster, web) if release in WITH_RECORDS else nullcontext()
+            with asked_meanwhile(cluster, web), kept:
                 cluster.apply(manifest)
                 wait_installed(cluster)
                 wait_until(f"only {tag} runs", lambda tag=tag: running_tags(cluster) == {tag})

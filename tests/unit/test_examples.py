@@ -64,6 +64,8 @@ def object_problems(found, earlier):
     )
     (rule,) = (one for one in RULES.values() if one.kind == found["kind"])
     existing = {kind: [one for one in earlier if one["kind"] == kind] for kind in rule.others}
+    # a kind that the block lacks may be in an earlier block
+    existing = {kind: objects for kind, objects in existing.items() if objects}
     decision = decide(rule, review, existing, namespace=NAMESPACE)
     return [
         *prune(found, schema)[1],

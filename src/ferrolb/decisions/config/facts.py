@@ -22,6 +22,8 @@ FACTS_CONDITION: Final = "ferrolb.io/nodeFacts"
 MAX_FACTS: Final = 64
 """Most entries in each list of a speaker's node report; readers hold the reports of all nodes."""
 
+NO_NET_ADMIN: Final = "the speaker lacks NET_ADMIN, which the chart's speaker.netAdmin grants"
+
 _LISTS: Final = (
     "interfaces",
     "lost_interfaces",
@@ -196,6 +198,25 @@ class ConnectionFacts(_Fact, frozen=True, kw_only=True):
     """Whether the nftables rules of `--keep-connections` exist and have seen DNATed traffic."""
 
 
+class RoutingFacts(_Fact, frozen=True, kw_only=True):
+    """Where a node sends the packets of one IP version for hosts outside its subnets."""
+
+    version: int
+    default_interface: str
+    policy_routed: tuple[str, ...] = ()
+    """VRFs, and interfaces to whose routers the routing rules of other programs lead."""
+
+
+class ReplyFacts(_Fact, frozen=True, kw_only=True):
+    """What keeps a speaker from following `ferrolb.io/reply-via` and `ferrolb.io/answer-ping`."""
+
+    has_net_admin: bool = False
+    routing_obstacle: str = ""
+    ping_obstacle: str = ""
+    without_interface: tuple[str, ...] = ()
+    """The L2Advertisements for whose router the speaker finds no interface."""
+
+
 class NodeFacts(_Fact, frozen=True, kw_only=True):
     """What a speaker publishes about its node: interfaces, gossip, BGP sessions, IP conflicts.
 
@@ -253,6 +274,10 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     """
     connections: ConnectionFacts | None = None
     """The state of `--keep-connections`; None without that flag."""
+    routing: tuple[RoutingFacts, ...] = ()
+    """One for each IP version with a default route."""
+    replies: ReplyFacts | None = None
+    """None if the speaker's release knows neither `reply-via` nor `answer-ping`."""
     truncated: tuple[str, ...] = ()
     """Names of the lists in this node report that were cut short to limit its size."""
 

@@ -11,6 +11,7 @@ from ferrolb.diagnostics.explain.catalogue import CATALOGUE, Entry, Finding, Kin
 from ferrolb.diagnostics.explain.census import Census, State
 from ferrolb.diagnostics.explain.checks.examination import Examination
 from ferrolb.diagnostics.explain.checks.moves import last_move, recent_moves
+from ferrolb.diagnostics.explain.checks.replies import ineffective_annotations
 from ferrolb.diagnostics.explain.clients import Connection
 from ferrolb.diagnostics.explain.finding import as_sentence
 from ferrolb.diagnostics.explain.migration.installed import Migration
@@ -58,6 +59,7 @@ __all__ = [
     "explain_pool",
     "explain_service",
     "has_newer_selectors",
+    "ineffective_annotations",
     "last_move",
     "needs_all_services",
     "needs_explanations",

@@ -15,6 +15,7 @@ from ferrolb.decisions.config import (
 from ferrolb.diagnostics.explain import exclusions, kubectl, requests, segment
 from ferrolb.diagnostics.explain.backends import about_backends
 from ferrolb.diagnostics.explain.catalogue import (
+    Entry,
     Finding,
     Kind,
     Path,
@@ -23,9 +24,11 @@ from ferrolb.diagnostics.explain.catalogue import (
     of_layer2,
     of_nodes,
     of_programs,
+    of_replies,
     of_services,
 )
 from ferrolb.diagnostics.explain.catalogue.entry import names_in
+from ferrolb.diagnostics.explain.checks.replies import is_ping_wanted
 from ferrolb.diagnostics.explain.clients import Connection, about_clients
 from ferrolb.diagnostics.explain.configuration import (
     advertisements_for,
@@ -191,12 +194,16 @@ def explain_service(
     if problem:
         answer = answer_of(problem, snapshot, found.opening, causes)
     else:
-        works = of_answers.WORKS(
+        works = _working(examination.decisions, found)(
             addresses=_listed(found.addresses),
             summary=f"announced {summary or 'by another program'}" if connections else summary,
         )
         opening = f"{key} works:" if connections else f"{key} is announced:"
-        footer = _how_to_test(service, is_connected=bool(connections))
+        footer = _how_to_test(
+            service,
+            is_connected=bool(connections),
+            answers_ping=works.entry is of_answers.WORKS_WITH_PING,
+        )
         answer = replace(answer_of(works, snapshot, opening, causes), footer=footer)
     details: JsonObject = {
         "service": str(key),
@@ -208,6 +215,14 @@ def explain_service(
         "findings": [finding.as_json() for finding in found.findings],
     }
     return replace(answer, details=details)
+
+
+def _working(decisions: Decisions, found: Diagnosis) -> Entry:
+    """Return the verdict on a Service without a problem, which says what to expect of ping."""
+    if not is_ping_wanted(decisions, found.service, found.nodes):
+        return of_answers.WORKS
+    is_hindered = any(finding.entry is of_replies.NO_PING for finding in found.findings)
+    return of_answers.WORKS_EXCEPT_PING if is_hindered else of_answers.WORKS_WITH_PING
 
 
 def _listed(addresses: Sequence[str]) -> str:
@@ -442,13 +457,14 @@ def _background(snapshot: Snapshot, service: Service) -> Iterator[Cause]:
         yield Cause("pool", service.allocated_from)
 
 
-def _how_to_test(service: Service, *, is_connected: bool) -> str:
+def _how_to_test(service: Service, *, is_connected: bool, answers_ping: bool) -> str:
     ip = addresses_of(service)[0]
     host = ip if ip.version == 4 else f"[{ip}]"
     port = next((port.port for port in service.ports if port.protocol == "TCP"), None)
+    also = " and ping" if answers_ping else ""
     if port is None:
-        return "Not checked: whether its ports answer. Only they do at this address."
-    text = "Only the Service's ports answer at this address."
+        return f"Not checked: whether its ports answer. Only they{also} do at this address."
+    text = f"Only the Service's ports{also} answer at this address."
     if not is_connected:
         text = "Not checked: whether its ports answer; --connect tries them."
     return f"{text} Try: curl {'https' if port == 443 else 'http'}://{host}:{port}"

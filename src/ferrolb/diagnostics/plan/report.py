@@ -12,6 +12,7 @@ from ferrolb.decisions.config import (
     POOL_KIND,
 )
 from ferrolb.decisions.connections import DRAINED_CONDITION
+from ferrolb.diagnostics.explain import Kind, ineffective_annotations
 from ferrolb.diagnostics.plan.connections import Fate, Outlook, outlook
 from ferrolb.diagnostics.plan.effects import Comparison, Effect, EffectCode, Placement
 from ferrolb.diagnostics.plan.secrets import check_secrets
@@ -169,6 +170,9 @@ def _problems(state: Decisions) -> Iterator[Cause]:
     for remark in (*state.pools.remarks, *state.review.remarks):
         subject = f"{remark.object.kind}/{remark.object.name}"
         yield Cause(subject, remark.message, "configurationRemark", severity=Severity.WARNING)
+    for finding in ineffective_annotations(state):
+        for subject in finding.names(Kind.OBJECT):
+            yield Cause(subject, finding.text, "annotationIgnored", severity=Severity.WARNING)
 
 
 def _new_breaches(comparison: Comparison) -> list[Breach]:

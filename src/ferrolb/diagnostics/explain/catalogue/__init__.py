@@ -18,6 +18,7 @@ from ferrolb.diagnostics.explain.catalogue import (
     of_nodes,
     of_pools,
     of_programs,
+    of_replies,
     of_services,
 )
 from ferrolb.diagnostics.explain.catalogue.entry import Entry, Finding, Kind, Path
@@ -30,6 +31,7 @@ CATALOGUE: Final = {
         "Pools and advertisements": of_pools,
         "Nodes": of_nodes,
         "Layer 2": of_layer2,
+        "Replies and ping": of_replies,
         "BGP": of_bgp,
         "Controller and speakers": of_programs,
         "The cluster": of_cluster,

@@ -15,6 +15,8 @@ WORKS = Entry(
         'it "is announced".'
     ),
 )
+WORKS_WITH_PING = WORKS.variant("{addresses}, {summary}; it should answer ping")
+WORKS_EXCEPT_PING = WORKS.variant("{addresses}, {summary}; but ping is not answered")
 NO_FAULT = WORKS.variant("no fault found; traffic was not checked{ignored}")
 CONNECTED = WORKS.variant(
     "no fault found; {connected} of {services} accepted a connection from here{ignored}"

@@ -11,6 +11,7 @@ from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
 from ferrolb.diagnostics.explain.checks.health import ANNOUNCERS, HEALTH, LEADER, POOL_USAGE
 from ferrolb.diagnostics.explain.checks.leftovers import LEFTOVERS
 from ferrolb.diagnostics.explain.checks.network import ECHO, NETWORK, POSSIBLE_RP_FILTER
+from ferrolb.diagnostics.explain.checks.replies import REPLY_PATH, REPLY_RULES
 from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.configuration import broken_rules, configuration_remarks
 from ferrolb.diagnostics.explain.events import REVIEWED_KINDS, other_warnings
@@ -23,8 +24,8 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.report import Cause
     from ferrolb.diagnostics.snapshot import Decisions
 
-PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK, LEFTOVERS)
-STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP, ECHO)
+PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK, REPLY_PATH, REPLY_RULES, LEFTOVERS)
+STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP, REPLY_RULES, ECHO)
 """The cluster checks of `ferrolb status`.
 
 The command also reports the Services' problems, `POOL_USAGE`, `SPREAD`, and those findings of

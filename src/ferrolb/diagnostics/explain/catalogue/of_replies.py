@@ -1,0 +1,47 @@
+"""Findings about the way that replies take, and about ping."""
+
+from __future__ import annotations
+
+from ferrolb.diagnostics.explain.catalogue.entry import Entry, Kind
+from ferrolb.diagnostics.report import Severity
+
+ASYMMETRIC = Entry(
+    "asymmetricReplies",
+    Severity.OK,
+    (Kind.POOL, Kind.LAYER2, Kind.NODE),
+    (
+        "{family}requests arrive on {names:qsome}, but replies to routed clients take the default "
+        "route on {default:q}, where a firewall may drop them; ferrolb.io/reply-via changes that"
+    ),
+    (
+        "if clients are behind a router, annotate the L2Advertisement {layer2:q} with "
+        "ferrolb.io/reply-via=ROUTER/LENGTH, and set the chart's speaker.netAdmin",
+    ),
+    meaning=(
+        "An address is announced on another interface than that of the default route. That is "
+        "harmless if all clients are in that interface's subnet."
+    ),
+    remedy="Set [`ferrolb.io/reply-via`](recipes/second-network.md).",
+    is_suspect=True,
+)
+
+NOT_ROUTED = Entry(
+    "repliesNotRouted",
+    Severity.WARNING,
+    (Kind.OBJECT, Kind.NODE),
+    "ferrolb.io/reply-via of {ref.kind} {ref.name:q} does not work: {obstacle}",
+    ("remove the obstacle, or the annotation",),
+    meaning="A speaker cannot follow `ferrolb.io/reply-via`, so replies take the default route.",
+    remedy="See [where it does not work](replies.md#where-it-does-not-work).",
+    impairs=True,
+)
+
+NO_PING = Entry(
+    "pingNotAnswered",
+    Severity.WARNING,
+    (Kind.OBJECT, Kind.NODE),
+    "ferrolb.io/answer-ping of {ref.kind} {ref.name:q} does not work: {obstacle}",
+    NOT_ROUTED.do,
+    meaning="A speaker cannot follow `ferrolb.io/answer-ping`. The Service's ports are unaffected.",
+    remedy=NOT_ROUTED.remedy,
+)

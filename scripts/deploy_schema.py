@@ -57,6 +57,12 @@ _SPECIAL: Final[dict[str, Schema]] = {
         "nameOverride fullnameOverride namespace": {"type": "string", "pattern": f"^({_LABEL})?$"},
         "name secretName": {"type": "string", "pattern": f"^({_NAME})?$"},
         "gratuitousARPInterval": {"type": ["integer", "null"], "minimum": 0, "maximum": 2**31 - 1},
+        "replyMarkMask": {
+            "type": ["string", "integer", "null"],
+            "minimum": 1,
+            "maximum": 2**32 - 1,
+            "pattern": "^0[xX][0-9a-fA-F]{1,8}$",
+        },
         "restartGrace keepConnectionsFor": {
             "type": ["string", "integer", "null"],
             "minimum": 0,

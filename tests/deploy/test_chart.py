@@ -83,6 +83,7 @@ def test_examples_of_metallbs_manual_render_alike_with_helm_3_and_4(settings, ba
         ("speaker.restartGrace=59 min 61s", "restartGrace"),
         ("speaker.restartGrace=3601", "restartGrace"),
         ("speaker.restartGrace=-1", "restartGrace"),
+        ("speaker.replyMarkMask=0x5", "replyMarkMask"),
         ("speaker.keepConnectionsFor=8d", "keepConnectionsFor"),
         ("speaker.memberlist.mlBindAddrOverride=eth0", "mlBindAddrOverride"),
         ("tls.cipherSuites=AES128-SHA", "cipherSuites"),

@@ -18,6 +18,7 @@ COMPONENTS: Final = (
     "frr-k8s",
     "webhooks",
     "openshift",
+    "net-admin",
     "keep-connections",
 )
 FIRST_POOLS: Final = ("--set=crds.preinstall=true", "--take-ownership", "--wait")

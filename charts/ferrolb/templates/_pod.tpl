@@ -96,7 +96,7 @@ securityContext:
   {{- if $isSpeaker }}
   {{- /* An added capability is effective only for root. */}}
   runAsUser: 0
-  capabilities: {drop: [ALL], add: [NET_RAW{{ if $own.keepConnections }}, NET_ADMIN{{ end }}]}
+  capabilities: {drop: [ALL], add: [NET_RAW{{ if or $own.netAdmin $own.keepConnections }}, NET_ADMIN{{ end }}]}
   {{- else }}
   capabilities: {drop: [ALL]}
   {{- end }}

@@ -27,6 +27,11 @@
 {{- if and .configInline (not .pools) }}
 {{- fail "configInline has no effect, so Services would lose their addresses: write its content as custom resources and remove it, or list its pools in `pools` instead" }}
 {{- end }}
+{{- with $.Values.speaker.replyMarkMask }}
+{{- if not (regexMatch "^1{1,8}0*$" (printf "%b" (int64 .))) }}
+{{- fail (printf "speaker.replyMarkMask is %#x, but must be 1 to 8 adjacent bits, such as 0xf0" (int64 .)) }}
+{{- end }}
+{{- end }}
 {{- range $name, $hours := dict "restartGrace" 1 "keepConnectionsFor" 168 }}
 {{- $time := get $.Values.speaker $name | default 0 }}
 {{- if gt (include "ferrolb.milliseconds" $time | float64) (mulf $hours 3600000) }}

@@ -3,7 +3,7 @@
 {{- if and .Values.openshift.enabled .Values.speaker.enabled }}
 {{- $name := print (include "ferrolb.fullname" .) "-speaker" }}
 {{- $constraints := (.Files.Get "generated/shared.yaml" | fromYaml).securityContextConstraints }}
-{{- if .Values.speaker.keepConnections }}
+{{- if or .Values.speaker.netAdmin .Values.speaker.keepConnections }}
 {{- $_ := set $constraints "allowedCapabilities" (append $constraints.allowedCapabilities "NET_ADMIN") }}
 {{- end }}
 {{ toYaml $constraints }}

@@ -40,6 +40,9 @@ spec:
             {{- if not (kindIs "invalid" $own.gratuitousARPInterval) }}
             - --gratuitous-arp-interval={{ int $own.gratuitousARPInterval }}
             {{- end }}
+            {{- with $own.replyMarkMask }}
+            - --reply-mark-mask={{ printf "%#x" (int64 .) }}
+            {{- end }}
             {{- if $own.keepConnections }}
             - --keep-connections
             {{- with $own.keepConnectionsFor }}

@@ -64,6 +64,7 @@ class SpeakerFlags(ProgramFlags):
     restart_grace: float
     keep_connections: bool
     keep_connections_for: float
+    reply_mark_mask: int
     ml_bindaddr: str
     ml_bindport: str
     ml_labels: str

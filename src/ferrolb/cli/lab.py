@@ -83,6 +83,7 @@ class _UpFlags:
     no_speakers: bool
     overlay: bool
     keep_connections: bool
+    net_admin: bool
     failover_time: float | None
     speaker_command: str
     speaker_arguments: str
@@ -147,6 +148,9 @@ Examples:
 )
 @keep_connections_option
 @click.option(
+    "--net-admin", is_flag=True, help="Speakers get NET_ADMIN, to route replies and answer ping."
+)
+@click.option(
     "--failover-time",
     metavar="DURATION",
     callback=parse_failover_time,
@@ -204,6 +208,7 @@ def up(ctx: click.Context, /, **_params: object) -> None:
         speaker_arguments=tuple(shlex.split(flags.speaker_arguments)),
         has_overlay=flags.overlay,
         keeps_connections=flags.keep_connections,
+        has_net_admin=flags.net_admin,
         failover_time_s=flags.failover_time,
         has_controller=not flags.no_controller,
         has_speakers=not flags.no_speakers,

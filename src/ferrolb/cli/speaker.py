@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -34,6 +35,15 @@ _NOT_YET: Final = (
 """MetalLB's flags for BGP debouncing and profiling: accepted, without effect."""
 
 _MAX_INTERVAL_S: Final = 2**31 - 1
+
+
+def _mark_mask(_context: click.Context, _option: click.Parameter, text: str) -> int:
+    from ferrolb.decisions.replies import MAX_MARK_BITS, MarkMask
+
+    with suppress(ValueError):
+        if MarkMask(bits := int(text, 0)).is_valid:
+            return bits
+    raise click.BadParameter(f"write 1 to {MAX_MARK_BITS} adjacent bits of 32, such as 0xf0")
 
 
 def _seconds(_ctx: click.Context, _param: click.Parameter, text: str, *, max_h: int) -> float:
@@ -184,6 +194,16 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     help="How long addresses stay with a working node whose speaker is absent; 0 moves them.",
 )
 @click.option(
+    "--reply-mark-mask",
+    envvar="FERROLB_REPLY_MARK_MASK",
+    default="0xf",
+    metavar="BITS",
+    callback=_mark_mask,
+    show_default=True,
+    show_envvar=True,
+    help="The bits of the firewall mark that the annotation ferrolb.io/reply-via uses.",
+)
+@click.option(
     "--keep-connections",
     envvar="FERROLB_KEEP_CONNECTIONS",
     is_flag=True,
@@ -263,6 +283,7 @@ def speaker_options(flags: SpeakerFlags, environment: Mapping[str, str]) -> Spea
         passes_secrets=flags.frrk8s_secret_passthrough,
         keeps_connections=flags.keep_connections,
         keep_connections_s=flags.keep_connections_for,
+        reply_mark_mask=flags.reply_mark_mask,
         gossip=_gossip_options(flags, environment),
     )
 

@@ -7,6 +7,8 @@ from enum import StrEnum
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.replies import DEFAULT_MARK_MASK
+
 if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName
     from ferrolb.platform.runtime import MetricsTls
@@ -130,6 +132,8 @@ class SpeakerOptions:
     """
     keep_connections_s: float = DEFAULT_KEEP_CONNECTIONS_S
     """How long this node still serves the connections of an address that has left it."""
+    reply_mark_mask: int = DEFAULT_MARK_MASK
+    """The bits of the firewall mark that `ferrolb.io/reply-via` uses."""
     gossip: GossipOptions | None = None
     """The gossip's settings. None: no gossip, and every node is assumed to run a speaker."""
 

@@ -44,6 +44,7 @@ class Advertise:
 
     They are not filtered by the address families that each peer's session has negotiated.
     """
+    answers_ping: bool = False
 
 
 def decide_routes(
@@ -86,7 +87,12 @@ def decide_routes(
     routes = _by_peer(matching, addresses, bgp.peers)
     if not routes:
         return Withhold(reason=WithholdReason.NO_PEER)
-    wanted = Advertise(addresses=addresses, pool=pool, routes=routes)
+    wanted = Advertise(
+        addresses=addresses,
+        pool=pool,
+        routes=routes,
+        answers_ping=any(advertisement.answers_ping for advertisement in matching),
+    )
     if not is_giving_way(service, endpoints, view, node=node):
         return wanted
     others = OtherNodes(

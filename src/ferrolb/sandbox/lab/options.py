@@ -107,6 +107,8 @@ class LabOptions:
     """Further arguments for every speaker."""
     keeps_connections: bool = False
     """The speakers get `--keep-connections`."""
+    has_net_admin: bool = False
+    """The speakers get `NET_ADMIN`, as they do with `--keep-connections` or `speaker_command`."""
     failover_time_s: float | None = None
     """The speakers' `--failover-time`; None: their default."""
     has_controller: bool = True

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.announce import Sessions, View
     from ferrolb.decisions.config import BgpConfig
-    from ferrolb.model import ServiceKey
+    from ferrolb.model import IPAddress, ServiceKey
     from ferrolb.platform.kube import Change, NodeObject, RawObject
     from ferrolb.platform.net import LinkMonitor
     from ferrolb.protocols.bgp import Peer
@@ -121,6 +121,10 @@ class Bgp:
     def routed(self) -> Iterator[ServiceKey]:
         """Return the Services with routes from this node, even if no router has them yet."""
         return self._routes.wanted()
+
+    def pinged(self, key: ServiceKey) -> tuple[IPAddress, ...]:
+        """Return a Service's addresses, if it has routes from here and is to answer ping."""
+        return self._routes.pinged(key)
 
     def set_sessions(self, sessions: Sessions) -> None:
         """Store which BGP sessions work on each node, as the speakers report by gossip.

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from ferrolb.decisions.announce import Obstacle, Sessions
-    from ferrolb.model import BgpPeer, Route, ServiceKey
+    from ferrolb.model import BgpPeer, IPAddress, Route, ServiceKey
     from ferrolb.speaker.bgp.reports import RouteReports
     from ferrolb.speaker.shared import Shared
 
@@ -105,6 +105,11 @@ class RouteAnnouncer:
     def wanted(self) -> Iterator[ServiceKey]:
         """Return the Services that this node tries to announce by BGP, successfully or not."""
         return iter(self._wanted)
+
+    def pinged(self, key: ServiceKey) -> tuple[IPAddress, ...]:
+        """Return a Service's addresses, if it has routes from here and is to answer ping."""
+        wanted = self._wanted.get(key)
+        return wanted.addresses if wanted is not None and wanted.answers_ping else ()
 
     def refresh(self) -> None:
         """Update all Services' BGP reports soon: routers may have gained or lost routes."""

@@ -1,0 +1,27 @@
+"""Decides through which interface and router a node replies, for `ferrolb.io/reply-via`.
+
+Writing the result into the kernel is the job of `platform.net`.
+"""
+
+from __future__ import annotations
+
+from ferrolb.decisions.replies.marks import DEFAULT_MARK_MASK, MAX_MARK_BITS, MarkMask, number_hops
+from ferrolb.decisions.replies.routes import (
+    NextHop,
+    ReplyRoute,
+    advertisements_in_force,
+    has_reply_annotations,
+    next_hops,
+)
+
+__all__ = [
+    "DEFAULT_MARK_MASK",
+    "MAX_MARK_BITS",
+    "MarkMask",
+    "NextHop",
+    "ReplyRoute",
+    "advertisements_in_force",
+    "has_reply_annotations",
+    "next_hops",
+    "number_hops",
+]

@@ -169,8 +169,10 @@ def test_upgrade_of_kubernetes(administrator, cluster, tmp_path):
     new = find_binaries({"FERROLB_ENVTEST_DIR": os.environ["FERROLB_UPGRADE_DIR"]})
     version, archive = version_of(new), write_images(new, tmp_path)
     assert version != version_of(cluster.binaries)
-    on_each({*cluster.nodes, *SPARES}, lambda node: cluster.load(node, archive))
+    for node in {*cluster.nodes, *SPARES}:  # all at once would starve the API servers
+        cluster.load(node, archive)
     archive.unlink()
+    cluster.wait_whole()
     manifests = {node: cluster.on(node, f"cat {VIP_MANIFEST}") for node in cluster.control_plane}
 
     for node in cluster.nodes:

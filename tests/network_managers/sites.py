@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from tests.network_managers.machines import Machine, Programs
+from tests.support import vip_server
 from tests.support.cluster import advertisement, pool, wait_until
 from tests.support.lab_router import RoutedCluster, web
 from tests.support.tls import key_pem, pem, signed
@@ -65,15 +66,11 @@ class Site(RoutedCluster):
         authority = signed("cluster", is_authority=True)
         certificate, key = signed("kubernetes.default.svc", authority=authority)
         (self.folder / "ca.crt").write_bytes(pem(authority[0]))
-        (self.folder / "server.pem").write_bytes(pem(certificate) + key_pem(key))
+        (self.folder / "server.crt").write_bytes(pem(certificate))
+        (self.folder / "server.key").write_bytes(key_pem(key))
         (self.folder / "vip.key").write_text(new_key())
+        server = (vip_server.__file__, "::", str(API_PORT), str(self.folder))
         for name in self.nodes:
-            server = (
-                str(_HERE / "api_server.py"),
-                name,
-                str(API_PORT),
-                f"{self.folder}/server.pem",
-            )
             self.programs.start("server", name, sys.executable, "-P", *server)
             self.start_vip(name, *flags)
 

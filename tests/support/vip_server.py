@@ -1,6 +1,6 @@
-"""Stands in for an API server: answers every request on port 6443 with status 200.
+"""Stands in for an API server: answers every request with status 200 and an empty JSON object.
 
-Its argument is the address to listen on. It reads the lab's certificate from the current folder.
+Arguments: the address to listen on, the port, and the folder with `server.crt` and `server.key`.
 After SIGUSR1 it does what a real server does while its node shuts down: connections stay open, the
 status is 500, and a request that needs etcd waits.
 """
@@ -21,15 +21,15 @@ async def answer(reader, writer):
             status = 500 if IS_ENDING.is_set() else 200
             if IS_ENDING.is_set() and b"exclude=etcd" not in request:
                 await asyncio.Event().wait()
-            writer.write(b"HTTP/1.1 %d X\r\nContent-Length: 0\r\n\r\n" % status)
+            writer.write(b"HTTP/1.1 %d X\r\nContent-Length: 3\r\n\r\n{}\n" % status)
 
 
-async def main(host):
+async def main(host, port="6443", folder="."):
     asyncio.get_running_loop().add_signal_handler(signal.SIGUSR1, IS_ENDING.set)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain("server.crt", "server.key")
+    context.load_cert_chain(f"{folder}/server.crt", f"{folder}/server.key")
     family = socket.AF_INET6 if ":" in host else socket.AF_INET
-    listener = socket.create_server((host, 6443), family=family, dualstack_ipv6=host == "::")
+    listener = socket.create_server((host, int(port)), family=family, dualstack_ipv6=host == "::")
     await (await asyncio.start_server(answer, sock=listener, ssl=context)).serve_forever()
 
 

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import sys
+from ferrolb._compat import install_import_hooks
 
-from ferrolb._moved import MovedFinder
-
-sys.meta_path.insert(0, MovedFinder())
+install_import_hooks()
 
 __version__ = "0.6.0"

@@ -54,7 +54,6 @@ from ferrolb.model.layer2 import (
     is_virtual_router,
 )
 from ferrolb.model.names import Namespace, NodeName, ObjectRef, PoolName, ServiceKey
-from ferrolb.model.old_names import find_old_name, with_old_methods
 from ferrolb.model.other_products import (
     OTHER_ANNOTATIONS,
     OTHER_FINALIZERS,
@@ -165,7 +164,6 @@ __all__ = [
     "describe_classes",
     "families_of",
     "family_of",
-    "find_old_name",
     "hanging_lines",
     "is_buggy",
     "is_maintenance",
@@ -185,5 +183,4 @@ __all__ = [
     "summarize_range",
     "table_lines",
     "text_at",
-    "with_old_methods",
 ]

@@ -75,7 +75,6 @@ from ferrolb.decisions.announce.unannounced import (
 from ferrolb.decisions.announce.unrouted import explain_unrouted
 from ferrolb.decisions.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts, Placing
 from ferrolb.decisions.announce.view import Standing, View, interfaces_of
-from ferrolb.model import find_old_name
 
 __all__ = [
     "ADVERTISEMENT_HOLD_S",
@@ -152,7 +151,3 @@ __all__ = [
     "unfit_reason",
     "unusable",
 ]
-
-
-def __getattr__(name: str) -> object:
-    return find_old_name(__name__, name)

@@ -5,8 +5,6 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.model import with_old_methods
-
 if TYPE_CHECKING:
     from ferrolb.model import ServiceKey
 
@@ -46,7 +44,6 @@ class Unannounced(NamedTuple):
     """The text of the Warning event on the unannounced Service; empty if none is to be sent."""
 
 
-@with_old_methods
 class WarningDelays:
     """Holds back the warning for each unannounced Service until `DELAY_S` have passed."""
 

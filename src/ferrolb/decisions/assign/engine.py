@@ -28,7 +28,6 @@ from ferrolb.model import (
     Reason,
     Verdict,
     is_served,
-    with_old_methods,
 )
 from ferrolb.model.deadlines import earliest
 
@@ -52,7 +51,6 @@ SPEAKERS_AGAIN_S: Final = 10.0
 """Seconds between rechecks of a Service that awaits a speaker upgrade; Pods are not watched."""
 
 
-@with_old_methods
 class Engine:
     """Decides the addresses and events of all Services, and owns the allocator.
 

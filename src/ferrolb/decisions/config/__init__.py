@@ -131,7 +131,7 @@ from ferrolb.decisions.config.state import (
     configuration_status,
     definitions_condition,
     field_condition,
-    handler_condition,
+    listing_condition,
     pool_condition,
     read_conditions,
     remark_condition,
@@ -139,7 +139,6 @@ from ferrolb.decisions.config.state import (
     reports_error,
     rights_condition,
     speaker_condition,
-    unknown_condition,
 )
 from ferrolb.decisions.config.used_addresses import read_used_addresses, used_addresses_condition
 from ferrolb.model import Community
@@ -234,10 +233,10 @@ __all__ = [
     "frr_k8s_condition",
     "frr_prefixes",
     "gossip_gaps",
-    "handler_condition",
     "intended_prefixes",
     "is_former_configuration",
     "label_map",
+    "listing_condition",
     "missing_names",
     "names_password",
     "native_condition",
@@ -286,7 +285,6 @@ __all__ = [
     "speakers_without",
     "stray_annotations",
     "twin_remark",
-    "unknown_condition",
     "unreadable_object",
     "used_addresses_condition",
     "without_bfd",

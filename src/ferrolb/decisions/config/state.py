@@ -187,26 +187,6 @@ def listing_condition(condition_type: str, reason: str, lines: Sequence[str]) ->
     )
 
 
-def handler_condition(condition_type: str) -> Condition:
-    """Return the condition for a valid configuration that could not be applied."""
-    return Condition(
-        type=condition_type,
-        is_true=False,
-        reason=ConditionReason.CONFIGURATION_ERROR,
-        message=_PREFIX + "general handler sync state error",
-    )
-
-
-def unknown_condition(condition_type: str, message: str) -> Condition:
-    """Return the condition for a configuration that could not be read at all."""
-    return Condition(
-        type=condition_type,
-        is_true=False,
-        reason=ConditionReason.UNKNOWN_ERROR,
-        message=_fitting(message, []),
-    )
-
-
 def configuration_status(conditions: Iterable[Condition]) -> ConfigurationStatus:
     """Derive `result` and `errorSummary` from the conditions, which have distinct types."""
     listed = tuple(conditions)

@@ -31,7 +31,6 @@ from ferrolb.model import (
     other_family,
     quote,
     quote_list,
-    with_old_methods,
 )
 
 if TYPE_CHECKING:
@@ -45,7 +44,6 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, Pool, PoolName
 
 
-@with_old_methods
 class Allocator:
     """Assigns addresses from the current pools, and records which Service holds which.
 

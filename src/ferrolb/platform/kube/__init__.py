@@ -7,7 +7,6 @@ logic. Times are read from the event loop's clock.
 
 from __future__ import annotations
 
-from ferrolb.model import find_old_name
 from ferrolb.platform.kube.api.client import (
     USER_AGENT,
     ApiClient,
@@ -333,7 +332,3 @@ __all__ = [
     "version_of",
     "wait_for_lists",
 ]
-
-
-def __getattr__(name: str) -> object:
-    return find_old_name(__name__, name)

@@ -11,7 +11,6 @@ from dataclasses import dataclass, replace
 from time import monotonic
 from typing import TYPE_CHECKING, Final, Protocol
 
-from ferrolb.model import with_old_methods
 from ferrolb.model.deadlines import earliest
 from ferrolb.platform.net.answering import STALL_S, Beat, answering_loop
 from ferrolb.platform.net.errors import InterfaceGoneError, PacketSocketError
@@ -122,7 +121,6 @@ class FrameHealth:
         return not self.sockets and not self.groups
 
 
-@with_old_methods
 class FrameDriver:
     """Answers and sends ARP and NDP on each interface's packet sockets; joins NDP's groups.
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from ferrolb.model import find_old_name
 from ferrolb.platform.runtime.configuration_log import ConfigurationLog
 from ferrolb.platform.runtime.connections import serve_http
 from ferrolb.platform.runtime.decision_log import DecisionLog
@@ -63,7 +62,3 @@ __all__ = [
     "serve_http",
     "show_certificate",
 ]
-
-
-def __getattr__(name: str) -> object:
-    return find_old_name(__name__, name)

@@ -6,7 +6,6 @@ reasons go out. `decisions.announce` elects an address's node, and `platform.net
 
 from __future__ import annotations
 
-from ferrolb.model import find_old_name
 from ferrolb.protocols.arp_ndp.announcer import CLAIM_INTERVAL_S, Announcer
 from ferrolb.protocols.arp_ndp.arp import ArpPacket, decode_arp, encode_arp, gratuitous_arp
 from ferrolb.protocols.arp_ndp.budget import ArpBudget
@@ -76,7 +75,3 @@ __all__ = [
     "segment_of",
     "solicited_node_group",
 ]
-
-
-def __getattr__(name: str) -> object:
-    return find_old_name(__name__, name)

@@ -7,7 +7,7 @@ from dataclasses import replace
 from ipaddress import IPv6Address, ip_address
 from typing import TYPE_CHECKING, Final, Protocol
 
-from ferrolb.model import MacAddress, is_virtual_router, with_old_methods
+from ferrolb.model import MacAddress, is_virtual_router
 from ferrolb.protocols.arp_ndp.gratuitous import GratuitousSchedule
 from ferrolb.protocols.arp_ndp.holdings import Holdings
 from ferrolb.protocols.arp_ndp.ndp import solicited_node_group
@@ -83,7 +83,6 @@ class Listener(Protocol):
         """
 
 
-@with_old_methods
 class Announcer:
     """Answers ARP and NDP for this node's Service addresses, and sends gratuitous frames for them.
 

@@ -29,14 +29,17 @@ def _renamed(package: str, **names: str) -> dict[str, str]:
 
 
 _MOVED: Final = {
+    "_moved": "_compat.modules",
     "answer": "diagnostics.report",
     "converge": "decisions.assign",
-    "decisions.announce.claims": "decisions.succession.claims",
-    "decisions.announce.rivals": "decisions.succession.rivals",
-    "decisions.announce.succession": "decisions.succession.succession",
+    "decisions.announce.claims": "_compat.succession.claims",
+    "decisions.announce.rivals": "_compat.succession.rivals",
+    "decisions.announce.succession": "_compat.succession.succession",
+    "decisions.succession": "_compat.succession",
     "due": "model.deadlines",
     "l2": "protocols.arp_ndp",
-    "protocols.arp_ndp.address_probe": "decisions.succession.address_probe",
+    "model.old_names": "_compat.names",
+    "protocols.arp_ndp.address_probe": "_compat.succession.address_probe",
     "protocols.arp_ndp.disputes": "decisions.failover.rules",
     "speaker.decision": "decisions.failover.machine",
     "speaker.layer2.deference": "decisions.failover.rules",

@@ -5,7 +5,7 @@ from pkgutil import resolve_name
 
 import pytest
 
-from ferrolb.model.old_names import OLD_METHODS, OLD_NAMES
+from ferrolb._compat.names import OLD_METHODS, OLD_NAMES
 
 
 @pytest.mark.parametrize("old", OLD_NAMES)

@@ -11,10 +11,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb._compat.succession.address_probe import AddressProbe
+from ferrolb._compat.succession.claims import LateClaims
+from ferrolb._compat.succession.rivals import Rival, Rivals
 from ferrolb.decisions.announce import Announce, Withhold, WithholdReason, decide
-from ferrolb.decisions.succession.address_probe import AddressProbe
-from ferrolb.decisions.succession.claims import LateClaims
-from ferrolb.decisions.succession.rivals import Rival, Rivals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from ferrolb._moved import _MOVED, _current
+from ferrolb._compat.modules import _MOVED, _current
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 RELEASED = ROOT / "tests/vectors/released"
 
 IMPORT_EACH = """

@@ -2,7 +2,7 @@
 
 from ipaddress import IPv4Address
 
-from ferrolb.decisions.succession import AddressProbe
+from ferrolb._compat.succession import AddressProbe
 from ferrolb.model import NodeName
 
 OWNER, OTHER = NodeName("owner"), NodeName("other")

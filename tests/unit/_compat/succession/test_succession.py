@@ -5,8 +5,8 @@ from ipaddress import ip_address
 from tests.support.announcing import A, B, ad, ends, make_view, match, prefer
 from tests.support.builders import make_service
 
+from ferrolb._compat.succession import Succession
 from ferrolb.decisions.announce import Announce, Withhold
-from ferrolb.decisions.succession import Succession
 from ferrolb.model import ServiceKey
 
 KEY = ServiceKey("default", "web")

@@ -5,9 +5,9 @@ The classes remain because an early release exported them.
 
 from __future__ import annotations
 
-from ferrolb.decisions.succession.address_probe import AddressProbe
-from ferrolb.decisions.succession.claims import LateClaims
-from ferrolb.decisions.succession.rivals import Rival
-from ferrolb.decisions.succession.succession import Succession
+from ferrolb._compat.succession.address_probe import AddressProbe
+from ferrolb._compat.succession.claims import LateClaims
+from ferrolb._compat.succession.rivals import Rival
+from ferrolb._compat.succession.succession import Succession
 
 __all__ = ["AddressProbe", "LateClaims", "Rival", "Succession"]

@@ -1,0 +1,93 @@
+"""The import hook that gives modules and classes the names that they had in earlier releases."""
+
+from __future__ import annotations
+
+from functools import partial
+from importlib.machinery import PathFinder, SourceFileLoader
+from pkgutil import resolve_name
+from typing import TYPE_CHECKING, Final
+
+from typing_extensions import override
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from importlib.machinery import ModuleSpec
+    from types import ModuleType
+
+OLD_NAMES: Final = {
+    "ferrolb.decisions.announce.LateClaims": "ferrolb._compat.succession:LateClaims",
+    "ferrolb.decisions.announce.Rival": "ferrolb._compat.succession:Rival",
+    "ferrolb.decisions.announce.Silences": "ferrolb.decisions.announce:WarningDelays",
+    "ferrolb.decisions.announce.Succession": "ferrolb._compat.succession:Succession",
+    "ferrolb.decisions.config.handler_condition": "ferrolb._compat.conditions:handler_condition",
+    "ferrolb.decisions.config.unknown_condition": "ferrolb._compat.conditions:unknown_condition",
+    "ferrolb.model.find_old_name": "ferrolb._compat.names:find_old_name",
+    "ferrolb.protocols.arp_ndp.Inquiry": "ferrolb._compat.succession:AddressProbe",
+    "ferrolb.platform.kube.L2StatusContent": "ferrolb.platform.kube:ServiceStatusContent",
+    "ferrolb.platform.kube.L2StatusLabels": "ferrolb.platform.kube:ServiceStatusLabels",
+    "ferrolb.platform.kube.L2StatusMeta": "ferrolb.platform.kube:ServiceStatusMeta",
+    "ferrolb.platform.kube.L2StatusObject": "ferrolb.platform.kube:ServiceStatusObject",
+    "ferrolb.platform.kube.L2StatusWriter": "ferrolb.platform.kube:ServiceStatusWriter",
+    "ferrolb.platform.runtime.SilenceTeller": "ferrolb.platform.runtime:UnannouncedWarner",
+    "ferrolb.platform.runtime.settle": "ferrolb.platform.runtime:freeze_loaded_objects",
+}
+"""Maps each renamed class or function's old dotted name to its current module and name."""
+
+OLD_METHODS: Final = {
+    "ferrolb.decisions.announce.unannounced.WarningDelays": {"judge": "update"},
+    "ferrolb.decisions.assign.engine.Engine": {"settle": "on_status_written"},
+    "ferrolb.decisions.ipam.allocator.Allocator": {"hold": "hold_frozen"},
+    "ferrolb.platform.net.frames.FrameDriver": {
+        "ask": "probe_held",
+        "challenge": "probe_unicast",
+        "search": "probe_unheld",
+    },
+    "ferrolb.protocols.arp_ndp.announcer.Announcer": {
+        "challenges": "probes_unicast",
+        "questions": "probes_held",
+        "searches": "probes_unheld",
+    },
+}
+"""For each class, the old and the current name of its renamed methods."""
+
+_MODULES: Final = frozenset(path.rpartition(".")[0] for path in (*OLD_NAMES, *OLD_METHODS))
+
+
+def find_old_name(package: str, name: str) -> object:
+    """Return a renamed class or function by its old name; for a package's `__getattr__`.
+
+    Raises:
+        AttributeError: the package never had that name.
+    """
+    new = OLD_NAMES.get(f"{package}.{name}")
+    if new is None:
+        raise AttributeError(f"module {package!r} has no attribute {name!r}")
+    return resolve_name(new)
+
+
+class _OldNamesLoader(SourceFileLoader):
+    """Loads a module as usual, and then adds its old names and its classes' old methods."""
+
+    @override
+    def exec_module(self, module: ModuleType) -> None:
+        super().exec_module(module)
+        vars(module).setdefault("__getattr__", partial(find_old_name, self.name))
+        for path, methods in OLD_METHODS.items():
+            parent, _, name = path.rpartition(".")
+            if parent == self.name:
+                cls = getattr(module, name)
+                for old, new in methods.items():
+                    setattr(cls, old, getattr(cls, new))
+
+
+class OldNamesFinder:
+    """Finds the modules that have old names, and leaves all others to the usual finders."""
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None, _target: object = None
+    ) -> ModuleSpec | None:
+        """Return the module's usual spec, with a loader that adds the old names."""
+        spec = PathFinder.find_spec(name, path) if name in _MODULES else None
+        if spec is not None and isinstance(spec.loader, SourceFileLoader):
+            spec.loader = _OldNamesLoader(name, spec.loader.path)
+        return spec

@@ -46,7 +46,8 @@ from ferrolb.protocols.records import Ask
 
 if TYPE_CHECKING:
     from ferrolb.decisions.announce import Judgement
-    from ferrolb.decisions.failover.evaluation import Context, Evaluation
+    from ferrolb.decisions.failover.context import Context
+    from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.evidence import Verdict
     from ferrolb.decisions.failover.states import State
     from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName

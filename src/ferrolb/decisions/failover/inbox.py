@@ -32,8 +32,8 @@ from ferrolb.protocols.records import (
 
 if TYPE_CHECKING:
     from ferrolb.decisions.failover.announcement import Announcement
+    from ferrolb.decisions.failover.context import Context
     from ferrolb.decisions.failover.dependencies import Dependencies
-    from ferrolb.decisions.failover.evaluation import Context
     from ferrolb.decisions.failover.speakers import Speakers
     from ferrolb.decisions.failover.watch import Watch
     from ferrolb.model import IPAddress, MacAddress, NodeName

@@ -65,6 +65,7 @@ from ferrolb.decisions.failover.actions import (
 )
 from ferrolb.decisions.failover.announcement import Announcement
 from ferrolb.decisions.failover.cluster import Cluster, rank
+from ferrolb.decisions.failover.context import Context
 from ferrolb.decisions.failover.dependencies import (
     Dependencies,
     EchoTarget,
@@ -74,7 +75,7 @@ from ferrolb.decisions.failover.dependencies import (
     Started,
     Takeover,
 )
-from ferrolb.decisions.failover.evaluation import Context, Evaluation
+from ferrolb.decisions.failover.evaluation import Evaluation
 from ferrolb.decisions.failover.evidence import Evidence
 from ferrolb.decisions.failover.first_use import FirstUse
 from ferrolb.decisions.failover.groups import Groups

@@ -31,7 +31,8 @@ from ferrolb.decisions.failover.steps import (
 
 if TYPE_CHECKING:
     from ferrolb.decisions.announce import Judgement
-    from ferrolb.decisions.failover.evaluation import Context, Evaluation
+    from ferrolb.decisions.failover.context import Context
+    from ferrolb.decisions.failover.evaluation import Evaluation
 
 
 def by_plain_rule(ctx: Context, ev: Evaluation) -> Announce | Withhold:

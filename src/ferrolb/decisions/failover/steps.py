@@ -28,7 +28,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ferrolb.decisions.announce import Judgement, NodeVerdicts
-    from ferrolb.decisions.failover.evaluation import Context, Evaluation
+    from ferrolb.decisions.failover.context import Context
+    from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.states import HandoverRequest, State
     from ferrolb.model import InterfaceRule, NodeName
 

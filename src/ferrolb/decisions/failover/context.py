@@ -1,0 +1,48 @@
+"""What the failover rules know about the cluster and this node."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ferrolb.decisions.failover.cluster import Cluster
+    from ferrolb.decisions.failover.evidence import Evidence
+    from ferrolb.decisions.failover.first_use import FirstUse
+    from ferrolb.decisions.failover.groups import Groups
+    from ferrolb.decisions.failover.links import Links
+    from ferrolb.decisions.failover.pending import Pending
+    from ferrolb.decisions.failover.plan import Plan
+    from ferrolb.decisions.failover.prober import Prober
+    from ferrolb.decisions.failover.states import Claim
+    from ferrolb.decisions.failover.takeovers import Takeovers
+    from ferrolb.model import NodeName
+    from ferrolb.protocols.records import Replica
+
+
+@dataclass(kw_only=True, slots=True)
+class Context:
+    """What this speaker knows, apart from any one Service."""
+
+    node: NodeName
+    groups: Groups
+    replica: Replica
+    evidence: Evidence
+    cluster: Cluster
+    links: Links
+    prober: Prober
+    plan: Plan
+    takeovers: Takeovers
+    first_use: FirstUse
+    pending: Pending
+    has_api: bool = True
+    is_plain: bool = False
+    has_reported: bool = False
+    """Whether the elections know if this node is ready."""
+    has_decided: bool = False
+    """Whether this speaker has seen every Service."""
+    is_leaving: bool = False
+    muted: frozenset[str] = frozenset()
+    """The interfaces that must send no ARP or NDP replies or announcements after losing carrier."""
+    claims: dict[NodeName, Claim] = field(default_factory=dict)
+    """Where owners were last heard that have published no interfaces, being outside the gossip."""

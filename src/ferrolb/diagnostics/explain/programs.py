@@ -26,12 +26,8 @@ from ferrolb.model import (
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-_COMPLAINTS: Final = (
-    ConditionReason.FIELD_ERRORS,
-    ConditionReason.CONFIGURATION_ERROR,
-    ConditionReason.MISSING_DEFINITIONS,
-    ConditionReason.BGP_NOT_SERVED,
-)
+_FAULTS: Final = (ConditionReason.MISSING_DEFINITIONS, ConditionReason.BGP_NOT_SERVED)
+_COMPLAINTS: Final = (ConditionReason.FIELD_ERRORS, ConditionReason.CONFIGURATION_ERROR, *_FAULTS)
 """The `reason` values of ConfigurationState conditions that say why a speaker cannot announce."""
 
 _KNOWN_OTHERWISE: Final = {*_COMPLAINTS, ConditionReason.MISSING_RIGHTS, ConditionReason.REMARKS}
@@ -105,10 +101,12 @@ def speaker_problem(decisions: Decisions, node: NodeName) -> Finding | None:
     )
 
 
-def speaker_complaint(snapshot: Snapshot, node: NodeName) -> Finding | None:
+def speaker_complaint(
+    snapshot: Snapshot, node: NodeName, *, with_errors: bool = True
+) -> Finding | None:
     """Return a finding if a speaker rejects its configuration, lacks a right, or is not ready."""
     name = f"speaker-{node}"
-    for reason in _COMPLAINTS:
+    for reason in _COMPLAINTS if with_errors else _FAULTS:
         if lines := reported(snapshot, name, reason):
             fix = kubectl.run("describe", kubectl.own_ref(snapshot, "ConfigurationState", name))
             return of_pools.SPEAKER_REJECTS(node=node, message=lines[0], fix=fix)

@@ -9,6 +9,7 @@ from ferrolb.decisions.config import (
     WITHOUT_RESTART,
     SessionFacts,
     SessionFailure,
+    reports_error,
     without_bfd,
 )
 from ferrolb.diagnostics.explain import kubectl
@@ -105,7 +106,14 @@ def session_state(decisions: Decisions, node: NodeName, peer: BgpPeer) -> Findin
     if session is None:
         is_unknown = facts is None or facts.is_frr_k8s or "sessions" in facts.truncated
         entry = of_answers.SESSION_UNKNOWN if is_unknown else of_nodes.SESSION_NOT_STARTED
-        return speaker_complaint(snapshot, node) or entry(node=node, peer=peer.name, router=router)
+        own = kubectl.own_ref(snapshot, PEER_KIND, peer.name)
+        is_in_force = node in decisions.earlier_versions.get(own, ()) or not reports_error(
+            snapshot.state(f"speaker-{node}"), own
+        )
+        # an error in the configuration ends no session that is in force
+        is_unharmed = facts is not None and is_unknown and is_in_force
+        complaint = speaker_complaint(snapshot, node, with_errors=not is_unharmed)
+        return complaint or entry(node=node, peer=peer.name, router=router)
     if session.is_up:
         return of_answers.SESSION_UP(router=router, since=time_of(session.since))
     entry = _failure_of(session, peer)

@@ -247,6 +247,15 @@ def _uncertain(comparison: Comparison, effects: Sequence[Effect]) -> Iterator[st
         for ref, by_node in before.earlier_versions.items()
         if all(earlier.version for earlier in by_node.values())
     }
+    if earlier := sorted(
+        f"{ref.kind}/{ref.name}"
+        for ref in before.earlier_versions
+        if before.snapshot.find(ref.kind, ref.name)
+        == comparison.after.snapshot.find(ref.kind, ref.name)
+    ):
+        yield (
+            f"what correcting {name_some(earlier)} would change: the last valid version is in force"
+        )
     if invalid:
         yield f"which earlier version of the invalid {name_some(sorted(invalid))} is in force"
     if before.snapshot.installation.is_metallb:

@@ -24,7 +24,6 @@ from ferrolb.decisions.config.bfd_profiles import BFD_PROFILE_KIND, read_bfd_pro
 from ferrolb.decisions.config.bgp import BgpConfig, parse_bgp
 from ferrolb.decisions.config.bgp_advertisements import (
     BGP_ADVERTISEMENT_KIND,
-    pool_issues,
     read_bgp_advertisement,
 )
 from ferrolb.decisions.config.bgp_conditions import (
@@ -35,6 +34,7 @@ from ferrolb.decisions.config.bgp_conditions import (
     native_condition,
     without_bfd,
 )
+from ferrolb.decisions.config.bgp_conflicts import pool_issues
 from ferrolb.decisions.config.bgp_coverage import pools_with_bgp
 from ferrolb.decisions.config.bgp_objects import AcceptedBgp, BgpObjects
 from ferrolb.decisions.config.communities import (

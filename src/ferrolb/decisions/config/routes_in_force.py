@@ -14,9 +14,9 @@ from typing import TYPE_CHECKING
 from ferrolb.decisions.config.aggregation import MAX_LENGTH, aggregation_issues, shortest_length
 from ferrolb.decisions.config.bgp_advertisements import (
     BGP_ADVERTISEMENT_KIND,
-    preference_issue,
     read_bgp_advertisement,
 )
+from ferrolb.decisions.config.bgp_conflicts import preference_issue
 from ferrolb.decisions.config.conflicts import Candidate, resolve_conflicts
 from ferrolb.decisions.config.errors import ConfigError, Issue, errors_of
 from ferrolb.decisions.config.pool_selection import PoolSelection

@@ -1,0 +1,86 @@
+"""Checks one BGPAdvertisement against the pools and the other advertisements."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypeAlias
+
+from ferrolb.decisions.config.aggregation import MAX_LENGTH, aggregation_issues
+from ferrolb.decisions.config.bgp_advertisements import BGP_ADVERTISEMENT_KIND
+from ferrolb.decisions.config.errors import Issue
+from ferrolb.decisions.config.reading import label_map
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ferrolb.decisions.config.pools import PoolDraft
+    from ferrolb.model import BgpAdvertisement, Json, PoolName
+
+Nodes: TypeAlias = "Sequence[Mapping[str, str]]"
+"""The labels of each node."""
+
+
+def pool_issues(
+    advertisement: BgpAdvertisement,
+    others: Sequence[BgpAdvertisement],
+    pools: Iterable[tuple[PoolDraft, Json]],
+    nodes: Nodes,
+) -> list[Issue]:
+    """Return an advertisement's conflicts of aggregation length and of local preference.
+
+    `pools` pairs each parsed pool with its Kubernetes object, whose labels are matched against the
+    advertisements' pool selectors.
+    """
+    lengths = {version: advertisement.length(version) for version in MAX_LENGTH}
+    competing = [
+        other
+        for other in others
+        if other.local_pref != advertisement.local_pref and _meet(advertisement, other, nodes)
+    ]
+    issues: list[Issue] = []
+    for pool, raw in pools:
+        labels = label_map(raw)
+        if not selects_pool(advertisement, pool.name, labels):
+            continue
+        issues += aggregation_issues(lengths, pool.entries, path="spec")
+        versions = {entry.prefixes[0].version for entry in pool.entries}
+        for other in competing:
+            is_same_length = any(other.length(version) == lengths[version] for version in versions)
+            if is_same_length and selects_pool(other, pool.name, labels):
+                issues.append(preference_issue(advertisement, other, pool.name))
+    return list(dict.fromkeys(issues))
+
+
+def preference_issue(
+    advertisement: BgpAdvertisement, other: BgpAdvertisement, pool: PoolName
+) -> Issue:
+    """Return the issue that `other` gives the routes of a pool another local preference."""
+    text = (
+        f"invalid local preference {advertisement.local_pref}: local preferernce "
+        f"{other.local_pref} was already set for the same type of BGP update. Check "
+        "existing BGP advertisements with common pools and aggregation lengths"
+    )
+    cause = f"{BGP_ADVERTISEMENT_KIND} {other.name} has it, for pool {pool}"
+    return Issue("spec.localPref", text, cause=cause)
+
+
+def selects_pool(
+    advertisement: BgpAdvertisement, pool: PoolName, labels: Mapping[str, str]
+) -> bool:
+    """Return whether the advertisement is for the pool of this name and these labels."""
+    if not advertisement.pools and not advertisement.pool_selectors:
+        return True
+    return pool in advertisement.pools or any(
+        selector.matches(labels) for selector in advertisement.pool_selectors
+    )
+
+
+def _meet(advertisement: BgpAdvertisement, other: BgpAdvertisement, nodes: Nodes) -> bool:
+    """Return whether two BGPAdvertisements apply to a common node and a common peer.
+
+    Return False if either has service selectors.
+    """
+    if advertisement.service_selectors or other.service_selectors:
+        return False
+    if advertisement.peers and other.peers and not advertisement.peers & other.peers:
+        return False
+    return any(advertisement.is_at(labels) and other.is_at(labels) for labels in nodes)

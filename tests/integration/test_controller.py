@@ -258,6 +258,8 @@ def test_an_address_is_frozen_over_a_restart_while_its_pool_is_invalid(cluster):
     cluster.wait_address("web", "192.0.2.0")
     assert first.stop() == 0
     cluster.apply(pool("p", "192.0.2.0/240"))
+    saved = ("secret", "ferrolb-last-valid", "-n=metallb-system")
+    cluster.kubectl("delete", *saved, "--ignore-not-found")  # so no valid version is known
     cluster.start_controller()
     cluster.wait_event("web", "AddressFrozen")
     assert cluster.address("web") == "192.0.2.0"

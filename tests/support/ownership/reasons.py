@@ -23,7 +23,13 @@ class Reasons:
     def of(self, move):
         """Return why an address has moved; None if nothing allows it."""
         reasons = (self.first_use, self.silent, self.unfit, self.grace_over, self.hidden)
-        reasons += (self.former_owner, self.joined, self.failback, self.balance)
+        reasons += (
+            self.kubelet_closed,
+            self.former_owner,
+            self.joined,
+            self.failback,
+            self.balance,
+        )
         return next((reason.__name__ for reason in reasons if reason(move)), None)
 
     def lacks_consent(self, move):
@@ -92,10 +98,16 @@ class Reasons:
         def is_mute(node):
             lost = when.filtered("udp", node, new) + when.filtered("udp", new, node)
             away = when.of((*SILENT, "pause", "no-gossip"), node) + when.ended(node)
-            return is_in(lost + away + when.of(("no-gossip",), new))
+            return is_in(lost + away + when.of(("loss",)) + when.of(("no-gossip",), new))
 
         others = (node for node in self.setup.names if node not in {old, new})
         return is_blind(new) and all(is_blind(node) or is_mute(node) for node in others)
+
+    def kubelet_closed(self, move):
+        """A firewall begins to reject the kubelet's port while the speaker is absent."""
+        starts = [start for start, _ in self.when.filtered("kubelet", None, move.old)]
+        ended = merged(self.when.ended(move.old))
+        return self._follows([(at, end) for at in starts for s, end in ended if s < at < end], move)
 
     def former_owner(self, move):
         """A node announces until it hears that it is replaced, and its successor corrects that."""
@@ -120,7 +132,7 @@ class Reasons:
         )
 
     def failback(self, move):
-        """It goes to a node that could not have it before, or that another annotation passed by."""
+        """It goes to a node that could not have it before, or that balancing had passed by."""
         when = self.when
         if when.annotations(move.at - LATE_S, move.at).isdisjoint({"none", "failback=2s"}):
             return False
@@ -129,6 +141,7 @@ class Reasons:
         unable = when.of(UNFIT, move.new) + when.unheard(move.new) + when.ended(move.new)
         unable = [(start, when.known_at(end)) for start, end in unable]
         was_placed = any(name.startswith("spread") for name in when.annotations(-1, move.at))
+        was_placed |= any(each.siblings.get(ip) for each in self.run.layouts for ip in partners)
         return was_placed or any(
             (each.old and each.at >= 0) or covers(unable, each.at, after_s=LATE_S)
             for each in earlier
@@ -142,7 +155,8 @@ class Reasons:
             sibling
             for layout in self.run.layouts
             for ip in self._partners(move)
-            for sibling in layout.siblings.get(ip, ())
+            for other in layout.siblings.get(ip, ())
+            for sibling in layout.groups[other] - {move.ip}
         }
         if "spread, failback=immediate" in annotations:
             siblings |= self.run.cache.keys() - self.run.layout_at(move.at).groups[move.ip]

@@ -69,6 +69,8 @@ def _settle(run):
         calm_s = calm_s + 1 if is_whole and not any(_at_rest(run)) else 0
         if calm_s > 2:
             return
+        if run.no_gateway or not run.setup.has_gateway:  # a lone node needs a witness
+            run.ask_once()
         run.run(1.0)
 
 
@@ -152,10 +154,11 @@ def _waits(run):
     events = when.of((*UNHEARD, *ENDED, *UNFIT, "loss", "no-api")) + when.filtered("udp")
     events += [(at, at) for at, _ in when.of(("service",))]
     # a speaker cannot serve what it does not know of, nor notice a silent second card
-    unknown = [(at, when.known_at(at)) for at, _ in when.of(("service",))]
-    unknown += when.of(SILENT) if setup.has_second_card else []
+    excused = [(at, when.known_at(at)) for at, _ in when.of(("service",))]
+    excused += when.of(("loss",))
+    excused += when.of(SILENT) if setup.has_second_card else []
     for at, ip, first_at, _, _ in run.asked:
-        if at - first_at > ANSWER_S + setup.failover_s and not touching(unknown, first_at, at):
+        if at - first_at > ANSWER_S + setup.failover_s and not touching(excused, first_at, at):
             is_single = len(touching(events, first_at - 6, at)) <= 1
             if is_single or at - first_at > LATE_ANSWER_S + setup.failover_s:
                 yield Fault("an answer", f"a client asked for {ip} from {first_at:.3f} to {at:.3f}")

@@ -25,6 +25,7 @@ class Reasons:
         reasons = (self.first_use, self.silent, self.unfit, self.grace_over, self.hidden)
         reasons += (
             self.kubelet_closed,
+            self.unanswered,
             self.former_owner,
             self.joined,
             self.failback,
@@ -109,6 +110,15 @@ class Reasons:
         ended = merged(self.when.ended(move.old))
         return self._follows([(at, end) for at in starts for s, end in ended if s < at < end], move)
 
+    def unanswered(self, move):
+        """A client asks in vain, because no speaker is left that knows the owner's MAC address."""
+        when = self.when
+        asked = (each for each in self.run.asked if each.ip == move.ip and each.at < move.at)
+        return any(each.at - each.first_at > 3 for each in asked) and any(
+            touching(when.ended(move.new), start, move.at)
+            for start, _ in touching(merged(when.ended(move.old)), move.at, move.at)
+        )
+
     def former_owner(self, move):
         """A node announces until it hears that it is replaced, and its successor corrects that."""
         earlier = [each for each in self._before(move.at) if each.ip == move.ip]
@@ -132,7 +142,7 @@ class Reasons:
         )
 
     def failback(self, move):
-        """It goes to a node that could not have it before, or that balancing had passed by."""
+        """It goes to a node that could not have it before, or that `spread` had passed by."""
         when = self.when
         if when.annotations(move.at - LATE_S, move.at).isdisjoint({"none", "failback=2s"}):
             return False
@@ -141,7 +151,6 @@ class Reasons:
         unable = when.of(UNFIT, move.new) + when.unheard(move.new) + when.ended(move.new)
         unable = [(start, when.known_at(end)) for start, end in unable]
         was_placed = any(name.startswith("spread") for name in when.annotations(-1, move.at))
-        was_placed |= any(each.siblings.get(ip) for each in self.run.layouts for ip in partners)
         return was_placed or any(
             (each.old and each.at >= 0) or covers(unable, each.at, after_s=LATE_S)
             for each in earlier

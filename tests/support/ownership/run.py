@@ -87,6 +87,11 @@ class Run(World):
         lacks_ndp = node.no_ndp and any(each.version == 6 for each in self.groups[ip])
         return node.is_reachable and has_endpoint and not lacks_ndp
 
+    def ask_once(self):
+        """Let a new client ask for each address."""
+        for ip in self.groups:
+            self.request(ip, CLIENTS[ip.version] + next(self._clients))
+
     def _begin(self, step):
         begin(self, step, step.end - self.time)
         if step.kind == "service":

@@ -82,7 +82,7 @@ def as_successor(
     if isinstance(state, Owning | Provisional):
         decision = announce(ctx, ev, succession or election, state)
         if isinstance(state, Owning):
-            take(ctx, ev)
+            take(ctx, ev, election)
         return decision
     if isinstance(state, Standby) and announcement.stand_in and verdict.is_absent:
         state = StandingIn(owner, verdict.reason)

@@ -12,6 +12,7 @@ that address alone forms the group.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import ElectionGroup, service_key
@@ -25,6 +26,12 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, NodeName, ServiceKey
     from ferrolb.protocols.records import Replica
 
+SPLIT_S: Final = 1.0
+"""How long a group stays on its node although some of its addresses have moved.
+
+Their new owner has probably seen a Service change first, which takes them out of this group.
+"""
+
 
 @dataclass(slots=True, eq=False)
 class AddressGroup:
@@ -35,6 +42,8 @@ class AddressGroup:
     record: Record | None = None
     is_aligned: bool = False
     """Whether every address is known to have a copy of `record`."""
+    split_since: float = inf
+    """Since when newer records have named another node for only some of the addresses."""
 
     @property
     def ip(self) -> IPAddress:
@@ -103,44 +112,67 @@ class Groups:
         self._index(announcement, addresses)
         self._regroup(touched, now)
 
-    def on_record(self, ip: IPAddress) -> None:
-        """Follow a new record of an address."""
+    def on_record(self, ip: IPAddress, *, now: float) -> None:
+        """Follow a new record of an address, unless it splits the group."""
         self._void.pop(ip, None)
         if (group := self._groups.get(ip)) is None:
             return
-        before, group.is_aligned = group.record, False
-        group.record = self._best([group.ip, ip] if before is None else [group.ip, before.ip, ip])
-        for announcement in self.having(ip) if group.record == before else group.announcements:
+        group.is_aligned = False
+        if self._splits(group, self._replica.records[ip]):
+            group.split_since = min(group.split_since, now)
+        elif group.record is None or self._replica.records[ip] != group.record.copy_for(ip):
+            self.follow_best(group)
+        for announcement in self.having(ip):
             self._changed(announcement)
+
+    def follow_best(self, group: AddressGroup) -> None:
+        """Let the record with precedence decide for all addresses of a group."""
+        before, group.record = group.record, self._best(group.addresses)
+        group.split_since, group.is_aligned = inf, False
+        for announcement in () if group.record == before else group.announcements:
+            self._changed(announcement)
+
+    def _splits(self, group: AddressGroup, record: Record) -> bool:
+        if group.record is None or group.record.node == record.node:
+            return False
+        known = filter(None, map(self._replica.records.get, reversed(group.addresses)))
+        return any(other.node == group.record.node for other in known)
 
     def merge(self, record: Record, *, now: float) -> None:
         """Follow a record that this speaker has inferred, without sending it to others."""
         if self._replica.merge(record, now=now):
-            self.on_record(record.ip)
+            self.on_record(record.ip, now=now)
 
     def write(
-        self, group: AddressGroup, node: NodeName, withheld: Iterable[IPAddress], *, now: float
+        self,
+        group: AddressGroup,
+        node: NodeName,
+        withheld: Iterable[IPAddress],
+        *,
+        is_pinned: bool = False,
+        now: float,
     ) -> None:
         """Make a node the owner of all addresses of a group, with the next term."""
         known = filter(None, map(self._replica.records.get, group.addresses))
         term = min(1 + max((record.term for record in known), default=0), MAX_TERM)
         election = self.election_of(group)
         key = group.ip if election is None else election.key
-        self._copy(Record(key, term, node, tuple(withheld)[:MAX_WITHHELD]), group, now)
+        record = Record(key, term, node, tuple(withheld)[:MAX_WITHHELD], is_pinned=is_pinned)
+        self._copy(record, group, now)
 
     def align(self, group: AddressGroup, *, now: float) -> None:
         """Give each address of a group a copy of the record that decides."""
-        if group.is_aligned or group.record is None:
+        if group.is_aligned or (record := group.record) is None:
             return
         if any(ip in self._void for ip in group.addresses):
-            self.write(group, group.record.node, group.record.withheld, now=now)
+            self.write(group, record.node, record.withheld, is_pinned=record.is_pinned, now=now)
         else:
-            self._copy(group.record, group, now)
+            self._copy(record, group, now)
 
     def _copy(self, record: Record, group: AddressGroup, now: float) -> None:
         for ip in group.addresses:
             if self._replica.write(record.copy_for(ip), now=now):
-                self.on_record(ip)
+                self.on_record(ip, now=now)
         group.is_aligned = True
 
     def _best(self, addresses: Iterable[IPAddress]) -> Record | None:

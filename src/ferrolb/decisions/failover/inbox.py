@@ -176,7 +176,7 @@ class Inbox:
         ctx = self._ctx
         match entry:
             case Record(ip):
-                self._groups.on_record(ip)
+                self._groups.on_record(ip, now=now)
             case FactsChanged(is_mark_alone=is_mark_alone):
                 self._pending.add(ReadMarks())
                 ctx.cluster.on_macs_changed()

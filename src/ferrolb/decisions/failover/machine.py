@@ -42,6 +42,7 @@ gone for the restart grace.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 from itertools import starmap
 from math import inf
@@ -214,7 +215,8 @@ class Ownership:
         self._owners: set[NodeName] = set()
         self._watched: list[NodeName] = []
         self._inherited: set[IPAddress] = set()  # what an earlier process announced here
-        self._arp_users: dict[ServiceKey, int] = {}
+        self._arp_addresses: dict[ServiceKey, tuple[IPAddress, ...]] = {}
+        self._arp_users: Counter[IPAddress] = Counter()  # a shared address counts once
         self._replica.publish(Facts(), now=now)
 
     # What it knows
@@ -634,10 +636,15 @@ class Ownership:
             self._pending.add(Withdraw(announcement.key))
 
     def _count_arp(self, key: ServiceKey, addresses: Iterable[IPAddress]) -> None:
-        count = sum(ip.version == 4 for ip in addresses)
-        self._budget.addresses += count - self._arp_users.pop(key, 0)
-        if count:
-            self._arp_users[key] = count
+        users = self._arp_users
+        for ip in self._arp_addresses.pop(key, ()):
+            users[ip] -= 1
+            if not users[ip]:
+                del users[ip]
+        if ipv4 := tuple(ip for ip in addresses if ip.version == 4):
+            self._arp_addresses[key] = ipv4
+            users.update(ipv4)
+        self._budget.addresses = len(users)
 
     def _addresses_of(self, target: ProbeTarget) -> list[IPAddress]:
         return [self._groups.announcements[key].ip for key in self._dependencies.users(target)]

@@ -77,5 +77,5 @@ def _as_elected(
     is_due = since == inf or ev.wait_until(since + DISPUTE_S)
     decision = announce(ctx, ev, election, Elected(inf if is_due else since, rival))
     if is_due and isinstance(decision, Announce):
-        take(ctx, ev)
+        take(ctx, ev, election)
     return decision

@@ -14,6 +14,7 @@ from ferrolb.decisions.failover.actions import AnnounceAgain
 from ferrolb.decisions.failover.as_successor import as_successor
 from ferrolb.decisions.failover.cluster import rank
 from ferrolb.decisions.failover.dependencies import Owner, ProbeTarget
+from ferrolb.decisions.failover.groups import SPLIT_S
 from ferrolb.decisions.failover.states import HandingOver, Owning, Standby, StandingIn, is_waiting
 from ferrolb.decisions.failover.steps import (
     ASK_S,
@@ -39,6 +40,8 @@ if TYPE_CHECKING:
 
 def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     """Find the next state of an address while all speakers keep records."""
+    if ev.wait_until(ev.group.split_since + SPLIT_S):
+        ctx.groups.follow_best(ev.group)
     announcement, record = ev.announcement, ev.group.record
     election = ctx.cluster.elect(ev, owner=None if record is None else record.node)
     can_serve = is_able(ctx.node, election.verdict)
@@ -81,7 +84,7 @@ def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announc
         return stand_by(ctx, ev, election)
     decision = announce(ctx, ev, election, Owning("it was elected, and no node had the address"))
     if isinstance(decision, Announce):
-        take(ctx, ev)
+        take(ctx, ev, election)
     return decision
 
 
@@ -107,7 +110,7 @@ def _as_owner(
     decision = announce(ctx, ev, election, owning)
     if not isinstance(decision, Announce):
         return decision
-    take(ctx, ev)
+    take(ctx, ev, election)
     if request is not None:
         ev.announcement.enter(HandingOver(request))
     consented = None if request is None else request.node

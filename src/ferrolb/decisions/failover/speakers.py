@@ -64,7 +64,7 @@ class Speakers:
     def __init__(self, node: NodeName, *, grace_s: float, shortens_hangs: bool = True) -> None:
         self._node = node
         self._grace_s = grace_s
-        self._hang_s = HANG_S if shortens_hangs else inf
+        self._hang_s = min(max(grace_s, PAUSE_S), HANG_S if shortens_hangs else inf)
         self.members: Mapping[NodeName, Speaker] = {}
         self.present: frozenset[NodeName] = frozenset()
         """The speakers in the gossip that are not suspected of having failed."""
@@ -118,9 +118,10 @@ class Speakers:
             absence.ended_at = now
 
     def on_heard(self, name: NodeName, *, now: float) -> None:
-        """Note a datagram from an absent speaker; it may now be silent for another `HANG_S`."""
-        if name in self._absences and now < self.grace_end(name, now=now):
+        """Note a datagram from an absent speaker. It does not hang, so its silence begins anew."""
+        if name in self._absences and self._absences[name].ended_at is None:
             self._absences[name].heard_at = now
+            self._grace_ends.set(name, self.grace_end(name, now=now))
 
     def on_doubted(self, name: NodeName, *, is_doubted: bool, now: float) -> None:
         """Record that a node has stopped answering ICMP echoes, or answers again.
@@ -132,9 +133,7 @@ class Speakers:
             self._doubted.add(name)
         elif name in self._doubted:
             self._doubted.remove(name)
-            if name in self._absences:
-                self._absences[name].heard_at = now
-                self._grace_ends.set(name, self.grace_end(name, now=now))
+            self.on_heard(name, now=now)
 
     def on_kubelet(self, name: NodeName, *, is_open: bool) -> bool:
         """Note whether an absent speaker's kubelet accepts; return whether that ends its grace.
@@ -176,8 +175,7 @@ class Speakers:
             return -inf
         if absence.ended_at is not None:
             return absence.since + self._grace_s
-        until = absence.since + max(self._grace_s, PAUSE_S)
-        return inf if name in self._doubted else min(until, absence.heard_at + self._hang_s)
+        return inf if name in self._doubted else absence.heard_at + self._hang_s
 
     def absent_since(self, name: NodeName) -> float:
         """Return since when a speaker is absent; infinity if it runs."""

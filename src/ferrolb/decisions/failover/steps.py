@@ -94,7 +94,9 @@ def next_node(
     ranking, placing = election.verdict, election.verdict.placing
     if placing is None:
         ctx.plan.discard(ev.group.ip, now=ev.now)
-        stays = keeper is not None and urgency is Urgency.NONE and failback_s(ranking) == inf
+        is_pinned = ev.election_group and ev.group.record and ev.group.record.is_pinned
+        fails_back = failback_s(ranking) < inf and not is_pinned
+        stays = keeper is not None and urgency is Urgency.NONE and not fails_back
         return None if stays or ranking.leader == keeper else ranking.leader
     address = placed(ev.group.ip, ranking.order, placing, owner=keeper, urgency=urgency)
     return ctx.plan.put(address, now=ev.now)
@@ -127,7 +129,7 @@ def announce(
     )
 
 
-def take(ctx: Context, ev: Evaluation) -> None:
+def take(ctx: Context, ev: Evaluation, election: Judgement) -> None:
     """Let the group's records name this node, and the addresses that it withholds."""
     group, record, announcement = ev.group, ev.group.record, ev.announcement
     before = () if record is None else record.withheld
@@ -136,8 +138,11 @@ def take(ctx: Context, ev: Evaluation) -> None:
         is_unchecked = any(ip in other.unchecked for other in ctx.groups.having(ip))
         if is_unchecked and ip not in announcement.addresses:
             withheld.append(ip)
-    if record is None or record.node != ctx.node or set(withheld) != set(before):
-        ctx.groups.write(group, ctx.node, withheld, now=ev.now)
+    own, placing = record if record and record.node == ctx.node else None, election.verdict.placing
+    has_siblings = ev.election_group and placing and placing.eldest
+    is_pinned = bool(has_siblings or (own and own.is_pinned))
+    if own is None or set(withheld) != set(before) or is_pinned != own.is_pinned:
+        ctx.groups.write(group, ctx.node, withheld, is_pinned=is_pinned, now=ev.now)
     ctx.groups.align(group, now=ev.now)
 
 

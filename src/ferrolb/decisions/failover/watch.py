@@ -193,10 +193,12 @@ class Watch:
         if node not in self._reports and target not in self._watched:
             self.changed.append(target)
         self._reports.set(node, now + 2 * REPORT_S)
-        self._reporters.setdefault(node, {})[by] = False
+        reporters = self._reporters.setdefault(node, {})
+        was_contradicted, reporters[by] = reporters.get(by), False
         if (watched := self._watched.get(target)) is not None:
             self._drop_reached(target, [by], now)
-            self._believe(target, now)
+            if not was_contradicted:  # else it says nothing about when a silence has begun
+                self._believe(target, now)
             if not watched.misses:
                 self._due.set(target, now)
 

@@ -58,6 +58,8 @@ class Record:
     them."""
     elected_as: IPAddress | None = None
     """The `election_key`, unless that is `ip`."""
+    is_pinned: bool = False
+    """Whether the address has had siblings while on this node. It then does not fail back."""
 
     @property
     def election_key(self) -> IPAddress:
@@ -66,8 +68,8 @@ class Record:
 
     def copy_for(self, ip: IPAddress) -> Record:
         """Return the record that says the same about another address."""
-        key = self.election_key
-        return Record(ip, self.term, self.node, self.withheld, None if key == ip else key)
+        key = None if self.election_key == ip else self.election_key
+        return Record(ip, self.term, self.node, self.withheld, key, self.is_pinned)
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,7 +164,9 @@ class Message(NamedTuple):
 def _read_record(reader: Reader) -> Record:
     ip, term, node = read_address(reader), reader.u64(), _read_node(reader)
     withheld = tuple(read_address(reader) for _ in range(reader.u8()))
-    return Record(ip, term, node, withheld, read_address(reader) if reader.remaining else None)
+    key = read_address(reader) if reader.remaining else ip
+    is_pinned = bool(reader.remaining and reader.u8())
+    return Record(ip, term, node, withheld, None if key == ip else key, is_pinned)
 
 
 def _read_node(reader: Reader) -> NodeName:
@@ -216,15 +220,23 @@ def encode_entry(entry: Entry) -> bytes:
     return writer.data()
 
 
-def _write_fields(entry: Entry, writer: Writer) -> None:  # noqa: C901, PLR0912 - a case for each kind
+def _write_record(record: Record, writer: Writer) -> None:
+    write_address(record.ip, writer)
+    writer.u64(record.term)
+    write_name(record.node, writer)
+    writer.u8(len(record.withheld))
+    for ip in record.withheld:
+        write_address(ip, writer)
+    if record.elected_as is not None or record.is_pinned:
+        write_address(record.election_key, writer)
+    if record.is_pinned:
+        writer.u8(1)
+
+
+def _write_fields(entry: Entry, writer: Writer) -> None:
     match entry:
-        case Record(ip, term, node, withheld, elected_as):
-            write_address(ip, writer)
-            writer.u64(term)
-            write_name(node, writer)
-            writer.u8(len(withheld))
-            for other in withheld if elected_as is None else (*withheld, elected_as):
-                write_address(other, writer)
+        case Record():
+            _write_record(entry, writer)
         case FactsPart(node, version, index, count, data):
             write_name(node, writer)
             writer.u64(version)

@@ -306,9 +306,10 @@ class Replica:
             self.channel.send(sender, (known,), now=now)
         return ()
 
-    def precedence(self, record: Record) -> tuple[int, bytes, list[bytes]]:
+    def precedence(self, record: Record) -> tuple[int, bytes, list[bytes], bool]:
         """Return the key by which the lower of two records supersedes the other."""
-        return -record.term, self._rank(record), [ip.packed for ip in record.withheld]
+        withheld = [ip.packed for ip in record.withheld]
+        return -record.term, self._rank(record), withheld, not record.is_pinned
 
     def _pick(self, names: Sequence[NodeName]) -> NodeName:
         return names[int(self._chance() * len(names))]

@@ -9,7 +9,7 @@ from tests.support.ownership.story import parse_story
 from ferrolb.decisions.failover import speakers
 
 SEEDS = 300
-"""About a minute of CPU time; `make soak` goes on from there."""
+"""About a minute of CPU time; `make soak` tries more."""
 
 FOUND = {
     "a shared IPv6 address has one node": (
@@ -34,7 +34,38 @@ FOUND = {
     "a node that one speaker reaches is alive": (
         "n6 n5 n8; service a 10.20.128.131; at 0 drop ip n6 n5 for 12; at 0.02 restart n6 for 12"
     ),
+    "an address stays when its sibling goes, also through a restart of all speakers": (
+        "n7 n9; service a 10.20.128.96 10.20.128.144; at 0 service a 10.20.128.144;"
+        " at 3 restart all for 2"
+    ),
+    "an address that changes its group does not draw its former partner along": (
+        "n8 n4 n7 seed=396; service a 10.20.128.60 fd00::108 10.20.128.131 fd00::187; clients;"
+        " at 0 annotate none; at 0 service a 10.20.128.60 10.20.128.131 fd00::187"
+    ),
+    "a speaker that is heard before the gossip has found it again does not hang": (
+        "n6 n8 network=ISOLATED grace_s=8.0; service a fd00::113; at 0 silence n8 for 12"
+    ),
+    "a shared address counts once for the budget": (
+        "n2 n3; service a fd00::206 10.20.128.120; at 0 service b 10.20.128.120;"
+        " at 1.6 maintenance n2 for 0.3;"
+        " at 2.7 service a 10.20.128.111 10.20.128.232 fd00::206 10.20.128.120"
+    ),
 }
+
+PROMISED = (
+    "arping; at 9 no-api all for 1",
+    "at 0 deaf n5 for 15",
+    "no-ndp n6",
+    "at 0 off n6; at 0 no-gateway",
+    "at 0 restart all for 3",
+    "at 0 restart n6 for 5; at 1 service b fd00::1; at 2 service a fd00::1",
+    *(
+        f"{start} {action} all-but-gossip {ends}; at 2 restart n6 for 3; at 11 off n6"
+        for action in ("drop", "reject", "limit")
+        for start, ends in (("", "all all"), ("at 0", "n5 n6"))
+    ),
+)
+"""Steps that no choice of seeds may miss. n6 is the owner, and n5 is next."""
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))
@@ -47,6 +78,13 @@ def test_a_generated_story(seed):
 @pytest.mark.parametrize("name", FOUND)
 def test_a_story_that_has_found_a_fault(name):
     assert faults_of(parse_story(FOUND[name])) == []
+
+
+@pytest.mark.parametrize("steps", PROMISED)
+@pytest.mark.parametrize("network", ["PLAIN", "SUPPRESSING"])
+def test_a_situation_that_the_manual_describes(network, steps):
+    cluster = f"n6 n5 n8 network={network}; service a 10.20.128.131 fd00::1; clients"
+    assert faults_of(parse_story(f"{cluster}; {steps}")) == []
 
 
 def test_a_failure_is_shrunk_to_what_it_needs(monkeypatch):

@@ -78,7 +78,8 @@ class World(Fabric):
         self.actions = None
         """A list here collects what the machines ask for."""
         self.routed_pools = frozenset()
-        self.election_keys = {}
+        self.status_notes = {}
+        """What the annotations of each address's ServiceL2Status say."""
         self.offered_until = {}
         """By address and node, until when its speaker has named a successor."""
         self.on_api_changed()

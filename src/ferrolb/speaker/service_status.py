@@ -117,6 +117,7 @@ class ServiceStatusReconciler:
         shares: Callable[[ServiceKey], Mapping[NodeName, Share]] = lambda _: {},
         report_rivals: Callable[[ServiceKey, Overlaps], None] = lambda _key, _overlaps: None,
         election_key: Callable[[ServiceKey], str] = lambda _: "",
+        is_pinned: Callable[[ServiceKey], bool] = lambda _: False,
         node_owner: Callable[[str], NodeOwner | None] = lambda _: None,
         observer: QueueObserver | None = None,
         pace: Pace | None = None,
@@ -128,6 +129,7 @@ class ServiceStatusReconciler:
         self._shares = shares
         self._stand_ins = stand_ins
         self._election_key = election_key
+        self._is_pinned = is_pinned
         self._node_owner = node_owner
         self._rivals = Rivals()
         self._report_rivals = report_rivals
@@ -304,7 +306,11 @@ class ServiceStatusReconciler:
     def _wanted(self, key: ServiceKey) -> Wanted | None:
         if (stand_in := self._stand_ins.get(key)) is not None:
             return wanted_status(
-                key, stand_in.interfaces, node=stand_in.owner, election_key=self._election_key(key)
+                key,
+                stand_in.interfaces,
+                node=stand_in.owner,
+                election_key=self._election_key(key),
+                is_pinned=self._is_pinned(key),
             )
         told = self._announced(key)
         if told is None:
@@ -317,6 +323,7 @@ class ServiceStatusReconciler:
             owner_uid=owner_uid,
             is_contested=self._rivals.is_contested(key),
             election_key=self._election_key(key),
+            is_pinned=self._is_pinned(key),
         )
 
     async def _perform(self, action: Action) -> bool:

@@ -110,6 +110,7 @@ def wanted_status(  # noqa: PLR0913 - four have a default
     addresses: str = "",
     is_contested: bool = False,
     election_key: str = "",
+    is_pinned: bool = False,
 ) -> Wanted:
     """Return the desired status object for a Service that `node` announces."""
     return Wanted(
@@ -120,6 +121,7 @@ def wanted_status(  # noqa: PLR0913 - four have a default
             addresses=addresses,
             is_contested=is_contested,
             election_key=election_key,
+            is_pinned=is_pinned,
         ),
         status=_content(key, told, node=node),
         owner_uid=owner_uid,

@@ -146,8 +146,8 @@ class Process:
         world = self.world
         for ips in map(addresses_of, self.api.parts.values()):
             if known := next((ip for ip in ips if ip in world.statuses), None):
-                name, key = world.statuses[known], world.election_keys.get(known)
-                self.machine.on_reported(ips[0], name, election_key=key, now=world.now)
+                notes = world.status_notes.get(known, {})
+                self.machine.on_reported(ips[0], world.statuses[known], **notes, now=world.now)
 
     def _report_start(self):
         is_first = all(member.is_starting for member in self.members.values())
@@ -295,9 +295,9 @@ class Process:
             self.announcer.withdraw(key, now=now)
             return
         if self.node.has_api:
-            self.world.election_keys |= dict.fromkeys(
-                decision.addresses, self.machine.election_key(key)
-            )
+            machine = self.machine
+            notes = {"election_key": machine.election_key(key), "is_pinned": machine.is_pinned(key)}
+            self.world.status_notes |= dict.fromkeys(decision.addresses, notes)
         held = dict.fromkeys(decision.addresses, decision.interfaces)
         self.announcer.announce(key, held, now=now)
         if decision.successor and not (isinstance(before, Announce) and before.successor):

@@ -133,7 +133,7 @@ class Reasons:
     def joined(self, move):
         """It must be with an address that another node had before they were joined."""
         return any(
-            self.node_of(ip, at) not in {None, move.old}
+            self.node_of(ip, at) != move.old
             for before, layout in pairwise(self.run.layouts)
             if 0 <= layout.at <= move.at
             for ip in layout.groups.get(move.ip, set()) - before.groups.get(move.ip, set())

@@ -97,7 +97,7 @@ def rank(
                 failback_s=standing.failback_s,
                 evens_out=standing.evens_out,
             )
-    if failback_s and first:
+    if first and (failback_s or not view.pinned.isdisjoint(addresses)):
         order = _in_front(order, first)
     order = _fittest_first(order, subject, standing, view)
     is_placed = bool(siblings or standing.subnet_bound) or group.key != addresses[0]

@@ -198,6 +198,8 @@ class View:
         default_factory=lambda: MappingProxyType({})
     )
     """For the commands: by address, the one whose hash ranks the nodes; by default the first."""
+    pinned: frozenset[IPAddress] = frozenset()
+    """For the commands: the addresses that do not fail back, because they have had siblings."""
     former: tuple[Former, ...] = field(default=(), repr=False, compare=False)
     """Recently replaced pools and L2Advertisements, the newest last.
 

@@ -308,6 +308,13 @@ class Ownership:
         group = self._groups.election_of(self._groups.of(announcement))
         return None if group is None or group.key == announcement.ip else group.key
 
+    def is_pinned(self, key: ServiceKey) -> bool:
+        """Return whether a Service's addresses stay on their node only for having had siblings."""
+        if (announcement := self._groups.announcements.get(key)) is None:
+            return False
+        group = self._groups.of(announcement)
+        return group.record is not None and group.record.is_pinned and group.ip not in self._plan
+
     # The decision
 
     def decide(
@@ -379,14 +386,21 @@ class Ownership:
         self._joined_at = min(self._joined_at, now)
 
     def on_reported(
-        self, ip: IPAddress, node: NodeName, *, election_key: IPAddress | None = None, now: float
+        self,
+        ip: IPAddress,
+        node: NodeName,
+        *,
+        election_key: IPAddress | None = None,
+        is_pinned: bool = False,
+        now: float,
     ) -> None:
         """At startup, take a ServiceL2Status's node as the address's owner if none is known."""
         self._now = now
         if node == self._node:
             self._inherited.add(ip)
         if ip not in self.records:
-            self._groups.merge(Record(election_key or ip, 0, node).copy_for(ip), now=now)
+            record = Record(election_key or ip, 0, node, is_pinned=is_pinned)
+            self._groups.merge(record.copy_for(ip), now=now)
 
     def on_start_reported(self) -> None:
         """Let this node take addresses without an owner: the elections know if it is ready."""

@@ -140,7 +140,7 @@ def take(ctx: Context, ev: Evaluation, election: Judgement) -> None:
             withheld.append(ip)
     own, placing = record if record and record.node == ctx.node else None, election.verdict.placing
     has_siblings = ev.election_group and placing and placing.eldest
-    is_pinned = bool(has_siblings or (own and own.is_pinned))
+    is_pinned = bool(has_siblings or (own and own.is_pinned and not placing))
     if own is None or set(withheld) != set(before) or is_pinned != own.is_pinned:
         ctx.groups.write(group, ctx.node, withheld, is_pinned=is_pinned, now=ev.now)
     ctx.groups.align(group, now=ev.now)

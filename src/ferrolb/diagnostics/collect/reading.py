@@ -331,6 +331,11 @@ class Survey:
                     if ips
                 },
             },
+            pinned=self._snapshot.pinned.union(
+                status_object.labels.key
+                for status_object, _ in layer2
+                if status_object.labels and status_object.labels.is_pinned
+            ),
             election_keys={
                 **self._snapshot.election_keys,
                 **{

@@ -14,6 +14,7 @@ from ferrolb.decisions.announce import (
     decide,
     decide_routes,
     deliver,
+    is_shared,
     parts_of,
     session_id,
     unusable,
@@ -72,6 +73,7 @@ class Announcers:
             members=self._running if has_gossip else None,
             lost_interfaces=self._lost if has_gossip else {},
             election_keys=_election_keys(present),
+            pinned=_pinned(present),
         )
         self._peers = {node: self._working_peers(node) for node in sorted(self._running)}
         self._sessions = {
@@ -256,6 +258,14 @@ class Announcers:
 
 def _session_of(peer: BgpPeer) -> BgpPeer:
     return replace(peer, node_selectors=())
+
+
+def _pinned(present: Decisions) -> frozenset[IPAddress]:
+    """Return the addresses that stay on their nodes without siblings, having or having had some."""
+    view, services = present.view, present.snapshot.services.values()
+    apart = (each for each in services if parts_of(each, view)[1:] and not is_shared(each))
+    pinned = view.pinned.union(*map(addresses_of, apart))
+    return pinned if view.fitness.has_record_per_address else frozenset()
 
 
 def _election_keys(present: Decisions) -> dict[IPAddress, IPAddress]:

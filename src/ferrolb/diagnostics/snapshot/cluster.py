@@ -76,6 +76,8 @@ class Snapshot:
     """
     election_keys: Mapping[ServiceKey, str] = field(default_factory=dict)
     """From ServiceL2Status: the address whose hash ranks the nodes, if it is not the first."""
+    pinned: frozenset[ServiceKey] = frozenset()
+    """From ServiceL2Status: the Services whose addresses have had siblings, and stay."""
     bgp: Mapping[ServiceKey, Mapping[NodeName, tuple[str, ...]]] = field(default_factory=dict)
     """From ServiceBGPStatus: the announcing nodes with the names of their BGPPeers."""
     objects: Mapping[str, Sequence[JsonObject]] = field(default_factory=dict)

@@ -234,6 +234,11 @@ class Decisions:
             ignores_exclude_label=installation.ignores_exclude_label,
             lb_class=installation.lb_class,
             election_keys=self._election_keys(),
+            pinned=frozenset(
+                ip
+                for key in self.snapshot.pinned & self.snapshot.services.keys()
+                for ip in addresses_of(self.snapshot.services[key])
+            ),
         )
         return replace(view, guests=guests_of(self.snapshot.services.values(), view))
 

@@ -78,6 +78,7 @@ class Layer2:
             shares=self._shares_of,
             report_rivals=self.rivals.report,
             election_key=lambda key: str(speakers.failover.machine.election_key(key) or ""),
+            is_pinned=speakers.failover.machine.is_pinned,
             node_owner=self._node_owner,
             observer=shared.failures,
         )
@@ -181,6 +182,7 @@ class Layer2:
                     ip,
                     NodeName(status.status.node),
                     election_key=None if isinstance(key, BadAddress) else key,
+                    is_pinned=status.labels.is_pinned,
                     now=self._shared.now(),
                 )
 

@@ -51,7 +51,7 @@ class FailoverCallbacks:
     node_at: Callable[[MacAddress], NodeName | None]
     """Returns the node that has a MAC address, by the kernel's neighbour table; None if unknown."""
     status_changed: Callable[[ServiceKey], None]
-    """Called with a Service whose election key, or for whom this node stands in, has changed."""
+    """Called with a Service whose election key or pin, or this node's standing in, has changed."""
     withheld: Callable[[], None]
     """Called when the set of addresses withheld because outside hosts use them has changed."""
     silent: Callable[[NodeName, float], None]
@@ -101,7 +101,7 @@ class Failover:
         self._checks = NodeChecks(shared, members, self.machine, act=self.act) if members else None
         self._api = ApiCheck(shared.client, self._on_api)
         self._timer = Timer(self.act)
-        self._election_keys: dict[ServiceKey, IPAddress] = {}
+        self._placements: dict[ServiceKey, tuple[IPAddress | None, bool]] = {}
         self._is_scheduled = False
         self._ports: object = None
         self._macs: object = None
@@ -130,7 +130,7 @@ class Failover:
         if hosts != self.machine.foreign_hosts.get(key):
             self._on.withheld()
         self._stand_in(key, self.machine.stand_in(key))
-        self._follow_election_key(key)
+        self._follow_placement(key)
         self.act_soon()  # so the records of passes that run together share a datagram
         return decision
 
@@ -260,10 +260,11 @@ class Failover:
         self.machine.set_api(is_reachable=is_reachable)
         self.act()
 
-    def _follow_election_key(self, key: ServiceKey) -> None:
-        before, current = self._election_keys.pop(key, None), self.machine.election_key(key)
-        if current is not None:
-            self._election_keys[key] = current
+    def _follow_placement(self, key: ServiceKey) -> None:
+        before = self._placements.pop(key, (None, False))
+        current = self.machine.election_key(key), self.machine.is_pinned(key)
+        if any(current):
+            self._placements[key] = current
         if current != before:
             self._on.status_changed(service_key(key))
 

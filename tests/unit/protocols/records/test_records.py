@@ -33,7 +33,15 @@ IP = ip_address("192.0.2.10")
 IPS, TERMS = st.ip_addresses(), st.integers(0, 2**64 - 1)
 NAMES = st.text("abcxyz019-.", min_size=1, max_size=253)
 ENTRIES = st.one_of(
-    st.builds(Record, IPS, TERMS, NAMES, st.lists(IPS, max_size=2).map(tuple), st.none() | IPS),
+    st.builds(
+        Record,
+        IPS,
+        TERMS,
+        NAMES,
+        st.lists(IPS, max_size=2).map(tuple),
+        st.none() | IPS,
+        st.booleans(),
+    ).filter(lambda record: record.elected_as != record.ip),
     st.builds(Ask, IPS, TERMS, st.booleans()),
     st.builds(Consent, IPS, TERMS),
     st.builds(Withdrawn, IPS),

@@ -24,6 +24,7 @@ SERVICE_LABEL: Final = "metallb.io/service-name"
 NAMESPACE_LABEL: Final = "metallb.io/service-namespace"
 CONTESTED_ANNOTATION: Final = "ferrolb.io/contested"
 ELECTION_KEY_ANNOTATION: Final = "ferrolb.io/election-key"
+PINNED_ANNOTATION: Final = "ferrolb.io/pinned"
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +78,8 @@ class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
     """
     election_key: str = ""
     """The address whose hash ranks the nodes, if that is not the first of the Service."""
+    is_pinned: bool = False
+    """Whether the addresses do not fail back, because they have had siblings on this node."""
 
     @property
     def key(self) -> ServiceKey:
@@ -153,6 +156,7 @@ class _WireAnnotations(msgspec.Struct, frozen=True, gc=False):
     addresses: str = msgspec.field(default="", name=ADDRESSES_ANNOTATION)
     contested: str = msgspec.field(default="", name=CONTESTED_ANNOTATION)
     election_key: str = msgspec.field(default="", name=ELECTION_KEY_ANNOTATION)
+    pinned: str = msgspec.field(default="", name=PINNED_ANNOTATION)
 
 
 class _WireOwner(msgspec.Struct, frozen=True, gc=False):
@@ -251,4 +255,5 @@ def _labels(meta: _WireMeta) -> ServiceStatusLabels | None:
         annotations.addresses,
         is_contested=annotations.contested == "true",
         election_key=annotations.election_key,
+        is_pinned=annotations.pinned == "true",
     )

@@ -11,6 +11,7 @@ from ferrolb.platform.kube.decoding.service_status_objects import (
     ELECTION_KEY_ANNOTATION,
     NAMESPACE_LABEL,
     NODE_LABEL,
+    PINNED_ANNOTATION,
     SERVICE_LABEL,
     decode_bgp_status,
     decode_l2_status,
@@ -152,5 +153,6 @@ def _annotations(labels: ServiceStatusLabels) -> JsonObject:
         ADDRESSES_ANNOTATION: labels.addresses,
         CONTESTED_ANNOTATION: "true" if labels.is_contested else "",
         ELECTION_KEY_ANNOTATION: labels.election_key,
+        PINNED_ANNOTATION: "true" if labels.is_pinned else "",
     }
     return {name: value for name, value in found.items() if value}

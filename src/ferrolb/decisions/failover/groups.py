@@ -136,7 +136,7 @@ class Groups:
         if group.record is None or group.record.node == record.node:
             return False
         known = filter(None, map(self._replica.records.get, reversed(group.addresses)))
-        return any(other.node == group.record.node for other in known)
+        return any(other.node != record.node for other in known)
 
     def merge(self, record: Record, *, now: float) -> None:
         """Follow a record that this speaker has inferred, without sending it to others."""

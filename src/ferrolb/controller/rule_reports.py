@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.controller.pool_status import MIN_INTERVAL_S
 from ferrolb.decisions.announce import addresses_of
@@ -30,6 +30,9 @@ if TYPE_CHECKING:
     from ferrolb.model import Json, PoolSet
     from ferrolb.platform.kube import Change, RawObject, ServiceObject
 
+_RESERVATIONS_PER_S: Final = 100
+"""How fast reservations are rechecked while Services change; that takes 0.1 % of a core."""
+
 
 class RuleReports:
     """Carries freed addresses over to the next leader, and reports violated pool annotations."""
@@ -39,7 +42,7 @@ class RuleReports:
         self._engine = engine
         self._is_leading = False
         self._has_delays = False
-        self._has_reservations = False
+        self._reservations = 0
         # the object is deleted with the Pod of the leader, which is just when it is needed
         self._deleted_state: Json = None
         self._breaches: tuple[Breach, ...] = ()
@@ -56,7 +59,7 @@ class RuleReports:
 
     def set_pools(self, pools: PoolSet) -> None:
         """Note whether any of these pools delays the reuse of freed addresses, or reserves any."""
-        self._has_reservations = bool(pools.reserved)
+        self._reservations = len(pools.reserved)
         self._has_delays = any(pool.rules.reuse_after_s for pool in pools.pools.values())
 
     async def wait(self) -> None:
@@ -81,14 +84,17 @@ class RuleReports:
 
     def pause_s(self) -> float:
         """Return the seconds to wait before `are_outdated`, which may look at every Service."""
-        return max(self._compared_at + MIN_INTERVAL_S - clock.now(), 0.0)
+        if self._engine.cooling.changes != self._changes:
+            return 0.0
+        interval_s = max(MIN_INTERVAL_S, self._reservations / _RESERVATIONS_PER_S)
+        return max(self._compared_at + interval_s - clock.now(), 0.0)
 
     def are_outdated(self) -> bool:
         """Return whether freed addresses or pool-rule violations differ from the last report."""
         if self._engine.cooling.changes != self._changes:
             return True
         # only a reservation can become unmet without a change of its pool
-        if not (self._has_reservations or self._breaches):
+        if not (self._reservations or self._breaches):
             return False
         self._compared_at = clock.now()
         return self._engine.breaches() != self._breaches

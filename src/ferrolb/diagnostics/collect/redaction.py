@@ -91,7 +91,7 @@ class Redactor:
         if annotations:
             kept["annotations"] = annotations
         if left := [name for name in array_at(metadata, "finalizers") if name in OTHER_FINALIZERS]:
-            kept["finalizers"] = left
+            kept["finalizers"] = [*left]
         if kind == "Service" and "managedFields" in metadata:
             kept["managedFields"] = kept_fields.STATUS_WRITERS(metadata["managedFields"])
         return kept

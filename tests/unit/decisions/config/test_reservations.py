@@ -1,6 +1,7 @@
 """`ferrolb.io/reserve` as people type it, and what the webhook says about it."""
 
 import pytest
+from tests.support.last_valid import Cluster
 from tests.support.pool_rules import pool_object
 from tests.unit.decisions.admission.test_rules import judged
 
@@ -65,6 +66,14 @@ def test_an_unreadable_value_is_refused_or_keeps_the_last_or_closes_the_pool(cau
     assert load(bad).pools.pools["p"].rules.is_closed
     later = load(bad, accepted=good.accepted)
     assert (later.pools, len(later.errors)) == (good.pools, 1)
+
+
+def test_the_last_valid_lines_outlast_a_restart():
+    cluster = Cluster(reserving(CLEAN))
+    cluster.apply(reserving("oops"))
+    cluster.restart()
+    config = cluster.configuration().load_pools(cluster.speakers[0].accepted.pools)
+    assert config.pools == load(reserving(CLEAN)).pools
 
 
 def test_the_limit_itself_is_accepted():

@@ -174,7 +174,7 @@ ADDRESS_IN_USE = Entry(
 )
 RESERVATION_REFUSED = ADDRESS_IN_USE.variant(
     "pool {pool:q} reserves {ips:some} for it, but {why}",
-    ByHand("remove that obstacle, or change the Service's line in ferrolb.io/reserve"),
+    ByHand("remove that obstacle, or change the line in ferrolb.io/reserve"),
 )
 ADDRESS_OWNED = ADDRESS_IN_USE.variant("it belongs to {owners:some}", severity=Severity.OK)
 

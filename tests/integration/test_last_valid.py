@@ -15,6 +15,8 @@ from tests.support.frr_k8s_cluster import (
 from tests.support.netns import new_world
 from tests.support.routing import bgp_ad, peer_object
 
+from ferrolb.decisions.last_valid import unpack
+
 OURS = f"-n={NAMESPACE}"
 
 
@@ -35,9 +37,16 @@ def status(cluster):
     return " ".join(cluster.world.run("sh", "-c", '"$@" || true', "sh", *command).split())
 
 
+def holds_peer(cluster):
+    """The controller learns only from the speaker's report that a password is missing."""
+    return any(unpack(secret).held for secret in cluster.items("secrets", OURS))
+
+
 def wait_report(cluster, *, saved, unsaved=0):
     def counts():
         text = str(cluster.items("configurationstates", OURS))
+        if "ferrolb.io/nodeFacts" not in text:
+            return None
         return text.count('"isSaved": true'), text.count('"isSaved": false')
 
     wait_until("the speaker reports its versions", lambda: counts() == (saved, unsaved))
@@ -61,7 +70,7 @@ def test_mistakes_outlast_restarts_and_status_says_when_they_would_not(tmp_path)
         )
         wait_report(cluster, saved=3)
         cluster.kubectl("delete", "secret", "ferrolb-last-valid", OURS)
-        wait_until("it is written again", lambda: cluster.items("secrets", OURS))
+        wait_until("it is written again", lambda: holds_peer(cluster))
         for program in programs:
             stop(cluster, program)
         cluster.kubectl("delete", "configurationstates,frrconfigurations", "--all", OURS)

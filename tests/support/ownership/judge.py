@@ -85,7 +85,7 @@ def _at_rest(run):
             continue
         elif names[0] not in able:
             yield Fault("an able node at rest", f"{names[0]} has {ip}, and not one of {able}")
-        elif names != [run.cache.get(ip)]:
+        elif names != [run.cache.get(ip)] and not _was_silent_unawares(run, names[0]):
             yield Fault("clients follow", f"{names[0]} has {ip}, not {run.cache.get(ip)}")
         elif any(names[0] not in run.announcers(other) for other in group):
             yield Fault("a group is together", f"{ip} is on {names[0]} without its partner")
@@ -94,6 +94,11 @@ def _at_rest(run):
     for process in run.processes:
         for ip in sorted({*process.announcer.addresses} - run.groups.keys(), key=int):
             yield Fault("no leftover", f"{process.node.name} announces {ip}")
+
+
+def _was_silent_unawares(run, name):
+    """A speaker does not notice that a second card, which has its carrier, loses its frames."""
+    return run.setup.has_second_card and Timeline(run.story).of(("silence",), name)
 
 
 def _is_hashed(run, ip):

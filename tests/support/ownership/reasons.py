@@ -26,6 +26,7 @@ class Reasons:
         reasons += (
             self.kubelet_closed,
             self.unanswered,
+            self.lone_deaf,
             self.former_owner,
             self.joined,
             self.failback,
@@ -74,7 +75,7 @@ class Reasons:
         """Its speaker has been absent for the restart grace, or seems to hang."""
         unheard = self.when.unheard(move.old) + self.when.of(("no-gossip",), move.new)
         spans = []
-        for start, end in merged(self.when.ended(move.old) + unheard):
+        for start, end in merged(self.when.ended(move.old) + unheard, gap_s=BEAT_S):
             may_hang = touching(unheard + self.when.filtered("tcp"), start, move.at)
             grace_s = min(self.setup.grace_s, HANG_S if may_hang else inf)
             spans += [(start + grace_s, end)] * (start + grace_s <= end)
@@ -118,6 +119,13 @@ class Reasons:
             touching(when.ended(move.new), start, move.at)
             for start, _ in touching(merged(when.ended(move.old)), move.at, move.at)
         )
+
+    def lone_deaf(self, move):
+        """Without a gateway or a third node, a deaf node takes itself for the only survivor."""
+        when, third = self.when, {*self.setup.names} - {move.old, move.new}
+        is_alone = all(covers(when.ended(name), move.at) for name in third)
+        is_deaf = covers(when.of(("deaf",), move.new), move.at, after_s=BEAT_S)
+        return is_deaf and is_alone and not self.setup.has_gateway
 
     def former_owner(self, move):
         """A node announces until it hears that it is replaced, and its successor corrects that."""

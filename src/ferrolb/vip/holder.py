@@ -206,7 +206,7 @@ class Holder:
             self.has_started = True
             self.machine.on_decided()
             if self.held and not self._is_routed:
-                self.machine.on_reported(self._addresses[0], self.node, now=now)
+                self._report(self.node, self.held, now)
             elif self.owner == self.node:  # the peer that says so may have just been frozen
                 self._yields_until = now + HANDOVER_S
         while self.has_started and now >= self._decide_at:
@@ -241,10 +241,16 @@ class Holder:
                     pass  # a `Withdraw` comes with its `Decide`, and there is no API to check
         return to_send
 
+    def _report(self, node: NodeName, held: tuple[IPAddress, ...], now: float) -> None:
+        """Tell the machine that a node has addresses, and so owns the first, which all follow."""
+        first = self._addresses[0]
+        for ip in dict.fromkeys((first, *held)):
+            self.machine.on_reported(ip, node, election_key=first, now=now)
+
     def _elect(self, now: float) -> None:
         if self.owner is None:
             for node in filter(self.holds, sorted(self.machine.facts)):
-                self.machine.on_reported(self._addresses[0], node, now=now)
+                self._report(node, self._addresses, now)
         endpoints = Endpoints(has_usable=True)
         decision = self.machine.decide(_KEY, self._service, endpoints, self._view(), now=now)
         self.occupied, self._decide_at = decision.occupied, decision.recheck_at or inf

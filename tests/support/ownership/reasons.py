@@ -167,7 +167,7 @@ class Reasons:
     def balance(self, move):
         """It parts from a sibling, or evens the nodes out."""
         annotations = self.when.annotations(move.at - LATE_S, move.at)
-        times = (move.at - LATE_S, move.at - 0.01)
+        times = (move.at - LATE_S, move.at - 0.01, move.at + 0.01)
         siblings = {
             sibling
             for layout in self.run.layouts

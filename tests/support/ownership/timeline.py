@@ -63,8 +63,12 @@ class Timeline:
         spans = (
             self.of(UNHEARD, node) + self.filtered("udp", node) + self.filtered("udp", None, node)
         )
-        spans = merged(spans, gap_s=0.1)
-        return [(start, end + REJOIN_S * (end - start >= DEAD_S)) for start, end in spans]
+        found, rejoins_at = [], -inf
+        for start, end in merged(spans, gap_s=0.1):
+            if end - start >= DEAD_S or start < rejoins_at:
+                rejoins_at = end + REJOIN_S
+            found.append((start, max(end, rejoins_at)))
+        return found
 
     def ended(self, node=None):
         """A speaker does not run, or is still starting, for which it needs the API and gossip."""

@@ -100,3 +100,13 @@ def test_with_frr_k8s_a_secret_of_the_wrong_type_is_reported() -> None:
     speaker.watches.secrets.synced.set()
     assert speaker.dialled() == []
     assert "kubernetes.io/basic-auth" in repr(speaker.errors)
+
+
+def test_a_running_peer_that_gains_a_secret_stays_until_secrets_are_listed() -> None:
+    speaker = Speaker()
+    speaker.put(peer_object())
+    assert speaker.dialled() == ["router"]
+    speaker.put(peer_object(passwordSecret={"name": "misspelt"}))
+    assert speaker.dialled() == ["router"]
+    speaker.watches.secrets.synced.set()
+    assert speaker.dialled() == ["router"]

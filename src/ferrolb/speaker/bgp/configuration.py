@@ -14,6 +14,7 @@ from ferrolb.decisions.config import (
     names_password,
     native_condition,
 )
+from ferrolb.model import text_at
 from ferrolb.platform.kube import contents
 from ferrolb.platform.telemetry import get_logger
 
@@ -144,11 +145,16 @@ class BgpConfiguration:
         """Return the BGPPeers, leaving out those whose `passwordSecret` cannot be looked up yet.
 
         That is the case until the speaker has listed the Secrets, unless frr-k8s reads them
-        instead.
+        instead. One that is in force stays, so that it keeps its last valid version meanwhile.
         """
         if not self._options.reads_passwords or self._watches.secrets.synced.is_set():
             return peers
-        return [peer for peer in peers if not names_password(peer)]
+        running = {ref.name for ref in self.accepted.peers}
+        return [
+            peer
+            for peer in peers
+            if not names_password(peer) or text_at(peer, "metadata", "name") in running
+        ]
 
     def _own_peers(self, peers: Iterable[BgpPeer]) -> tuple[BgpPeer, ...]:
         """Return the peers that the speaker connects to: those that no FRRConfiguration covers."""

@@ -22,6 +22,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import Announce, View
+from ferrolb.decisions.election import RECORDS
 from ferrolb.decisions.failover import (
     AnnounceAgain,
     Decide,
@@ -160,9 +161,14 @@ class Holder:
         return self.has_started and bool(self.held) and not still_serves
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
-        """Record the gossip's current members, which include this node."""
+        """Record the gossip's current members, which include this node.
+
+        The addresses never change, so the record of the first one is enough. Release 0.6 writes no
+        other, and its gossip does not tell it apart.
+        """
         self.members = members
-        self.machine.on_members(members, now=now)
+        speakers = {name: member._replace(protocol=RECORDS) for name, member in members.items()}
+        self.machine.on_members(speakers, now=now)
 
     def on_check(self, check: Check, *, now: float) -> None:
         """Record the result of a readiness check of this node's API server."""
@@ -206,7 +212,7 @@ class Holder:
             self.has_started = True
             self.machine.on_decided()
             if self.held and not self._is_routed:
-                self._report(self.node, self.held, now)
+                self.machine.on_reported(self._addresses[0], self.node, now=now)
             elif self.owner == self.node:  # the peer that says so may have just been frozen
                 self._yields_until = now + HANDOVER_S
         while self.has_started and now >= self._decide_at:
@@ -241,16 +247,10 @@ class Holder:
                     pass  # a `Withdraw` comes with its `Decide`, and there is no API to check
         return to_send
 
-    def _report(self, node: NodeName, held: tuple[IPAddress, ...], now: float) -> None:
-        """Tell the machine that a node has addresses, and so owns the first, which all follow."""
-        first = self._addresses[0]
-        for ip in dict.fromkeys((first, *held)):
-            self.machine.on_reported(ip, node, election_key=first, now=now)
-
     def _elect(self, now: float) -> None:
         if self.owner is None:
             for node in filter(self.holds, sorted(self.machine.facts)):
-                self._report(node, self._addresses, now)
+                self.machine.on_reported(self._addresses[0], node, now=now)
         endpoints = Endpoints(has_usable=True)
         decision = self.machine.decide(_KEY, self._service, endpoints, self._view(), now=now)
         self.occupied, self._decide_at = decision.occupied, decision.recheck_at or inf

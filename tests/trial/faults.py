@@ -129,7 +129,7 @@ FAULTS = {
 PREFIX_FAULTS = {
     "aggregationLength is ignored": (
         "decisions.announce.routes:_routes",
-        "advertisement.length(address.version)",
+        "advertisement.length_for(address)",
         "address.max_prefixlen",
     ),
     "communities are dropped": (

@@ -203,7 +203,7 @@ class ConfigurationReconciler:
         saved = restore(versions, objects.by_ref(), self._bgp.passwords() if self._bgp else None)
         accepted = self._accepted.completed_by(saved)
         if self._bgp is not None:
-            self._bgp.accepted = accepted.bgp
+            self._bgp.restore(accepted.bgp)
         return accepted
 
     def nodes_changed(self) -> bool:

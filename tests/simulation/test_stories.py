@@ -45,6 +45,10 @@ FOUND = {
     "a speaker that is heard before the gossip has found it again does not hang": (
         "n6 n8 network=ISOLATED grace_s=8.0; service a fd00::113; at 0 silence n8 for 12"
     ),
+    "a leaving speaker gives up an address that has joined another group": (
+        "n1 n3 network=SUPPRESSING; service c fd00::242 10.20.128.51 fd00::171; clients;"
+        " at 0 service c 10.20.128.13 fd00::242 10.20.128.51 fd00::171; at 0 restart n1 for 3"
+    ),
     "a shared address counts once for the budget": (
         "n2 n3; service a fd00::206 10.20.128.120; at 0 service b 10.20.128.120;"
         " at 1.6 maintenance n2 for 0.3;"

@@ -641,7 +641,10 @@ class Ownership:
 
     def _on_record(self, announcement: Announcement) -> None:
         """Evaluate a Service whose record has changed; withdraw it at once if it has moved."""
-        record, stand_in = self._groups.of(announcement).record, announcement.stand_in
+        group = self._groups.of(announcement)
+        if self._ctx.is_leaving and group.split_since < inf:  # it will see no Service change
+            self._groups.follow_best(group)
+        record, stand_in = group.record, announcement.stand_in
         announcement.contradiction = None
         self._pending.decide_again((announcement.key,))
         if record is None or (stand_in and stand_in.owner != record.node):

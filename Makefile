@@ -30,7 +30,7 @@ with_kubernetes = FERROLB_KUBERNETES=$(1) FERROLB_ENVTEST_DIR=$(call programs_of
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
 
-.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-kubeadm test-kubeadm-long test-network-managers test-upgrades test-connections test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover profile image push publish release hooks schemas deploy docs site lock clean
+.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-kubeadm test-kubeadm-long test-network-managers test-upgrades test-connections test-replies test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover profile image push publish release hooks schemas deploy docs site lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -132,6 +132,9 @@ test-upgrades: can-run-nodes envtest-build $(IMAGE) ## from each earlier release
 
 test-connections: can-run-nodes envtest-build $(IMAGE) ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root, long)
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_connections.py tests/nodes/test_placement.py tests/nodes/test_busy_rollouts.py $(ARGS)
+
+test-replies: can-run-nodes envtest-build $(IMAGE) ## reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy (as root, long)
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rsf tests/lab/test_replies.py tests/nodes/test_replies.py $(ARGS)
 
 test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second registry, and install from there (as root, long)
 	scripts/setup.sh $(VENV) emulator

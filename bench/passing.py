@@ -47,11 +47,13 @@ class _Connection:
         self.server.close()
 
 
-def _listen(host: str, address: str) -> socket.socket:
+def listen(host: str, address: str) -> socket.socket:
+    """Listen in a host of the lab."""
     return inside(host, lambda: socket.create_server((address, PORT)))
 
 
-def _connect(address: str, hosts: Mapping[socket.socket, str]) -> _Connection:
+def connect(address: str, hosts: Mapping[socket.socket, str]) -> _Connection:
+    """Open a connection to one of the listeners, and return both of its ends."""
     client = socket.socket()
     client.settimeout(_ANSWER_S)
     began = time.perf_counter()
@@ -63,7 +65,9 @@ def _connect(address: str, hosts: Mapping[socket.socket, str]) -> _Connection:
     return _Connection(client=client, server=server, host=hosts[listener], handshake_s=handshake_s)
 
 
-def _gbit_per_s(sender: socket.socket, receiver: socket.socket) -> float:
+def gbit_per_s(sender: socket.socket, receiver: socket.socket) -> float:
+    """Return the speed of one transfer."""
+
     def receive() -> None:
         left, buffer = _CHUNKS * len(_CHUNK), bytearray(_CHUNK)
         while left:
@@ -84,7 +88,7 @@ def _throughput(direct: _Connection, passed: _Connection | None) -> dict[str, fl
     both = [direct, passed] if passed else [direct]
     for way, order in (("upload", 1), ("download", -1)):
         turns = [
-            [_gbit_per_s(*(one.client, one.server)[::order]) for one in both] for _ in range(_TURNS)
+            [gbit_per_s(*(one.client, one.server)[::order]) for one in both] for _ in range(_TURNS)
         ]
         figures[f"{way}_gbit_per_s"] = median(turn[0] for turn in turns)
         if passed:
@@ -92,12 +96,12 @@ def _throughput(direct: _Connection, passed: _Connection | None) -> dict[str, fl
     return figures
 
 
-def _handshakes(address: str, plain: str, hosts: Mapping[socket.socket, str]) -> dict[str, float]:
+def handshakes(address: str, plain: str, hosts: Mapping[socket.socket, str]) -> dict[str, float]:
     """The kernel makes all of a handshake within `connect`, so no process is waited for."""
     times: dict[str, list[float]] = {address: [], plain: []}
     for _ in range(_CONNECTS):
         for target, found in times.items():
-            connection = _connect(target, hosts)
+            connection = connect(target, hosts)
             connection.close()
             found.append(connection.handshake_s)
     ours, theirs = median(times[address]), median(times[plain])
@@ -116,15 +120,15 @@ def main(address: str, *pods: str) -> None:
     os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
     plain = plan(0, ()).rogue
     places = {**dict(one.split("=") for one in pods), plain.name: str(plain.ipv4)}
-    hosts = {_listen(host, ip): host for host, ip in places.items()}
-    before = _connect(address, hosts)
+    hosts = {listen(host, ip): host for host, ip in places.items()}
+    before = connect(address, hosts)
     print(before.host, flush=True)
     sys.stdin.read()
-    after = _connect(address, hosts)
+    after = connect(address, hosts)
     if after.host == before.host:
         sys.exit(f"the address is still on {after.host}")
     figures = _throughput(after, before if _is_alive(before) else None)
-    print(json.dumps(figures | _handshakes(address, str(plain.ipv4), hosts)))
+    print(json.dumps(figures | handshakes(address, str(plain.ipv4), hosts)))
 
 
 if __name__ == "__main__":

@@ -59,6 +59,15 @@ SECTIONS: Final = {
             Row("kept_connect_ratio", "`--keep-connections`: a handshake, times a plain host's"),
         ],
     ),
+    "replies": Section(
+        "[Replies](#replies): the cost of `reply-via`",
+        [
+            Row("upload_loss_share", "throughput lost, to the Pod", "%", max_value=3),
+            Row("download_loss_share", "throughput lost, from the Pod", "%", max_value=3),
+            Row("connect_share", "a handshake takes longer by", "%", max_value=3),
+            Row("connect_us", "the same, as a time", "µs"),
+        ],
+    ),
     "controller": Section(
         "[Controller](#controller), {services:,} Services",
         [

@@ -211,6 +211,8 @@ def replace_sockets(monkeypatch):
         "bgp.router.BgpSession": Session,
         "bgp.component.serve_status": forever,
         "facts.sessions.foreign_sockets": no_sockets,
+        "facts.links.default_interfaces": dict,
+        "replies.component.may_change_addresses": lambda: False,
         "facts.links.read_rp_filter": lambda _: 0,
         "program.freeze_loaded_objects": lambda: None,
     }.items():

@@ -105,6 +105,7 @@ def test_preflight_reports_faults_of_nodes_and_network_until_they_are_repaired(c
         "strictRPFilter",
         "rpFilterWithoutAddress",
         "outsideSubnets",
+        "asymmetricReplies",
     )
     wait_codes(cluster, "preflight", *of_links, "gossipBlocked", "notReached")
     assert ask("preflight", f"--kubeconfig={cluster.kubeconfig}").status == 1
@@ -119,7 +120,7 @@ def test_preflight_reports_faults_of_nodes_and_network_until_they_are_repaired(c
     cluster.lab.heal("gossip-partition", "n2")
     cluster.kubectl("delete", "-n=metallb-system", "l2advertisement/far")
     cluster.kubectl("delete", "-n=metallb-system", "ipaddresspool/far", "bgppeer/router")
-    wait_codes(cluster, "preflight")
+    wait_codes(cluster, "preflight", "asymmetricReplies")
 
 
 def test_status_names_a_speaker_with_another_key(cluster):

@@ -19,6 +19,7 @@ LONG = [
     "test_connections.py",
     "test_kubernetes.py",
     "test_publish.py",
+    "test_replies.py",
     "test_switch.py",
     "test_trial.py",
     "test_upgrades.py",

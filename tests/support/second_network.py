@@ -1,6 +1,7 @@
 """A lab whose Services are on a second network, as a client behind its firewall sees them."""
 
 import json
+import re
 from contextlib import ExitStack, contextmanager
 
 from tests.support.cluster import advertisement, pool, wait_until
@@ -75,7 +76,7 @@ class SecondNetwork(RoutedCluster):
     def rules(self, node):
         """Return what the node's kernel has for the two annotations."""
         listed = self.on(node, "nft list tables; ip rule; ip -6 rule; ip route show table all")
-        return sorted(line for line in listed.splitlines() if "ferrolb-" in line or " 747" in line)
+        return sorted(re.findall(r".*(?:ferrolb-replies|ferrolb-ping| 747).*", listed))
 
     @contextmanager
     def unbroken(self, ips, count=5):

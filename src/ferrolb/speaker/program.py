@@ -53,6 +53,7 @@ from ferrolb.speaker.layer2.component import Layer2
 from ferrolb.speaker.life import MISSED_S, Input
 from ferrolb.speaker.maintenance import MaintenanceReporter
 from ferrolb.speaker.members.component import OtherSpeakers
+from ferrolb.speaker.replies.component import Replies
 from ferrolb.speaker.shared import Shared
 
 if TYPE_CHECKING:
@@ -150,13 +151,6 @@ class _Speaker:
         self._bgp = Bgp(
             shared, interfaces.monitor, speakers, wake_all=self._wake, reload=self._reload
         )
-        self._facts = Facts(
-            shared,
-            interfaces,
-            speakers=speakers,
-            layer2=self._layer2,
-            bgp=self._bgp,
-        )
         self._connections: Connections | None = None
         if options.keeps_connections:
             self._connections = Connections(
@@ -171,6 +165,21 @@ class _Speaker:
                 routed=self._bgp.routed,
                 changed=lambda: self._config_queue.add(FACTS),
             )
+        self._replies = Replies(
+            shared,
+            interfaces,
+            layer2=self._layer2.services,
+            bgp=self._bgp,
+            carried=tuple if self._connections is None else self._connections.carried,
+        )
+        self._facts = Facts(
+            shared,
+            interfaces,
+            speakers=speakers,
+            layer2=self._layer2,
+            bgp=self._bgp,
+            replies=self._replies,
+        )
 
         self._identity = StateIdentity.for_speaker(options.namespace, node=shared.node)
         self._state = OwnState(
@@ -221,7 +230,10 @@ class _Speaker:
             if self._connections is not None:
                 await self._connections.start(self._layer2.services.view)
                 group.create_task(self._connections.run(), name="connections")
+            await self._replies.start()
+            group.create_task(self._replies.route_replies(), name="replies")
             await self._decide_first(group)
+            group.create_task(self._replies.answer_ping(), name="ping")
             if self._bgp.lacks_sessions():
                 self._health.wait_for(_SESSIONS)
             self._health.done(_MEMBERS)  # only now, or a probe could find it ready in between
@@ -330,6 +342,7 @@ class _Speaker:
         self._bgp.reconcile(ServiceKey(*key), self._layer2.services.view)
         if self._connections is not None:
             self._connections.reconcile(ServiceKey(*key), self._layer2.services.view)
+        self._replies.reconcile(ServiceKey(*key))
         return again
 
     async def _configure(self, key: str) -> RequeueAfter | None:
@@ -409,6 +422,7 @@ class _Speaker:
     def _on_view(self, view: View, nodes: Collection[NodeName] | None) -> None:
         self._layer2.set_view(view)
         self._maintenance.set_view(view)
+        self._replies.set_view(view)
         speakers = len(view.nodes if view.members is None else view.members)
         self._shared.passes.set_workers(
             min(DEFAULT_WORKERS, 1 + _HASHES_AT_ONCE // (speakers or 1))
@@ -446,6 +460,7 @@ class _Speaker:
             self._wake()
         self._publish_lost()
         self._bgp.links_changed()
+        self._replies.on_links()
         self._touch_connections()
 
     def _on_claimed(self, claim: Claimed) -> bool:

@@ -40,7 +40,12 @@ from ferrolb.platform.net.links import (
     node_macs,
 )
 from ferrolb.platform.net.monitor import LinkMonitor
-from ferrolb.platform.net.neighbours import addresses_of, default_gateways, without_own_route
+from ferrolb.platform.net.neighbours import (
+    addresses_of,
+    default_gateways,
+    default_interfaces,
+    without_own_route,
+)
 from ferrolb.platform.net.node_settings import forwards_ipv4, is_wireless, read_rp_filter
 from ferrolb.platform.net.own_addresses import (
     answered_by_kernel,
@@ -55,8 +60,11 @@ from ferrolb.platform.net.packet import (
     require_packet_sockets,
 )
 from ferrolb.platform.net.passing_rules import PassingRules
+from ferrolb.platform.net.ping_rules import PingRules
+from ferrolb.platform.net.policy_routing import policy_routed_interfaces
 from ferrolb.platform.net.ports import KUBELET_PORT, is_listening
 from ferrolb.platform.net.rejoin import REJOIN_S, Rejoin
+from ferrolb.platform.net.reply_rules import REPLY_TABLES, ReplyRules
 from ferrolb.platform.net.router_discovery import DiscoverySocket
 from ferrolb.platform.net.service_proxy import HEALTH_PORT, find_proxy, is_proxy_healthy
 from ferrolb.platform.net.service_proxy import METRICS_PORT as PROXY_METRICS_PORT
@@ -76,6 +84,7 @@ __all__ = [
     "MAX_BFD_SESSIONS",
     "PROXY_METRICS_PORT",
     "REJOIN_S",
+    "REPLY_TABLES",
     "AnsweringLoop",
     "BfdPath",
     "BfdProcess",
@@ -110,7 +119,9 @@ __all__ = [
     "PacketSocketError",
     "PacketStatistics",
     "PassingRules",
+    "PingRules",
     "Rejoin",
+    "ReplyRules",
     "SendResult",
     "SocketFailure",
     "add_address",
@@ -122,6 +133,7 @@ __all__ = [
     "connections_of",
     "count_connections",
     "default_gateways",
+    "default_interfaces",
     "find_proxy",
     "foreign_sockets",
     "forwards_ipv4",
@@ -134,6 +146,7 @@ __all__ = [
     "listening_addresses",
     "may_change_addresses",
     "node_macs",
+    "policy_routed_interfaces",
     "read_arp_ignore",
     "read_rp_filter",
     "read_status",

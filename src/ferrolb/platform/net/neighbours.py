@@ -43,6 +43,11 @@ def default_gateways() -> dict[int, IPAddress]:
     return {route.index: route.gateway for route in routes if route.gateway is not None}
 
 
+def default_interfaces() -> dict[int, int]:
+    """Return by IP version the index of the default route's interface, if there is such a route."""
+    return {ip.version: route.index for ip, route in _routes_to(_FAR_AWAY).items() if route}
+
+
 def without_own_route(ips: Collection[IPAddress]) -> set[IPAddress]:
     """Return the addresses that have no route, or only one that leads where the default does."""
     routes = _routes_to((*_FAR_AWAY, *ips))

@@ -61,7 +61,12 @@ def request(kind: int, family: int, *attributes: bytes, flags: int = 0, resource
 
 
 def answers(data: bytes) -> Iterator[bytes | None]:
-    """Yield the attributes of each message in a datagram, and None at the end of a dump.
+    """Yield the attributes of each netfilter message in a datagram; otherwise like `bodies`."""
+    return (None if body is None else body[_GENERAL.size :] for body in bodies(data))
+
+
+def bodies(data: bytes) -> Iterator[bytes | None]:
+    """Yield the body of each netlink message in a datagram, and None at the end of a dump.
 
     Raises:
         OSError: the kernel reports an error.
@@ -74,7 +79,7 @@ def answers(data: bytes) -> Iterator[bytes | None]:
             raise NetlinkError(f"message length {size} at {at} of {len(data)}")
         body = data[at + _HEADER.size : at + size]
         if kind not in (MessageType.ERROR, MessageType.DONE):
-            yield body[_GENERAL.size :]
+            yield body
         elif number := -int.from_bytes(body[:4], sys.byteorder, signed=True):
             raise OSError(number, os.strerror(number))
         else:

@@ -1,7 +1,7 @@
 """Encodes nftables rules, and loads them into the kernel over netlink.
 
-It has only what the module `passing_rules` needs to forward packets to other nodes. The numeric
-constants come from linux/netfilter/nf_tables.h.
+It has only what the speaker's rules need. The numeric constants come from
+linux/netfilter/nf_tables.h.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from contextlib import suppress
 from enum import IntEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.platform.net.netlink import NLM_F_DUMP
+from ferrolb.platform.net.netlink import NLM_F_ACK, NLM_F_DUMP, decode_attributes
 from ferrolb.platform.net.nfnetlink import (
     MAX_DATAGRAM_BYTES,
     answers,
@@ -30,6 +30,8 @@ _SUBSYSTEM: Final = 10
 _BATCH_BEGIN, _BATCH_END = 16, 17
 _NEW_TABLE, _NEW_CHAIN, _NEW_RULE, _GET_RULE, _DELETE_RULE = 0, 3, 6, 7, 8
 _NEW_SET, _NEW_ELEMENTS, _DELETE_ELEMENTS = 9, 12, 14
+_DELETE_TABLE, _GET_SET, _DELETE_SET, _GET_ELEMENTS, _GET_GENERATION = 2, 10, 11, 13, 16
+_CT_STATE, _CT_DIRECTION, _CT_STATUS, _CT_MARK, _CT_ZONE = 0, 1, 2, 3, 17
 _CREATE, _APPEND = 0x400, 0x800
 _SET_IS_MAP, _SET_HAS_TIMEOUT = 0x8, 0x10
 _DROP, _ACCEPT, _GOTO = 0, 1, 2**32 - 4
@@ -54,6 +56,40 @@ MAC_ADDRESS: Final = DataType(9, 6)
 INTERFACE_INDEX: Final = DataType(20, 4, byte_order=1)
 
 
+class Family(NamedTuple):
+    """What differs between the rules for IPv4 and for IPv6."""
+
+    number: int
+    address: DataType
+    destination_at: int
+    hop_limit_at: int
+    icmp: int
+    too_big: int
+    """The ICMP type that reports a packet as too big for the path."""
+    echo_request: int
+
+
+FAMILIES: Final = {
+    4: Family(socket.AF_INET, IPV4_ADDRESS, 16, 8, socket.IPPROTO_ICMP, 3, 8),
+    6: Family(socket.AF_INET6, IPV6_ADDRESS, 24, 7, socket.IPPROTO_ICMPV6, 2, 128),
+}
+
+
+class Hook(IntEnum):
+    """The places in netfilter to which chains are attached."""
+
+    PREROUTING = 0
+    OUTPUT = 3
+
+
+class Base(NamedTuple):
+    """Type, hook and priority of a base chain."""
+
+    type: str
+    hook: Hook
+    priority: int
+
+
 class Header(IntEnum):
     """The packet header from which the offset of an nftables `payload` expression counts."""
 
@@ -65,6 +101,7 @@ class Header(IntEnum):
 class Meta(IntEnum):
     """The packet properties that an nftables `meta` expression can load."""
 
+    MARK = 3
     INPUT = 4
     INPUT_TYPE = 8
     PROTOCOL = 16
@@ -103,12 +140,79 @@ def meta(key: Meta) -> bytes:
 
 def conntrack_state() -> bytes:
     """Load the state of the packet's connection: one bit of 32, in the host's byte order."""
-    return _expression("ct", attribute(1, 1), attribute(2, 0))
+    return _conntrack(_CT_STATE)
 
 
 def conntrack_status() -> bytes:
     """Load the flags of the packet's connection: 32 bits in the host's byte order."""
-    return _expression("ct", attribute(1, 1), attribute(2, 2))
+    return _conntrack(_CT_STATUS)
+
+
+def _conntrack(key: int) -> bytes:
+    return _expression("ct", attribute(1, 1), attribute(2, key))
+
+
+def destination(family: Family, *, register: int = 1) -> bytes:
+    """Load the packet's destination address."""
+    return payload(Header.NETWORK, family.destination_at, family.address.size, register=register)
+
+
+def arrives_on(interface: int) -> bytes:
+    """Match packets that arrive on the interface with this index."""
+    return meta(Meta.INPUT) + compare(Is.EQUAL, _word(interface))
+
+
+def has_protocol(number: int) -> bytes:
+    """Match packets of a transport protocol."""
+    return meta(Meta.PROTOCOL) + compare(Is.EQUAL, bytes([number]))
+
+
+def is_icmp(family: Family, kind: int) -> bytes:
+    """Match ICMP messages of one type."""
+    has_type = payload(Header.TRANSPORT, 0, 1) + compare(Is.EQUAL, bytes([kind]))
+    return has_protocol(family.icmp) + has_type
+
+
+def has_direction(*, is_reply: bool) -> bytes:
+    """Match the packets of one direction of their connection."""
+    return _conntrack(_CT_DIRECTION) + compare(Is.EQUAL, bytes([is_reply]))
+
+
+def has_connection_mark(mark: int, bits: int, operator: Is = Is.EQUAL) -> bytes:
+    """Match by these bits of the connection's mark."""
+    return _conntrack(_CT_MARK) + mask(_word(bits)) + compare(operator, _word(mark))
+
+
+def set_connection_mark(mark: int, bits: int) -> bytes:
+    """Set these bits of the connection's mark, and keep the others."""
+    store = _expression("ct", attribute(2, _CT_MARK), attribute(4, 1))
+    return _conntrack(_CT_MARK) + mask(_word(~bits), xor=_word(mark)) + store
+
+
+def set_packet_mark(mark: int, bits: int) -> bytes:
+    """Set these bits of the packet's mark, and keep the others."""
+    store = _expression("meta", attribute(2, Meta.MARK), attribute(3, 1))
+    return meta(Meta.MARK) + mask(_word(~bits), xor=_word(mark)) + store
+
+
+def set_original_zone(zone: int) -> bytes:
+    """Track the packet in a conntrack zone, and its replies in the default one."""
+    store = _expression("ct", attribute(2, _CT_ZONE), attribute(3, b"\0"), attribute(4, 1))
+    return _constant(struct.pack("=H", zone)) + store
+
+
+def translate_destination(family: Family, address: bytes) -> bytes:
+    """Apply DNAT to the packet's connection."""
+    dnat = _expression("nat", attribute(1, 1), attribute(2, family.number), attribute(3, 1))
+    return _constant(address) + dnat
+
+
+def _constant(value: bytes) -> bytes:
+    return _expression("immediate", attribute(1, 1), _value(2, value))
+
+
+def _word(number: int) -> bytes:
+    return struct.pack("=I", number % 2**32)
 
 
 def counter(packets: int) -> bytes:
@@ -116,10 +220,10 @@ def counter(packets: int) -> bytes:
     return _expression("counter", attribute(2, packets.to_bytes(8)))
 
 
-def mask(bits: bytes) -> bytes:
-    """Return an expression that ANDs register 1 with `bits`."""
+def mask(bits: bytes, *, xor: bytes = b"") -> bytes:
+    """Return an expression that ANDs register 1 with `bits`, and then XORs it."""
     registers = attribute(1, 1) + attribute(2, 1) + attribute(3, len(bits))
-    return _expression("bitwise", registers, _value(4, bits), _value(5, bytes(len(bits))))
+    return _expression("bitwise", registers, _value(4, bits), _value(5, xor or bytes(len(bits))))
 
 
 def compare(operator: Is, value: bytes) -> bytes:
@@ -183,21 +287,44 @@ def read_rules(family: int, table: str) -> list[bytes]:
         OSError: the kernel refuses.
         NetlinkError: its answer is malformed.
     """
+    return _read(_GET_RULE, family, attribute(1, table))
+
+
+def read_set_names(family: int, table: str) -> set[str]:
+    """Return a table's named sets and maps; otherwise like `read_rules`."""
+    names = (find_attribute(one, (2,)) for one in _read(_GET_SET, family, attribute(1, table)))
+    return {name[:-1].decode() for name in names if name.isascii() and not name.startswith(b"__")}
+
+
+def count_elements(family: int, table: str, name: str) -> int:
+    """Return the size of a set or map; otherwise like `read_rules`."""
+    parts = _read(_GET_ELEMENTS, family, attribute(1, table), attribute(2, name))
+    return sum(1 for part in parts for _ in decode_attributes(find_attribute(part, (3,)), 0))
+
+
+def read_generation() -> int:
+    """Return a number that changes with every transaction on any table."""
+    answer = b"".join(_read(_GET_GENERATION, 0, flags=NLM_F_ACK))
+    return int.from_bytes(find_attribute(answer, (1,)))
+
+
+def _read(kind: int, family: int, *attributes: bytes, flags: int = NLM_F_DUMP) -> list[bytes]:
     found: list[bytes | None] = []
-    with open_netfilter() as sock:
-        sock.send(
-            request(_SUBSYSTEM << 8 | _GET_RULE, family, attribute(1, table), flags=NLM_F_DUMP)
-        )
+    with open_netfilter() as sock, suppress(FileNotFoundError):
+        sock.send(request(_SUBSYSTEM << 8 | kind, family, *attributes, flags=flags))
         while None not in found:
             found += answers(sock.recv(MAX_DATAGRAM_BYTES))
     return [*filter(None, found)]
 
 
+def is_counter(rule: bytes) -> bool:
+    """Return whether a rule begins with a `counter`."""
+    return find_attribute(rule, (4, 1, 1)) == b"counter\0"
+
+
 def counted(rule: bytes) -> int:
     """Return the packet count of a rule that begins with a `counter`; 0 for other rules."""
-    first = find_attribute(rule, (4, 1))
-    is_counter = find_attribute(first, (1,)) == b"counter\0"
-    return int.from_bytes(find_attribute(first, (2, 2))) if is_counter else 0
+    return int.from_bytes(find_attribute(rule, (4, 1, 2, 2))) if is_counter(rule) else 0
 
 
 class Transaction:
@@ -212,6 +339,7 @@ class Transaction:
         self._messages: list[bytes] = []
         self.rules = 0
         """How many rules the table will have after the commit."""
+        self.set_sizes: dict[str, int] = {}
         self._add(_NEW_TABLE)
         self._add(_DELETE_RULE, flags=0)
 
@@ -219,15 +347,20 @@ class Transaction:
         kind |= _SUBSYSTEM << 8
         self._messages.append(request(kind, self._family, self._table, *attributes, flags=flags))
 
-    def chain(self, name: str, rules: Iterable[bytes], *, prerouting: int | None = None) -> None:
-        """Add a chain with these rules to the transaction.
+    def delete_table(self) -> None:
+        """Delete the table with all that it has."""
+        self._add(_DELETE_TABLE, flags=0)
 
-        If `prerouting` is given, the chain is attached to the prerouting hook with that priority.
-        """
+    def delete_set(self, name: str) -> None:
+        """Delete a set or map that no new rule uses."""
+        self._add(_DELETE_SET, attribute(2, name), flags=0)
+
+    def chain(self, name: str, rules: Iterable[bytes], *, base: Base | None = None) -> None:
+        """Add a chain with these rules to the transaction."""
         hook = b""
-        if prerouting is not None:
-            hook = nested(4, attribute(1, 0), attribute(2, prerouting % 2**32))
-            hook += attribute(7, "filter")
+        if base is not None:
+            hook = nested(4, attribute(1, base.hook), attribute(2, base.priority % 2**32))
+            hook += attribute(7, base.type)
         self._add(_NEW_CHAIN, attribute(3, name), hook)
         for rule in rules:
             self.rules += 1
@@ -240,13 +373,14 @@ class Transaction:
         *,
         key: DataType,
         value: DataType | None = None,
-        timeout_s: int,
+        timeout_s: int = 0,
     ) -> None:
         """Add an nftables map to the transaction, replacing its elements with `elements`.
 
-        They expire after `timeout_s`. Without a `value` type it is a set, and the values of
-        `elements` must be empty.
+        They expire after `timeout_s`, unless that is 0. Without a `value` type it is a set, and the
+        values of `elements` must be empty.
         """
+        self.set_sizes[name] = len(elements)
         named = attribute(2, name)
         byte_orders = struct.pack("=BBI", 0, 4, key.byte_order)
         fields = [attribute(4, key.number), attribute(5, key.size)]
@@ -256,10 +390,10 @@ class Transaction:
         self._add(
             _NEW_SET,
             named,
-            attribute(3, _SET_HAS_TIMEOUT | (0 if value is None else _SET_IS_MAP)),
+            attribute(3, (timeout_s and _SET_HAS_TIMEOUT) | (0 if value is None else _SET_IS_MAP)),
             *fields,
             attribute(10, len(self._messages)),  # an id that is unique in the transaction
-            attribute(11, (timeout_s * 1000).to_bytes(8)),
+            attribute(11, (timeout_s * 1000).to_bytes(8)) if timeout_s else b"",
             attribute(13, byte_orders),
         )
         self._add(_DELETE_ELEMENTS, named, flags=0)

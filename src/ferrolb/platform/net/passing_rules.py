@@ -5,16 +5,17 @@ A `Passing` describes which Service addresses are forwarded to which nodes.
 
 from __future__ import annotations
 
-import errno
 import socket
 import struct
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.connections import LEASE_S
 from ferrolb.platform.net import nftables as nft
 from ferrolb.platform.net.netlink import ARPHRD_ETHER
-from ferrolb.platform.net.nftables import Header, Is, Meta
+from ferrolb.platform.net.nftables import Family, Header, Hook, Is, Meta
+from ferrolb.platform.net.owned_tables import OwnedTables
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -35,22 +36,6 @@ _INVALID, _NEW = 0x1, 0x8
 _DESTINATION_NAT: Final = 0x20
 
 
-class _Family(NamedTuple):
-    number: int
-    address: nft.DataType
-    destination_at: int
-    hop_limit_at: int
-    icmp: int
-    too_big: int
-    """The ICMP type that reports a packet as too big for the path."""
-
-
-_FAMILIES: Final = {
-    4: _Family(socket.AF_INET, nft.IPV4_ADDRESS, 16, 8, socket.IPPROTO_ICMP, 3),
-    6: _Family(socket.AF_INET6, nft.IPV6_ADDRESS, 24, 7, socket.IPPROTO_ICMPV6, 2),
-}
-
-
 class _Means(NamedTuple):
     """Which optional nftables features this kernel offers for forwarding packets to other nodes."""
 
@@ -66,8 +51,6 @@ class _Means(NamedTuple):
 
 _MEANS: Final = tuple(_Means(dup, reset) for dup in (True, False) for reset in (True, False))
 
-_UNSUPPORTED: Final = frozenset({errno.ENOENT, errno.EOPNOTSUPP, errno.EINVAL})
-
 
 class PassingRules:
     """Writes and checks the tables `ip ferrolb` and `ip6 ferrolb`. Not thread-safe.
@@ -76,8 +59,8 @@ class PassingRules:
     """
 
     def __init__(self) -> None:
-        self._means: dict[int, _Means] = {}
-        self._rules: dict[int, int] = {}  # how many were written, by IP version
+        self._tables = OwnedTables(_TABLE)
+        self._versions: frozenset[int] = frozenset()
         self.has_seen_traffic = False
         """Whether the rules have seen a packet to a Service address that netfilter DNATs.
 
@@ -87,39 +70,34 @@ class PassingRules:
 
     def are_intact(self) -> bool:
         """Return whether the kernel still has the nftables rules that were last written."""
-        return all(self._read(version) == count for version, count in self._rules.items())
+        self._look_for_traffic()
+        return self._tables.are_intact()
 
     def write(self, passing: Passing, versions: Iterable[int]) -> None:
         """Install nftables rules that forward packets of unknown connections to other nodes.
 
         They cover the given IP versions, and expire after `LEASE_S` seconds. This call may block.
         """
-        self._rules = {}
-        for version in versions:
-            self._read(version)
-            choices = (self._means[version],) if version in self._means else _MEANS
-            for means in choices:
-                table = _table(passing, version, means, has_seen_traffic=self.has_seen_traffic)
-                try:
-                    table.commit()
-                except OSError as error:
-                    if error.errno not in _UNSUPPORTED or means == choices[-1]:
-                        raise
-                else:
-                    self._means[version], self._rules[version] = means, table.rules
-                    break
+        before, self._versions = self._versions, frozenset(versions)
+        self._look_for_traffic()
+        for version in before - self._versions:
+            self._tables.remove(version)
+        for version in self._versions:
+            fill = partial(_fill, passing, version, has_seen_traffic=self.has_seen_traffic)
+            self._tables.write(version, *(partial(fill, means) for means in _MEANS))
 
-    def _read(self, version: int) -> int:
-        rules = nft.read_rules(_FAMILIES[version].number, _TABLE)
-        self.has_seen_traffic = self.has_seen_traffic or any(map(nft.counted, rules))
-        return len(rules)
+    def _look_for_traffic(self) -> None:
+        self.has_seen_traffic = self.has_seen_traffic or any(
+            nft.counted(rule)
+            for version in self._versions
+            for rule in nft.read_rules(nft.FAMILIES[version].number, _TABLE)
+        )
 
 
-def _table(
-    passing: Passing, version: int, means: _Means, *, has_seen_traffic: bool
-) -> nft.Transaction:
-    family = _FAMILIES[version]
-    table = nft.Transaction(family.number, _TABLE)
+def _fill(
+    passing: Passing, version: int, means: _Means, table: nft.Transaction, *, has_seen_traffic: bool
+) -> None:
+    family = nft.FAMILIES[version]
     addresses = {ip.packed: b"" for ip in passing.addresses if ip.version == version}
     table.set("addresses", addresses, key=family.address, timeout_s=LEASE_S)
     senders = {bytes(mac): b"" for mac in passing.senders}
@@ -133,7 +111,7 @@ def _table(
             Is.ABOVE, b"\x01"
         )
         ways = [
-            (f"{name}{number}", _arrives_on(index), beside[index])
+            (f"{name}{number}", nft.arrives_on(index), beside[index])
             for number, index in enumerate(beside)
         ]
         for prefix, applies, all_hops in (*ways, (name, b"", usual)):
@@ -152,20 +130,19 @@ def _table(
     # without a reset, the proxy takes the packet to a Pod, which sends one
     refusal = nft.reset() if means.has_reset else _state(_NEW) + nft.accept()
     onward = pass_on("onward", passing.onward, passing.onward_beside)
-    table.chain("passed", [*onward, _protocol(socket.IPPROTO_TCP) + refusal, nft.drop()])
+    table.chain("passed", [*onward, nft.has_protocol(socket.IPPROTO_TCP) + refusal, nft.drop()])
     first = pass_on("first", passing.first, passing.first_beside)
     table.chain("unknown", [is_flooded + nft.accept(), is_from_node + nft.goto("passed"), *first])
     table.chain("seen", [nft.counter(int(has_seen_traffic))])
-    is_ours = _destination(family) + nft.member("addresses")
+    is_ours = nft.destination(family) + nft.member("addresses")
     rules = [match + is_ours + nft.goto("unknown") for match in _unknown_packets(family)]
     if not has_seen_traffic:
         rules.append(nft.conntrack_status() + _has(_DESTINATION_NAT) + is_ours + nft.goto("seen"))
-    table.chain("prerouting", rules, prerouting=_PRIORITY)
-    return table
+    table.chain("prerouting", rules, base=nft.Base("filter", Hook.PREROUTING, _PRIORITY))
 
 
 def _by_dup(
-    table: nft.Transaction, family: _Family, name: str, hops: Mapping[bytes, Hop]
+    table: nft.Transaction, family: Family, name: str, hops: Mapping[bytes, Hop]
 ) -> Iterator[bytes]:
     """Add nftables maps, and yield the `dup` expressions that copy a packet to another node."""
     key = family.address
@@ -174,16 +151,16 @@ def _by_dup(
     links = {ip: struct.pack("=I", hop.interface) for ip, hop in hops.items()}
     table.set(f"{name}-link", links, key=key, value=nft.INTERFACE_INDEX, timeout_s=LEASE_S)
     yield (
-        _destination(family)
+        nft.destination(family)
         + nft.mapped(f"{name}-node", register=1)
-        + _destination(family, register=2)
+        + nft.destination(family, register=2)
         + nft.mapped(f"{name}-link", register=2)
         + nft.duplicate()
     )
 
 
 def _by_tee(
-    table: nft.Transaction, family: _Family, name: str, hops: Mapping[bytes, Hop]
+    table: nft.Transaction, family: Family, name: str, hops: Mapping[bytes, Hop]
 ) -> Iterator[bytes]:
     """Yield nftables expressions that copy packets to other nodes with iptables' TEE target.
 
@@ -200,10 +177,10 @@ def _by_tee(
     copies = copies or {nft.tee(b"\xff", "lo"): {}}
     for number, (copy, ips) in enumerate(copies.items()):
         table.set(f"{name}-hop{number}", ips, key=family.address, timeout_s=LEASE_S)
-        yield _destination(family) + nft.member(f"{name}-hop{number}") + copy
+        yield nft.destination(family) + nft.member(f"{name}-hop{number}") + copy
 
 
-def _unknown_packets(family: _Family) -> list[bytes]:
+def _unknown_packets(family: Family) -> list[bytes]:
     """Return the nftables matches for packets of connections that conntrack does not know.
 
     Conntrack classifies such a packet as NEW, or as INVALID if it is a FIN, a reset or an ICMP
@@ -211,18 +188,13 @@ def _unknown_packets(family: _Family) -> list[bytes]:
     connection, which another node would answer with a reset. The exception is
     `nf_conntrack_tcp_loose=0`: then all unknown mid-connection packets are INVALID, and must match.
     """
-    tcp = _protocol(socket.IPPROTO_TCP)
+    tcp = nft.has_protocol(socket.IPPROTO_TCP)
     is_running = tcp + _tcp_flags(_SYN, Is.EQUAL)
     is_last = tcp + _tcp_flags(_FIN | _RST, Is.UNEQUAL)
-    is_error = (
-        _protocol(family.icmp)
-        + nft.payload(Header.TRANSPORT, 0, 1)
-        + nft.compare(Is.EQUAL, bytes([family.too_big]))
-    )
     return [
         _state(_NEW) + is_running,
         _state(_INVALID) + (is_last if _adopts_connections() else is_running),
-        _state(_INVALID) + is_error,
+        _state(_INVALID) + nft.is_icmp(family, family.too_big),
     ]
 
 
@@ -231,19 +203,6 @@ def _adopts_connections() -> bool:
         return _TCP_LOOSE.read_text().strip() != "0"
     except OSError:  # conntrack is not loaded yet, and will have its default
         return True
-
-
-def _arrives_on(interface: int) -> bytes:
-    return nft.meta(Meta.INPUT) + nft.compare(Is.EQUAL, struct.pack("=I", interface))
-
-
-def _destination(family: _Family, *, register: int = 1) -> bytes:
-    size = family.address.size
-    return nft.payload(Header.NETWORK, family.destination_at, size, register=register)
-
-
-def _protocol(number: int) -> bytes:
-    return nft.meta(Meta.PROTOCOL) + nft.compare(Is.EQUAL, bytes([number]))
 
 
 def _state(bit: int) -> bytes:

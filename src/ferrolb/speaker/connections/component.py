@@ -8,8 +8,7 @@ here, and announcing it need not wait for them.
 from __future__ import annotations
 
 import asyncio
-import time
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of
@@ -41,8 +40,9 @@ from ferrolb.platform.net import (
 )
 from ferrolb.platform.runtime import in_pieces
 from ferrolb.platform.telemetry import follow_carried, get_logger
-from ferrolb.platform.timeouts import timeout
-from ferrolb.speaker.connections.obstacles import NO_GOSSIP, ProxyCheck, refusal
+from ferrolb.speaker.connections.obstacles import NO_GOSSIP, refusal
+from ferrolb.speaker.kernel_rules.proxies import ProxyCheck
+from ferrolb.speaker.kernel_rules.reconciler import REST_TIMES, RuleReconciler
 
 if TYPE_CHECKING:
     from collections import Counter
@@ -60,26 +60,10 @@ RENEW_S: Final = LEASE_S / 5
 """Seconds after which unchanged nftables rules are written again, so that they do not expire."""
 
 LOOK_S: Final = 2.0
-"""Seconds between two counts of the open connections in conntrack.
-
-The nftables rules are also recomputed at this interval, even if no change was signalled.
-"""
-
-CHECK_S: Final = 1.0
-"""Seconds between two checks that our nftables rules exist: a firewall's reload may remove them."""
+"""Seconds between two counts of the open connections in conntrack."""
 
 PROBE_S: Final = 0.5
 """Seconds between two checks, by ICMP and TCP, that a node whose speaker is absent is alive."""
-
-REST_TIMES: Final = 9
-"""After an nftables update or a conntrack count, pause this many times as long as it took.
-
-That limits the share of CPU time that they use.
-"""
-
-
-MAX_REST_S: Final = 0.5
-"""The longest pause, to save CPU time, after an update of the nftables rules."""
 
 
 class Connections:
@@ -111,11 +95,14 @@ class Connections:
         self._peers = Peers(limit_s=shared.options.keep_connections_s)
         self._proxy = ProxyCheck()
         self._addresses: dict[ServiceKey, tuple[IPAddress, ...]] = {}
-        self._is_due = asyncio.Event()
         self._has_absent = asyncio.Event()
-        self._written: tuple[Passing, frozenset[int]] | None = None
         self._rules = PassingRules()
-        self._renew_at = 0.0
+        self._kernel: RuleReconciler[tuple[Passing, frozenset[int]]] = RuleReconciler(
+            "keep connections",
+            write=lambda wanted: self._rules.write(*wanted),
+            are_intact=self._rules.are_intact,
+            renew_s=RENEW_S,
+        )
         self._fault = NO_GOSSIP if members is None else ""  # lasts until the speaker ends
         self._buckets = 0
         self._facts = ConnectionFacts()
@@ -131,9 +118,13 @@ class Connections:
         """
         return self._facts
 
+    def carried(self) -> Iterable[IPAddress]:
+        """Return the addresses that this node announces, or to which it still has connections."""
+        return self._carried.addresses
+
     def touch(self) -> None:
         """Schedule an nftables update: speakers, links or announced Services have changed."""
-        self._is_due.set()
+        self._kernel.touch()
 
     def reconcile(self, key: ServiceKey, view: View | None) -> None:
         """Note a Service's addresses for the nftables rules, if they are from one of our pools."""
@@ -157,8 +148,11 @@ class Connections:
             counts = {} if self._fault else await self._count(self._every_address())
             self._carried.resume(counts, now=self._shared.now())
             await self._update()
+            failure = self._kernel.error
         except (OSError, NetlinkError) as error:
-            self._fault = refusal(error)
+            failure = error
+        if failure is not None:
+            self._fault = refusal(failure)
             self._carried.resume({}, now=self._shared.now())
             await self._update()
 
@@ -167,30 +161,7 @@ class Connections:
         async with asyncio.TaskGroup() as group:
             group.create_task(self._follow_former(), name="count connections")
             group.create_task(self._probe_absent(), name="probe serving nodes")
-            while True:
-                await self._wait_for_work()
-                # Not elapsed time: a write mostly waits for the kernel, and during the pause this
-                # node's rules and its offer to other nodes can be out of date.
-                began = time.process_time()
-                try:
-                    await self._update()
-                except (OSError, NetlinkError) as error:
-                    self._warn("the rules that keep connections cannot be written", str(error))
-                await asyncio.sleep(min(MAX_REST_S, REST_TIMES * (time.process_time() - began)))
-
-    async def _wait_for_work(self) -> None:
-        for _ in range(round(LOOK_S / CHECK_S)):
-            with suppress(TimeoutError):
-                async with timeout(CHECK_S):
-                    await self._is_due.wait()
-            with suppress(OSError, NetlinkError):  # the next write reports it
-                if not self._rules.are_intact():
-                    self._warn("the rules that keep connections are restored", "they were changed")
-                    self._renew_at = 0.0
-                    break
-            if self._is_due.is_set():
-                break
-        self._is_due.clear()
+            await self._kernel.run(self._update)
 
     async def _update(self) -> None:
         links = {link.name for link in self._interfaces.links.values()}
@@ -205,25 +176,21 @@ class Connections:
         self._report(obstacle, ports)
         if obstacle:
             self._offer(None)
-            if self._written is not None:
-                await self._write(Passing(), self._written[1])
+            if self._kernel.written is not None:
+                await self._kernel.apply((Passing(), self._kernel.written[1]))
             return
         offer = Offer(buckets=buckets_of(self._carried.addresses), ports=ports)
         passing = passing_for(
             self._shared.node, self._every_address(), ports=ports, offers=self._peers.offers
         )
-        if self._written is not None:  # a node without rules would break the chain
+        if self._kernel.written is not None:  # a node without rules would break the chain
             self._offer(offer)
-        await self._write(passing, frozenset(ip.version for port in ports for ip in port.ips))
-        self._offer(offer)
-
-    async def _write(self, passing: Passing, versions: frozenset[int]) -> None:
-        now = self._shared.now()
-        if (passing, versions) != self._written or now >= self._renew_at:
-            self._renew_at = 0.0  # a failed write is repeated
-            # the kernel may load modules or wait for kube-proxy, and pings must be answered
-            await asyncio.to_thread(self._rules.write, passing, versions)
-            self._written, self._renew_at = (passing, versions), now + RENEW_S
+        versions = frozenset(ip.version for port in ports for ip in port.ips)
+        await self._kernel.apply((passing, versions))
+        if (error := self._kernel.error) is None:
+            self._offer(offer)
+        else:
+            self._warn("the rules that keep connections cannot be written", str(error))
 
     def _offer(self, offer: Offer | None) -> None:
         before, self._buckets = self._buckets, 0 if offer is None else offer.buckets
@@ -235,7 +202,7 @@ class Connections:
         self._facts = facts = ConnectionFacts(
             carried=self._carried.connections,
             obstacle=obstacle,
-            has_seen_traffic=self._rules.has_seen_traffic and self._renew_at > 0,
+            has_seen_traffic=self._rules.has_seen_traffic and self._kernel.is_in_force,
             nodes_filtered=tuple(sorted(self._filtered(ports))[:MAX_FACTS]),
             nodes_without=tuple(sorted(self._peers.lacking)[:MAX_FACTS]),
             nodes_elsewhere=tuple(sorted(unreachable(ports, self._peers.offers))[:MAX_FACTS]),

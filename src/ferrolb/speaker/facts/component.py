@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.layer2.component import Layer2
     from ferrolb.speaker.members.component import OtherSpeakers
+    from ferrolb.speaker.replies.component import Replies
     from ferrolb.speaker.shared import Shared
 
 SAMPLE_S: Final = 2.0
@@ -83,11 +84,13 @@ class Facts:
         speakers: OtherSpeakers,
         layer2: Layer2,
         bgp: Bgp,
+        replies: Replies,
     ) -> None:
         self._shared = shared
         self._interfaces = interfaces
         self._members = speakers.members
         self._layer2 = layer2
+        self._replies = replies
         self._speakers = speakers
         self._sessions = SessionObserver(bgp.routers, bgp.bfd, shared.now)
         self._started = _wall()
@@ -151,6 +154,8 @@ class Facts:
             contested=self._layer2.rivals.addresses(),
             sessions=self._sessions.facts(wall),
             connections=None if connections is None else connections.facts(),
+            routing=links.routing,
+            replies=self._replies.facts(),
             questions=tuple(
                 QuestionFacts(address=address, asked=asked, answered=answered)
                 for address, asked, answered in islice(

@@ -7,11 +7,19 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import IPVS_INTERFACE
-from ferrolb.decisions.config import MAX_FACTS, InterfaceFacts
-from ferrolb.platform.net import answers_for_other_links, forwards_ipv4, is_wireless, read_rp_filter
+from ferrolb.decisions.config import MAX_FACTS, InterfaceFacts, RoutingFacts
+from ferrolb.platform.net import (
+    REPLY_TABLES,
+    answers_for_other_links,
+    default_interfaces,
+    forwards_ipv4,
+    is_wireless,
+    policy_routed_interfaces,
+    read_rp_filter,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Iterator, Mapping
 
     from ferrolb.platform.net import Link
     from ferrolb.speaker.interfaces.component import Interfaces
@@ -29,6 +37,7 @@ class LinkFacts:
 
     interfaces: tuple[InterfaceFacts, ...] = ()
     filtering_interfaces: tuple[str, ...] = ()
+    routing: tuple[RoutingFacts, ...] = ()
     has_ipvs: bool = False
     lacks_strict_arp: bool = False
 
@@ -45,7 +54,7 @@ def observe_links(interfaces: Interfaces, named: Collection[str]) -> LinkFacts:
     has_ipvs = any(link.name == IPVS_INTERFACE for link in interfaces.links.values())
     announcing = (link.name for link in links if link.index in interfaces.usable)
     filtering = (
-        link.name.encode(errors="replace").decode()
+        _name(link)
         for link in interfaces.links.values()
         if link.index in interfaces.usable
         and (link.name in named or link.subnets or _CARD.match(link.name))
@@ -55,14 +64,31 @@ def observe_links(interfaces: Interfaces, named: Collection[str]) -> LinkFacts:
     return LinkFacts(
         filtering_interfaces=tuple(sorted(filtering)),
         interfaces=tuple(_facts_of(link, interfaces) for link in links),
+        routing=tuple(_routing(interfaces.links)),
         has_ipvs=has_ipvs,
         lacks_strict_arp=has_ipvs and any(map(answers_for_other_links, announcing)),
     )
 
 
+def _routing(links: Mapping[int, Link]) -> Iterator[RoutingFacts]:
+    for version, index in sorted(default_interfaces().items()):
+        if index in links:
+            routed = policy_routed_interfaces(version, ignored=REPLY_TABLES)
+            own = (link for link in links.values() if link.index in routed or link.kind == "vrf")
+            yield RoutingFacts(
+                version=version,
+                default_interface=_name(links[index]),
+                policy_routed=tuple(sorted(map(_name, own))[:MAX_FACTS]),
+            )
+
+
+def _name(link: Link) -> str:
+    return link.name.encode(errors="replace").decode()
+
+
 def _facts_of(link: Link, interfaces: Interfaces) -> InterfaceFacts:
     return InterfaceFacts(
-        name=link.name.encode(errors="replace").decode(),
+        name=_name(link),
         mac=link.mac.hex(":"),
         subnets=tuple(sorted(map(str, link.subnets))[:MAX_SUBNETS]),
         has_carrier=link.has_carrier,

@@ -22,6 +22,8 @@ SECRET_FOLDER: Final = "memberlist"  # noqa: S105 - the name of a folder
 SERVERS: Final = {ApiKind.DEV: "devserver", ApiKind.REAL: "envtest"}
 """What `ferrolb` calls each API server, and a lab the program."""
 
+_WITHOUT_NET_ADMIN: Final = ("setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin")
+
 
 class Commands:
     """The commands of one lab."""
@@ -86,7 +88,11 @@ class Commands:
             *([f"--failover-time={time_s}s"] if (time_s := self._options.failover_time_s) else []),
             *self._options.speaker_arguments,
         ]
-        command = [*self._options.speaker_command] or ferrolb_argv("speaker")
+        has_net_admin = self._options.has_net_admin or any(
+            "-keep-connections" in argument for argument in arguments
+        )
+        limits = () if has_net_admin else _WITHOUT_NET_ADMIN
+        command = self._options.speaker_command or (*limits, *ferrolb_argv("speaker"))
         return [*command, *arguments], environment
 
     def kube_proxy(self, node: NodeHost) -> list[str]:

@@ -1,0 +1,90 @@
+"""Writes the nftables tables that the speaker owns, and notices when others change them."""
+
+from __future__ import annotations
+
+import errno
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.platform.net import nftables as nft
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+_UNSUPPORTED: Final = frozenset({errno.ENOENT, errno.EOPNOTSUPP, errno.EINVAL})
+
+
+@dataclass(slots=True)
+class _Written:
+    rule_count: int
+    set_sizes: Mapping[str, int]
+    rules: list[bytes]
+    """As the kernel returns them, which differs from what it was sent."""
+
+
+class OwnedTables:
+    """The tables `ip NAME` and `ip6 NAME`. Not thread-safe.
+
+    Its methods raise `OSError` if the kernel refuses, and `NetlinkError` at a malformed answer.
+    """
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self._written: dict[int, _Written] = {}
+        self._variants: dict[int, int] = {}
+        self._intact_at: int | None = None  # a generation of the rule set
+
+    def write(self, version: int, *variants: Callable[[nft.Transaction], None]) -> None:
+        """Replace a table's contents by the first variant that the kernel supports. May block.
+
+        Later calls must pass as many variants, and try only the one that has worked.
+        """
+        family = nft.FAMILIES[version].number
+        self._written.pop(version, None)
+        choices = [self._variants[version]] if version in self._variants else range(len(variants))
+        for choice in choices:
+            table = nft.Transaction(family, self._name)
+            variants[choice](table)
+            for name in nft.read_set_names(family, self._name) - table.set_sizes.keys():
+                table.delete_set(name)
+            try:
+                table.commit()
+            except OSError as error:
+                if error.errno not in _UNSUPPORTED or choice == choices[-1]:
+                    raise
+            else:
+                self._variants[version] = choice
+                self._written[version] = _Written(table.rules, table.set_sizes, self._rules(family))
+                return
+
+    def remove(self, version: int) -> None:
+        """Delete a table if it exists, also one that an earlier process has left. May block."""
+        family = nft.FAMILIES[version].number
+        if self._written.pop(version, None) or self._rules(family):
+            table = nft.Transaction(family, self._name)
+            table.delete_table()
+            table.commit()
+
+    def are_intact(self) -> bool:
+        """Return whether the kernel has the rules that were last written, and no set has shrunk."""
+        if self._written and (generation := nft.read_generation()) != self._intact_at:
+            if not all(map(self._is_intact, self._written)):
+                return False
+            self._intact_at = generation
+        return True
+
+    def _is_intact(self, version: int) -> bool:
+        family, written = nft.FAMILIES[version].number, self._written[version]
+        return (
+            len(written.rules) == written.rule_count
+            and self._rules(family) == written.rules
+            and all(
+                nft.count_elements(family, self._name, name) >= size
+                for name, size in written.set_sizes.items()
+                if size
+            )
+        )
+
+    def _rules(self, family: int) -> list[bytes]:
+        rules = nft.read_rules(family, self._name)
+        return [b"" if nft.is_counter(rule) else rule for rule in rules]

@@ -1,0 +1,166 @@
+"""Reads and writes routing rules, and the routes in their tables (rtnetlink(7), ip-rule(8)).
+
+Reading needs no capability. The functions raise `OSError` if the kernel refuses, and `NetlinkError`
+at a malformed answer.
+"""
+
+from __future__ import annotations
+
+import errno
+import socket
+import struct
+import sys
+from contextlib import suppress
+from ipaddress import ip_address, ip_network
+from itertools import islice
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.platform.net.errors import NetlinkError
+from ferrolb.platform.net.netlink import NLM_F_ACK, NLM_F_DUMP, NLM_F_REQUEST, decode_attributes
+from ferrolb.platform.net.nfnetlink import MAX_DATAGRAM_BYTES, attribute, bodies
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterator
+
+    from ferrolb.model import IPAddress, IPNetwork
+
+_MAX_FOREIGN: Final = 64
+"""The most tables of other programs that are read, and routes of each: one may hold a full feed."""
+
+_NEW_ROUTE, _DELETE_ROUTE, _GET_ROUTE = 24, 25, 26
+_NEW_RULE, _DELETE_RULE, _GET_RULE = 32, 33, 34
+_CREATE: Final = 0x400
+_DESTINATION, _INTERFACE, _GATEWAY, _TABLE = 1, 4, 5, 15
+_PRIORITY, _MARK, _MASK, _RULE_PROTOCOL = 6, 10, 16, 21
+_UNICAST = _TO_TABLE = 1
+_SCOPE_LINK, _SCOPE_ANY = 253, 255
+_ON_LINK, _CLONED = 0x4, 0x200
+_SOL_NETLINK, _NETLINK_GET_STRICT_CHK = 270, 12
+_BUILT_IN_TABLES: Final = (0, 253, 254, 255)
+_FAMILIES: Final = {4: socket.AF_INET, 6: socket.AF_INET6}
+
+_PROTOCOL: Final = 2
+"""`proto kernel`: systemd-networkd deletes all other rules and routes that it has not made."""
+
+_HEADER: Final = struct.Struct("=IHH8x")  # nlmsghdr: length, type, flags
+_BODY: Final = struct.Struct("=BB3xBBBI")
+"""rtmsg, and likewise fib_rule_hdr: family, prefix length, protocol, scope, type, flags."""
+
+
+class RoutingRule(NamedTuple):
+    """A rule that selects a table by the packet's mark."""
+
+    version: int
+    table: int
+    priority: int
+    mark: int
+    mask: int
+
+    def add(self) -> None:
+        """Add the rule."""
+        _change(_NEW_RULE, _CREATE, self._encode() + attribute(_RULE_PROTOCOL, bytes([_PROTOCOL])))
+
+    def delete(self) -> None:
+        """Delete the rule."""
+        _change(_DELETE_RULE, 0, self._encode())
+
+    def _encode(self) -> bytes:
+        fields = {_TABLE: self.table, _PRIORITY: self.priority, _MARK: self.mark, _MASK: self.mask}
+        body = _BODY.pack(_FAMILIES[self.version], 0, 0, 0, _TO_TABLE, 0)
+        return body + b"".join(_number(kind, value) for kind, value in fields.items())
+
+
+class TableRoute(NamedTuple):
+    """A route in a numbered table."""
+
+    table: int
+    destination: IPNetwork
+    interface: int
+    gateway: IPAddress | None = None
+
+    def add(self) -> None:
+        """Add the route. The interface needs no address in the gateway's subnet."""
+        scope, flags = (_SCOPE_LINK, 0) if self.gateway is None else (0, _ON_LINK)
+        _change(_NEW_ROUTE, _CREATE, self._encode(_PROTOCOL, scope, _UNICAST, flags))
+
+    def delete(self) -> None:
+        """Delete the route."""
+        _change(_DELETE_ROUTE, 0, self._encode(0, _SCOPE_ANY, 0, 0))
+
+    def _encode(self, protocol: int, scope: int, kind: int, flags: int) -> bytes:
+        to = self.destination
+        return (
+            _BODY.pack(_FAMILIES[to.version], to.prefixlen, protocol, scope, kind, flags)
+            + _number(_TABLE, self.table)
+            + _number(_INTERFACE, self.interface)
+            + attribute(_DESTINATION, to.network_address.packed)
+            + (b"" if self.gateway is None else attribute(_GATEWAY, self.gateway.packed))
+        )
+
+
+def read_routing_rules(version: int) -> Iterator[RoutingRule]:
+    """Yield the rules of an IP version; selectors other than the mark are left out."""
+    try:
+        for _, found in _dump(_GET_RULE, version):
+            fields = (_read(found, kind) for kind in (_TABLE, _PRIORITY, _MARK, _MASK))
+            yield RoutingRule(version, *fields)
+    except OSError as error:
+        if error.errno != errno.EAFNOSUPPORT:  # the kernel was booted without IPv6
+            raise
+
+
+def read_routes(version: int, table: int) -> Iterator[TableRoute]:
+    """Yield the routes of a table; none if it is missing."""
+    with suppress(FileNotFoundError):
+        for length, found in _dump(_GET_ROUTE, version, _number(_TABLE, table)):
+            if _read(found, _TABLE) == table:
+                start = found.get(_DESTINATION, bytes(4 if version == 4 else 16))
+                gateway = ip_address(found[_GATEWAY]) if _GATEWAY in found else None
+                to = ip_network((ip_address(start), length))
+                yield TableRoute(table, to, _read(found, _INTERFACE), gateway)
+
+
+def policy_routed_interfaces(version: int, *, ignored: Container[int]) -> set[int]:
+    """Return the interfaces to whose gateways a rule leads, unless by an `ignored` table.
+
+    Never raises: what cannot be read is left out.
+    """
+    found: set[int] = set()
+    with suppress(OSError, NetlinkError):
+        tables = {rule.table for rule in read_routing_rules(version) if rule.table not in ignored}
+        for table in sorted(tables.difference(_BUILT_IN_TABLES))[:_MAX_FOREIGN]:
+            routes = islice(read_routes(version, table), _MAX_FOREIGN)
+            found.update(route.interface for route in routes if route.gateway)
+    return found
+
+
+def _dump(kind: int, version: int, wanted: bytes = b"") -> Iterator[tuple[int, dict[int, bytes]]]:
+    """Yield prefix length and attributes of each entry."""
+    for body in _ask(kind, NLM_F_DUMP, _BODY.pack(_FAMILIES[version], 0, 0, 0, 0, 0) + wanted):
+        family, length, *_, flags = _BODY.unpack_from(body)
+        if family == _FAMILIES[version] and not flags & _CLONED:  # not a cached path MTU
+            yield length, dict(decode_attributes(body, _BODY.size))
+
+
+def _change(kind: int, flags: int, body: bytes) -> None:
+    list(_ask(kind, flags | NLM_F_ACK, body))
+
+
+def _ask(kind: int, flags: int, body: bytes) -> Iterator[bytes]:
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK) as sock:
+        with suppress(OSError):  # from Linux 4.20 on, the kernel then leaves out other tables
+            sock.setsockopt(_SOL_NETLINK, _NETLINK_GET_STRICT_CHK, 1)
+        sock.send(_HEADER.pack(_HEADER.size + len(body), kind, NLM_F_REQUEST | flags) + body)
+        while True:
+            for answer in bodies(sock.recv(MAX_DATAGRAM_BYTES)):
+                if answer is None:
+                    return
+                yield answer
+
+
+def _number(kind: int, value: int) -> bytes:
+    return attribute(kind, value.to_bytes(4, sys.byteorder))
+
+
+def _read(attributes: dict[int, bytes], kind: int) -> int:
+    return int.from_bytes(attributes.get(kind, b""), sys.byteorder)

@@ -1,0 +1,1 @@
+"""What the components that keep rules in the kernel share."""

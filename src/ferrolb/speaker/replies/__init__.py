@@ -1,0 +1,1 @@
+"""Routes replies for `ferrolb.io/reply-via`, and answers ping for `ferrolb.io/answer-ping`."""

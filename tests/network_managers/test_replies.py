@@ -28,19 +28,24 @@ def test_networkd_removes_other_rules_and_leaves_those_for_replies(tmp_path):
         manager.is_up += " && networkctl list eth1 | grep 'routable *configured'"
         manager.configure(up.nodes["n1"], has_dhcp=False)
         manager.machine.write("/etc/systemd/network/eth1.network", ETH1)
+        site.on("n1", "for card in eth0 eth1; do ip address flush dev $card scope global; done")
         manager.start()
         site.lab.add_pod("web", "n1", labels={"app": "web"})
         site.apply(PUBLIC, service_at("web", IPS))
         site.advertise(BOTH)
         site.wait_reached(IPS)
+        up.programs.start_daemon("monitor", "n1", "ip", "monitor", "rule")
         with site.unbroken(IPS):
             for command in (
                 "touch /etc/systemd/network/eth1.network; networkctl reload",
                 "networkctl reconfigure eth1",
-                "restart",
             ):
                 site.on("n1", "ip rule add fwmark 0x100 table 9")
                 manager.do(command)
                 wait_until("it tidies up", lambda: "0x100" not in site.on("n1", "ip rule"))
                 site.wait_reached(IPS)
-        assert "are restored" not in site.lab.log("speaker-n1")
+            manager.do("restart")
+            site.wait_reached(IPS)
+        changes = site.lab.log("monitor-n1")
+        assert "lookup 9" in changes
+        assert "lookup 747" not in changes

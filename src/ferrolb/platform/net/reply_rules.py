@@ -38,7 +38,7 @@ REPLY_TABLES: Final = range(747000, 747000 + 2**MAX_MARK_BITS)
 """The routing tables that belong to the speaker, by the number of their next hop."""
 
 _RULE_PRIORITY: Final = 747
-"""After the table `local`, and before the rules that `ip rule add` numbers by itself."""
+"""After the table `local`, and before those of VRFs (1000) and `main` (32766)."""
 
 _CHAIN_PRIORITY: Final = -145
 """After conntrack (-200) and iptables' mangle (-150), before `passing_rules` and NAT (-100)."""

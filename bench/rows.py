@@ -63,8 +63,20 @@ SECTIONS: Final = {
         "[Replies](#replies): the cost of `reply-via`",
         [
             Row("upload_loss_share", "throughput lost, to the Pod", "%", max_value=3),
-            Row("download_loss_share", "throughput lost, from the Pod", "%", max_value=3),
-            Row("connect_share", "a handshake takes longer by", "%", max_value=3),
+            Row(
+                "download_loss_share",
+                "throughput lost, from the Pod",
+                "%",
+                max_value=3,
+                reason="Each packet passes a further nftables chain. This has not been profiled.",
+            ),
+            Row(
+                "connect_share",
+                "a handshake takes longer by",
+                "%",
+                max_value=3,
+                reason="If the other node has any routing rule too, the difference is 5.5 %.",
+            ),
             Row("connect_us", "the same, as a time", "µs"),
         ],
     ),

@@ -103,7 +103,8 @@ def test_creating_one_with_policy_local_writes_to_no_other_service(cluster, assi
 def test_adding_a_pool_writes_to_no_service(cluster, assigned):
     before = cluster.quiet_writes()
     cluster.apply(pool("another", "10.2.0.0/24"))
-    assert since(cluster, before) == Counter({"ipaddresspools": 1, POOL_STATUS: 1})
+    saved = {"secrets": 1}  # its last valid version
+    assert since(cluster, before) == Counter({"ipaddresspools": 1, POOL_STATUS: 1, **saved})
 
 
 def test_relabelling_a_service_writes_nothing(cluster, assigned):

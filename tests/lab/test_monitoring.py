@@ -62,8 +62,8 @@ def prometheus(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Prometheus]
         targets["controller"] = partial(controller_metrics, port)
         try:
             with running_prometheus(folder, targets) as server:
-                steps = (be_healthy, move_often, misconfigure, add_router, cut_network)
-                for step in (*steps, lose_speakers):
+                steps = (be_healthy, move_often, misconfigure, lose_password, add_router)
+                for step in (*steps, cut_network, lose_speakers):
                     step(cluster, server)
                 controller.stop()
                 server.wait_alert("FerroLBNoLeader")
@@ -126,6 +126,18 @@ def misconfigure(cluster: LabCluster, server: Prometheus) -> None:
     cluster.apply(pool("broken", "192.168.100.300/32"))
     server.wait_alert("MetalLBStaleConfig", pod="controller")
     cluster.kubectl("delete", "ipaddresspool", "broken", "-n=metallb-system")
+
+
+def lose_password(cluster: LabCluster, server: Prometheus) -> None:
+    """Passwords are never saved, so only the speakers' memory has this peer afterwards."""
+    secret = ("password", "-n=metallb-system")
+    content = ("--type=kubernetes.io/basic-auth", "--from-literal=password=example")
+    cluster.kubectl("create", "secret", "generic", *secret, *content)
+    cluster.apply(peer_object("locked", address="10.99.0.3", passwordSecret={"name": "password"}))
+    server.wait('metallb_bgp_session_up{pod="n1",peer=~"10.99.0.3.*"}')
+    cluster.kubectl("delete", "secret", *secret)
+    server.wait_alert("FerroLBConfigNotSaved", pod="n1")
+    cluster.kubectl("delete", "bgppeer", "locked", "-n=metallb-system")
 
 
 def add_router(cluster: RoutedCluster, server: Prometheus) -> None:

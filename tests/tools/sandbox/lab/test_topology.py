@@ -43,7 +43,7 @@ def test_a_node_is_found_by_name_and_reads_alike_in_both_families():
 
 
 def test_a_plain_node_asks_for_its_neighbours_and_has_only_its_own_addresses():
-    topology = plan(3, NETWORKS, has_real_pods=True, is_plain=True)
+    topology = plan(7, NETWORKS, has_real_pods=True, is_plain=True)
     batch = host_batch(topology, topology.nodes[0])
     assert "neighbour" not in batch
     assert batch.count("address add") == 2
@@ -66,8 +66,13 @@ def test_the_switch_gets_one_cable_a_host_with_the_mac_known_beforehand():
     ) in batch
 
 
-def test_neighbours_on_the_segment_are_permanent_and_services_are_not_among_them():
-    topology = plan(2, NETWORKS)
+def test_the_hosts_of_a_small_lab_ask_for_their_neighbours():
+    topology = plan(6, NETWORKS)
+    assert not any("neighbour" in host_batch(topology, host) for host in topology.hosts)
+
+
+def test_neighbours_in_a_large_lab_are_permanent_and_services_are_not_among_them():
+    topology = plan(7, NETWORKS)
     lines = host_batch(topology, topology.nodes[0]).splitlines()
     permanent = [line for line in lines if line.startswith("neighbour")]
     assert len(permanent) == 2 * (len(topology.hosts) - 1)

@@ -36,6 +36,12 @@ BRIDGE: Final = "br0"
 SEGMENT: Final = (IPv4Network("10.99.0.0/24"), IPv6Network("fd00:99::/64"))
 POD_NETWORKS: Final = (IPv4Network("10.244.0.0/16"), IPv6Network("fd00:244::/32"))
 
+MOST_RESOLVING_NODES: Final = 6
+"""In a lab with more nodes, hosts have permanent neighbour entries for each other.
+
+All namespaces share one neighbour table of 1,024 entries, in which permanent ones do not count.
+"""
+
 _CLIENT_NUMBER: Final = 1
 _ROUTER_NUMBER: Final = 2
 _ROGUE_NUMBER: Final = 9
@@ -98,7 +104,7 @@ class Topology:
     has_overlay: bool = False
     """The routes to other nodes' Pods are those of `overlay`."""
     is_plain: bool = False
-    """Nodes are as Linux boots: they ask for their neighbours, and no API server is on `lo`."""
+    """Nodes are as Linux boots: they always ask for neighbours, and no API server is on `lo`."""
     client: Host = Host(name=CLIENT, number=_CLIENT_NUMBER)
     router: Host = Host(name=ROUTER, number=_ROUTER_NUMBER)
     rogue: Host = Host(name=ROGUE, number=_ROGUE_NUMBER)
@@ -107,6 +113,11 @@ class Topology:
     def hosts(self) -> tuple[Host, ...]:
         """All hosts with a cable, nodes last."""
         return (self.client, self.router, self.rogue, *self.nodes)
+
+    @property
+    def pins_neighbours(self) -> bool:
+        """Whether the hosts know each other's MAC address without ARP or NDP."""
+        return len(self.nodes) > MOST_RESOLVING_NODES and not self.is_plain
 
     @property
     def namespaces(self) -> tuple[str, ...]:
@@ -168,9 +179,8 @@ def host_batch(topology: Topology, host: Host) -> str:
         yield f"address add {host.ipv4}/{SEGMENT[0].prefixlen} dev {INTERFACE}"
         yield f"address add {host.ipv6}/{SEGMENT[1].prefixlen} dev {INTERFACE} nodad"
         yield f"link set {INTERFACE} up"
-        # permanent entries do not count against the table that all namespaces share
         for other in topology.hosts:
-            if other != host and not topology.is_plain:
+            if other != host and topology.pins_neighbours:
                 yield _neighbour(other.ipv4, other.mac)
                 yield _neighbour(other.ipv6, other.mac)
         yield from _routes(topology, host)

@@ -295,7 +295,7 @@ class Announcer:
             outcome = self._limit(outcome, responder.interface.name, now)
             self._report_sender(responder, frame, now)
         elif type(outcome) is Reply and (outcome.is_probe or index not in self._with_client):
-            self._on_answered(responder, frame, outcome, now)
+            outcome = self._on_answer(responder, frame, outcome, now)
         return outcome
 
     def on_stale_frame(self, index: int, frame: bytes, *, now: float) -> Outcome:
@@ -507,14 +507,17 @@ class Announcer:
             return self._report_request(responder, frame, now) or drop
         return drop
 
-    def _on_answered(
+    def _on_answer(
         self, responder: InterfaceResponder, frame: bytes, reply: Reply, now: float
-    ) -> None:
+    ) -> Reply | Drop:
+        """Report an interface's first client, or charge a reply to a probe to the rate limit."""
         if not reply.is_probe:
             self._with_client.add(responder.interface.index)
             self._report_request(responder, frame, now)
         elif self._budget is not None and reply.ip.version == 4:
-            self._budget.on_answered(responder.interface.name, now=now)
+            if not self._budget.take_answer(responder.interface.name, to=frame[6:12], now=now):
+                return DROPS[DropReason.REPEATED_PROBE]
+        return reply
 
     def _report_sender(self, responder: InterfaceResponder, frame: bytes, now: float) -> None:
         if self._listener and (owned := responder.owned_by_sender(frame, self._own_macs)):
@@ -561,10 +564,9 @@ class Announcer:
         return False
 
     def _limit(self, claim: Claimed, interface: str, now: float) -> Outcome:
-        if claim.reply is not None and self._budget is not None:
-            if self._budget.has_room(interface, now=now):
-                self._budget.on_answered(interface, now=now)
-            else:
+        if claim.reply is not None and (budget := self._budget) is not None:
+            has_room = budget.has_room(interface, now=now)
+            if not (has_room and budget.take_answer(interface, to=claim.mac, now=now)):
                 claim = replace(claim, reply=None)
         last = self._claims.get(claim.ip)
         is_more = not claim.is_answer

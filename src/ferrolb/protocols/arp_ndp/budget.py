@@ -6,7 +6,8 @@ Switches with ARP inspection disable a port that sends more than 15 in a second,
 from __future__ import annotations
 
 from collections import deque
-from typing import Final
+from enum import Enum, auto
+from typing import Final, NamedTuple, TypeAlias
 
 FRAMES: Final = 11
 FEW: Final = 3
@@ -32,6 +33,26 @@ A probe asks whether any host has an address, before this node takes it over. Pr
 about half of the limit.
 """
 
+ANSWERS: Final = 6
+"""The most replies to probes that count in a window, or any host could use up the whole limit."""
+
+RETRY_S: Final = 0.9
+"""A probe so soon after a reply to the same host is a retry. A speaker that hears it waits 1 s."""
+
+
+class _Kind(Enum):
+    GRATUITOUS = auto()
+    PROBE = auto()
+    ANSWER = auto()
+
+
+class _Sent(NamedTuple):
+    at: float
+    to: bytes = b""
+
+
+_Window: TypeAlias = dict[_Kind, deque[_Sent]]
+
 
 class ArpBudget:
     """Limits the rate of ARP frames on each interface. `now` is monotonic seconds."""
@@ -39,45 +60,57 @@ class ArpBudget:
     def __init__(self) -> None:
         self.addresses = 0
         """The number of IPv4 addresses that this node announces, or is about to."""
-        # by interface, and by whether they were probes, when the latest frames left
-        self._sent: dict[str, dict[bool, deque[float]]] = {}
+        self._windows: dict[str, _Window] = {}
 
     def take(self, interface: str, *, frames: int, is_probe: bool, now: float) -> float | None:
         """Count ARP frames against the rate limit; if they exceed it, return when to try again."""
-        sent = self._recent(interface, now)
-        total = self._total
+        window, total = self._recent(interface, now), self._total
+        alike = window[_Kind.PROBE if is_probe else _Kind.GRATUITOUS]
         share = (total + 1) // 2 if is_probe else total - KEPT_FOR_PROBES
-        if len(sent[is_probe]) + frames > share or sum(map(len, sent.values())) + frames > total:
-            return min(times[0] for times in sent.values() if times) + WINDOW_S
-        sent[is_probe].extend([now] * frames)
+        if len(alike) + frames > share or _frames(window) + frames > total:
+            return min(sent[0].at for sent in window.values() if sent) + WINDOW_S
+        alike.extend([_Sent(now)] * frames)
         return None
 
     def has_room(self, interface: str, *, now: float) -> bool:
         """Return whether the interface's rate limit allows one more ARP frame now."""
-        return sum(map(len, self._recent(interface, now).values())) < self._total
+        return _frames(self._recent(interface, now)) < self._total
 
-    def on_answered(self, interface: str, *, now: float) -> None:
-        """Count our ARP reply to another host's probe or announcement against the rate limit.
+    def take_answer(self, interface: str, *, to: bytes, now: float) -> bool:
+        """Count a reply to the probe or claim of the host at MAC `to`; return whether to send it.
 
-        At most `KEPT_FOR_PROBES` are counted per window, or any host could use up the whole limit.
+        A host's first probe always gets one, because it would take silence for leave to use the
+        address. Its retries get one only while that leaves room for other hosts.
         """
-        sent = self._recent(interface, now)[True]
-        if len(sent) < KEPT_FOR_PROBES:
-            sent.append(now)
+        window = self._recent(interface, now)
+        answers = window[_Kind.ANSWER]
+        is_retry = any(sent.to == to and now < sent.at + RETRY_S for sent in answers)
+        if len(answers) >= ANSWERS:
+            return not is_retry
+        if is_retry and _frames(window) >= self._total - KEPT_FOR_PROBES:
+            return False
+        answers.append(_Sent(now, to))
+        return True
 
     @property
     def _total(self) -> int:
         return FRAMES if self.addresses <= FEW else FRAMES_PER_ADDRESS * self.addresses
 
-    def _recent(self, interface: str, now: float) -> dict[bool, deque[float]]:
-        if interface not in self._sent:
-            self._sent = {name: sent for name, sent in self._sent.items() if _is_recent(sent, now)}
-            self._sent[interface] = {True: deque(), False: deque()}
-        for times in self._sent[interface].values():
-            while times and times[0] + WINDOW_S <= now:
-                times.popleft()
-        return self._sent[interface]
+    def _recent(self, interface: str, now: float) -> _Window:
+        if interface not in self._windows:
+            self._windows = {
+                name: window for name, window in self._windows.items() if _is_recent(window, now)
+            }
+            self._windows[interface] = {kind: deque() for kind in _Kind}
+        for sent in self._windows[interface].values():
+            while sent and sent[0].at + WINDOW_S <= now:
+                sent.popleft()
+        return self._windows[interface]
 
 
-def _is_recent(sent: dict[bool, deque[float]], now: float) -> bool:
-    return any(times and times[-1] + WINDOW_S > now for times in sent.values())
+def _frames(window: _Window) -> int:
+    return sum(map(len, window.values()))
+
+
+def _is_recent(window: _Window, now: float) -> bool:
+    return any(sent and sent[-1].at + WINDOW_S > now for sent in window.values())

@@ -24,9 +24,17 @@ def test_neither_probes_nor_announcements_starve_the_other_kind():
 
 def test_a_flood_of_probes_from_others_leaves_room_for_a_takeover():
     budget = ArpBudget()
-    for _ in range(99):
-        budget.on_answered("eth0", now=0.0)
-    assert [taken(budget, is_probe=kind) for kind in (True, False)] == [3, 5]
+    assert all(budget.take_answer("eth0", to=bytes([host]), now=0.0) for host in range(99))
+    assert taken(budget, is_probe=True) == 5
+
+
+def test_retries_of_a_probe_leave_room_for_the_first_of_other_hosts():
+    budget = ArpBudget()
+    assert budget.take("eth0", frames=6, is_probe=False, now=0.0) is None
+    assert sum(budget.take_answer("eth0", to=b"deaf", now=0.0) for _ in range(99)) == 2
+    assert all(budget.take_answer("eth0", to=host, now=0.0) for host in (b"a", b"b", b"c"))
+    assert not budget.has_room("eth0", now=0.0)
+    assert budget.take_answer("eth0", to=b"deaf", now=1.0)
 
 
 def test_the_budget_grows_with_more_than_three_addresses():

@@ -88,7 +88,7 @@ FAULTS = {
             "False",
         ),
         "layer 2 ignores nodeSelectors": (
-            "decisions.announce.view:View._stand",
+            "decisions.announce.view:View._find_eligible",
             "node in listed",
             "True",
         ),

@@ -18,6 +18,7 @@ OLD_NAMES: Final = {
     "ferrolb.decisions.announce.LateClaims": "ferrolb._compat.succession:LateClaims",
     "ferrolb.decisions.announce.Rival": "ferrolb._compat.succession:Rival",
     "ferrolb.decisions.announce.Silences": "ferrolb.decisions.announce:WarningDelays",
+    "ferrolb.decisions.announce.Standing": "ferrolb.decisions.announce:Eligibility",
     "ferrolb.decisions.announce.Succession": "ferrolb._compat.succession:Succession",
     "ferrolb.decisions.config.handler_condition": "ferrolb._compat.conditions:handler_condition",
     "ferrolb.decisions.config.unknown_condition": "ferrolb._compat.conditions:unknown_condition",
@@ -34,7 +35,12 @@ OLD_NAMES: Final = {
 """Maps each renamed class or function's old dotted name to its current module and name."""
 
 OLD_METHODS: Final = {
+    "ferrolb.decisions.announce.former.Former": {"beside": "with_deletions", "says": "matches"},
     "ferrolb.decisions.announce.unannounced.WarningDelays": {"judge": "update"},
+    "ferrolb.decisions.announce.view.View": {
+        "refuses_shared": "ferrolb._compat.views:refuses_shared",
+        "standing": "eligibility",
+    },
     "ferrolb.decisions.assign.engine.Engine": {"settle": "on_status_written"},
     "ferrolb.decisions.ipam.allocator.Allocator": {"hold": "hold_frozen"},
     "ferrolb.platform.net.frames.FrameDriver": {
@@ -48,7 +54,7 @@ OLD_METHODS: Final = {
         "searches": "probes_unheld",
     },
 }
-"""For each class, the old and the current name of its renamed methods."""
+"""For each class, the old and the current name of its renamed methods, or a function's path."""
 
 _MODULES: Final = frozenset(path.rpartition(".")[0] for path in (*OLD_NAMES, *OLD_METHODS))
 
@@ -77,7 +83,7 @@ class _OldNamesLoader(SourceFileLoader):
             if parent == self.name:
                 cls = getattr(module, name)
                 for old, new in methods.items():
-                    setattr(cls, old, getattr(cls, new))
+                    setattr(cls, old, resolve_name(new) if ":" in new else getattr(cls, new))
 
 
 class OldNamesFinder:

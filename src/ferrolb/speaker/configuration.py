@@ -336,9 +336,9 @@ class ConfigurationReconciler:
             lasted_s=now - self._since,
             replaced_at=now,
         )
-        if not latest.says(self._pools, advertisements):
+        if not latest.matches(self._pools, advertisements):
             known = remember(self._former, latest)
-            self._former = tuple(former.beside(advertisements) for former in known)
+            self._former = tuple(former.with_deletions(advertisements) for former in known)
             self._since = now
 
     def _for_nodes(self, advertisements: AdvertisementConfig) -> View:

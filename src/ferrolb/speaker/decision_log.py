@@ -221,8 +221,8 @@ def _describe_layer2(
     if (pool := view.pool_of(service, addresses_of(service))) is None:
         return fields
     advertisements = view.advertisements_of(pool, service.labels)
-    standing = view.standing(advertisements)
-    cut_off = failed_interfaces(service, addresses_of(service), standing)
+    eligibility = view.eligibility(advertisements)
+    cut_off = failed_interfaces(service, addresses_of(service), eligibility)
     nodes = {}
     for name in sorted({source, *verdict.order[:1], *view.everybody[:_MAX_NODES]} - {_NO_NODE}):
         lost = view.lost_interfaces.get(name)
@@ -236,7 +236,7 @@ def _describe_layer2(
         facts = {
             "silent": name in failed,
             "stopped": is_absent and name not in failed,
-            "notSelected": name not in standing.listed,
+            "notSelected": name not in eligibility.listed,
             "noInterface": lost and all(interfaces and interfaces <= lost for interfaces in own),
             "interfaceFailed": name in cut_off,
             "starting": name in view.fitness.starting,
@@ -257,7 +257,7 @@ def _describe_layer2(
         or verdict.is_placed
         or (view.foreign and len(view.everybody) > _MAX_NODES),
     }
-    scores = {name: standing.scores[name] for name in nodes if name in standing.scores}
+    scores = {name: eligibility.scores[name] for name in nodes if name in eligibility.scores}
     found = {"flags": _words(flags | _flags(service, endpoints)), "nodes": nodes, "scores": scores}
     return fields | {
         "pool": pool,

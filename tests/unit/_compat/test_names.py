@@ -19,7 +19,7 @@ def test_old_name_is_the_new_one(old):
 def test_old_method_is_the_new_one(path):
     cls = resolve_name(path)
     for old, new in OLD_METHODS[path].items():
-        assert getattr(cls, old) is getattr(cls, new)
+        assert getattr(cls, old) is (resolve_name(new) if ":" in new else getattr(cls, new))
 
 
 def test_other_names_are_unknown():

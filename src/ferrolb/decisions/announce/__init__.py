@@ -74,7 +74,7 @@ from ferrolb.decisions.announce.unannounced import (
 )
 from ferrolb.decisions.announce.unrouted import explain_unrouted
 from ferrolb.decisions.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts, Placing
-from ferrolb.decisions.announce.view import Standing, View, interfaces_of
+from ferrolb.decisions.announce.view import Eligibility, View, interfaces_of
 
 __all__ = [
     "ADVERTISEMENT_HOLD_S",
@@ -90,6 +90,7 @@ __all__ = [
     "Awaited",
     "Delivery",
     "ElectionGroup",
+    "Eligibility",
     "Former",
     "Judgement",
     "NodeRule",
@@ -105,7 +106,6 @@ __all__ = [
     "Reporter",
     "RouteTable",
     "Sessions",
-    "Standing",
     "Unannounced",
     "UnannouncedReason",
     "View",

@@ -16,7 +16,7 @@ from ferrolb.model import EXCLUDE_LABEL, quote, quote_list, quote_some
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ferrolb.decisions.announce.view import Standing, View
+    from ferrolb.decisions.announce.view import Eligibility, View
     from ferrolb.decisions.config import BgpReach
     from ferrolb.model import Endpoints, L2Advertisement, NodeName, PoolName, Service
 
@@ -108,8 +108,8 @@ def _explain_pool(
             f"{_listed(pool_advertisements)} of the address pool {quote(pool)}: "
             "no service selector matches",
         )
-    standing = view.standing(selecting)
-    if view.refuses_shared(standing) and is_shared(service):
+    eligibility = view.eligibility(selecting)
+    if view.refuses_sharing(eligibility) and is_shared(service):
         choosy = [advertisement for advertisement in selecting if advertisement.service_selectors]
         return Unannounced(
             UnannouncedReason.NO_ADVERTISEMENT,
@@ -118,28 +118,28 @@ def _explain_pool(
         )
     if endpoints is not None and not endpoints.has_usable:
         return _NO_ENDPOINT
-    return _explain_nodes(service, endpoints, selecting, standing)
+    return _explain_nodes(service, endpoints, selecting, eligibility)
 
 
 def _explain_nodes(
     service: Service,
     endpoints: Endpoints | None,
     selecting: Sequence[L2Advertisement],
-    standing: Standing,
+    eligibility: Eligibility,
 ) -> Unannounced | None:
-    if standing.candidates:
+    if eligibility.candidates:
         if endpoints is None:
             return None
-        nodes = standing.among(endpoints.nodes) if service.is_local else standing.candidates
+        nodes = eligibility.among(endpoints.nodes) if service.is_local else eligibility.candidates
         if nodes:
-            return _explain_interfaces(nodes, selecting, standing)
-    by_rule = standing.by_rule
+            return _explain_interfaces(nodes, selecting, eligibility)
+    by_rule = eligibility.by_rule
     told = [f"{words}: {_some(by_rule[rule])}" for rule, words in _WORDS.items() if by_rule[rule]]
     listed = _listed(selecting)
     reason = UnannouncedReason.NO_ELIGIBLE_NODE
-    if not (standing.candidates or standing.excluded):
+    if not (eligibility.candidates or eligibility.excluded):
         return Unannounced(reason, "there is no node")
-    if not standing.listed:
+    if not eligibility.listed:
         return Unannounced(reason, f"no node matches the node selectors of {listed}")
     if _has_endpoint(by_rule[NodeRule.NOT_A_MEMBER], service, endpoints):
         reason = UnannouncedReason.NO_SPEAKER
@@ -153,14 +153,14 @@ def _has_endpoint(nodes: Sequence[NodeName], service: Service, endpoints: Endpoi
 
 
 def _explain_interfaces(
-    nodes: Sequence[NodeName], selecting: Sequence[L2Advertisement], standing: Standing
+    nodes: Sequence[NodeName], selecting: Sequence[L2Advertisement], eligibility: Eligibility
 ) -> Unannounced | None:
     # speakers cannot gossip a name with a space, and no node has such an interface
     is_possible = any(
         " " not in name for advertisement in selecting for name in advertisement.interfaces or [""]
     )
     if is_possible and any(
-        standing.hindered.get(node) is not Hindrance.NO_INTERFACE for node in nodes
+        eligibility.hindered.get(node) is not Hindrance.NO_INTERFACE for node in nodes
     ):
         return None
     names = {name for node in nodes for name in interfaces_of(selecting, node).names or ()}

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ferrolb.decisions.announce.ranking import ElectionGroup
-    from ferrolb.decisions.announce.view import Standing, View
+    from ferrolb.decisions.announce.view import Eligibility, View
     from ferrolb.model import (
         Endpoints,
         InterfaceRule,
@@ -129,7 +129,7 @@ class Judgement:
     reason: WithholdReason | None = None
     """Why no node announces the Service, if that was clear before trying to elect one."""
     advertisements: tuple[L2Advertisement, ...] = ()
-    standing: Standing | None = None
+    eligibility: Eligibility | None = None
     verdict: NodeVerdicts = _UNJUDGED
     recheck_at: float | None = None
 
@@ -145,7 +145,7 @@ class Judgement:
 
     def withhold(self, node: NodeName) -> Withhold:
         """Return the decision that `node` does not announce the Service, with the reason."""
-        reason = self.reason or _lost(node, self.standing)
+        reason = self.reason or _lost(node, self.eligibility)
         return Withhold(reason=reason, verdict=self.verdict, recheck_at=self.recheck_at)
 
 
@@ -236,14 +236,14 @@ def _judge(subject: Subject, view: View) -> Judgement:
         verdict = view.without_endpoints
         return Judgement(pool=pool, reason=WithholdReason.NOT_OWNER, verdict=verdict)
     advertisements = view.advertisements_of(pool, service.labels)
-    standing = view.standing(advertisements)
-    if view.refuses_shared(standing) and is_shared(service):
+    eligibility = view.eligibility(advertisements)
+    if view.refuses_sharing(eligibility) and is_shared(service):
         return Judgement(pool=pool, reason=WithholdReason.SHARED_IP_WITH_SERVICE_SELECTOR)
     return Judgement(
         pool=pool,
         advertisements=advertisements,
-        standing=standing,
-        verdict=rank(subject, standing, view),
+        eligibility=eligibility,
+        verdict=rank(subject, eligibility, view),
     )
 
 
@@ -281,12 +281,12 @@ def _judge_former(
             if advertisement not in advertisements
         ]
     together = tuple(advertisements)
-    standing = view.standing(together)
+    eligibility = view.eligibility(together)
     return Judgement(
         pool=found[-1][1].pool,
         advertisements=together,
-        standing=standing,
-        verdict=rank(subject, standing, view),
+        eligibility=eligibility,
+        verdict=rank(subject, eligibility, view),
         recheck_at=min(until, *(ends_at + TOGETHER_S for ends_at, _ in found)),
     )
 
@@ -324,20 +324,20 @@ def _judge_with_gone(
         return None
     judged = _judge(subject, view)
     together = (*judged.advertisements, *(gone[name] for name in sorted(gone)))
-    standing = view.standing(together)
-    if view.refuses_shared(standing) and is_shared(service):
+    eligibility = view.eligibility(together)
+    if view.refuses_sharing(eligibility) and is_shared(service):
         return None
     return replace(
         judged,
         advertisements=together,
-        standing=standing,
-        verdict=rank(subject, standing, view),
+        eligibility=eligibility,
+        verdict=rank(subject, eligibility, view),
         recheck_at=min(until, times[0] + hold_s + TOGETHER_S),
     )
 
 
-def _lost(node: NodeName, standing: Standing | None) -> WithholdReason:
-    if standing is not None and node in standing.listed:
+def _lost(node: NodeName, eligibility: Eligibility | None) -> WithholdReason:
+    if eligibility is not None and node in eligibility.listed:
         return WithholdReason.NOT_OWNER
     return WithholdReason.NO_MATCHING_ADVERTISEMENT
 

@@ -76,7 +76,7 @@ class Former:
         """Return a copy whose node selectors are resolved against these nodes."""
         return replace(self, advertisements=self.advertisements.for_nodes(nodes))
 
-    def beside(self, advertisements: AdvertisementConfig) -> Former:
+    def with_deletions(self, advertisements: AdvertisementConfig) -> Former:
         """Return a copy that records which of its L2Advertisements `advertisements` lacks."""
         present = advertisements.accepted.l2
         deleted = frozenset(
@@ -88,7 +88,7 @@ class Former:
         """Return a copy marked as not known to all speakers, because a new one has joined."""
         return replace(self, is_common=False, gone=frozenset())
 
-    def says(self, pools: PoolSet, advertisements: AdvertisementConfig) -> bool:
+    def matches(self, pools: PoolSet, advertisements: AdvertisementConfig) -> bool:
         """Return whether this former configuration has exactly these pools and advertisements."""
         mine = self.advertisements
         return (
@@ -104,7 +104,7 @@ def remember(known: Iterable[Former], latest: Former) -> tuple[Former, ...]:
         former
         for former in known
         if latest.replaced_at < former.ends_at
-        and not former.says(latest.index.pools, latest.advertisements)
+        and not former.matches(latest.index.pools, latest.advertisements)
     ]
     if len(kept) >= MAX_FORMER:
         kept.remove(min(kept, key=lambda former: former.lasted_s))

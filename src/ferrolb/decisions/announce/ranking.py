@@ -20,7 +20,7 @@ from ferrolb.model import (
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
-    from ferrolb.decisions.announce.view import Standing, View
+    from ferrolb.decisions.announce.view import Eligibility, View
     from ferrolb.model import Endpoints, FailedInterface
 
 
@@ -56,36 +56,36 @@ def is_shared(service: Service) -> bool:
 
 
 def failed_interfaces(
-    service: Service, addresses: tuple[IPAddress, ...], standing: Standing
+    service: Service, addresses: tuple[IPAddress, ...], eligibility: Eligibility
 ) -> dict[NodeName, FailedInterface]:
     """Return the nodes where an interface that served these addresses has failed.
 
     If the Service allows address sharing, only its first address is considered: all Services that
     share it must elect the same node, even if their other addresses differ.
     """
-    if not standing.failed:
+    if not eligibility.failed:
         return {}
-    return standing.failed_for(addresses[:1] if is_shared(service) else addresses)
+    return eligibility.failed_for(addresses[:1] if is_shared(service) else addresses)
 
 
 def rank(
     subject: Subject,
-    standing: Standing,
+    eligibility: Eligibility,
     view: View,
 ) -> NodeVerdicts:
     """Rank the nodes that may announce a Service, and say why each other node is excluded."""
     service, addresses, _, first, group = subject
-    candidates, excluded = _candidates(subject, standing, view)
-    order = elect(group.key, candidates, scores=standing.scores)
+    candidates, excluded = _candidates(subject, eligibility, view)
+    order = elect(group.key, candidates, scores=eligibility.scores)
     # Services that share an address must elect the same node, whatever else they have
     siblings = service.siblings if isinstance(service, Part) and not is_shared(service) else ()
-    failback_s, placing = standing.failback_s if view.fitness.knows_failback else 0.0, None
-    unfit = _unfit(order, subject, standing, view)
-    if order and (siblings or standing.spread):
+    failback_s, placing = eligibility.failback_s if view.fitness.knows_failback else 0.0, None
+    unfit = _unfit(order, subject, eligibility, view)
+    if order and (siblings or eligibility.spread):
         able = frozenset(order) - unfit
         if siblings:
-            scores = frozenset(standing.scores.items())
-            nodes = keep_apart(siblings, listed=standing.listed, able=able, scores=scores)
+            scores = frozenset(eligibility.scores.items())
+            nodes = keep_apart(siblings, listed=eligibility.listed, able=able, scores=scores)
             order = _in_front(order, [nodes[siblings.index(addresses[0])]])
         if view.fitness.knows_failback:
             failback_s = inf
@@ -93,33 +93,33 @@ def rank(
             placing = Placing(
                 able=able,
                 eldest=eldest,
-                spread=standing.spread,
-                failback_s=standing.failback_s,
-                evens_out=standing.evens_out,
+                spread=eligibility.spread,
+                failback_s=eligibility.failback_s,
+                evens_out=eligibility.evens_out,
             )
     if first and (failback_s or not view.pinned.isdisjoint(addresses)):
         order = _in_front(order, first)
-    order = _fittest_first(order, subject, standing, view)
-    is_placed = bool(siblings or standing.subnet_bound) or group.key != addresses[0]
+    order = _fittest_first(order, subject, eligibility, view)
+    is_placed = bool(siblings or eligibility.subnet_bound) or group.key != addresses[0]
     return NodeVerdicts(order, excluded, failback_s, placing, is_placed, unfit)
 
 
 def _candidates(
-    subject: Subject, standing: Standing, view: View
+    subject: Subject, eligibility: Eligibility, view: View
 ) -> tuple[tuple[NodeName, ...], tuple[NodeVerdict, ...]]:
     """Return the nodes that may announce the Service, and the excluded ones with their reasons."""
     service, _, endpoints, _, group = subject
-    candidates, excluded = standing.candidates, standing.excluded
+    candidates, excluded = eligibility.candidates, eligibility.excluded
     if service.is_local:
-        candidates = standing.among(endpoints.nodes)
-        excluded = standing.all_but(candidates)
-    if not standing.subnet_bound:
+        candidates = eligibility.among(endpoints.nodes)
+        excluded = eligibility.all_but(candidates)
+    if not eligibility.subnet_bound:
         return candidates, excluded
     ip = group.key if group.key in group.addresses else group.addresses[0]
     attached = attached_nodes(ip, view.fitness.subnets)
     if attached.isdisjoint(candidates):
         return candidates, excluded
-    outside = standing.subnet_bound.intersection(candidates) - attached
+    outside = eligibility.subnet_bound.intersection(candidates) - attached
     verdicts = (NodeVerdict(node, NodeRule.OUTSIDE_SUBNET) for node in outside)
     return (
         tuple(node for node in candidates if node not in outside),
@@ -132,21 +132,21 @@ def _in_front(order: tuple[NodeName, ...], first: Iterable[NodeName]) -> tuple[N
 
 
 def _unfit(
-    order: tuple[NodeName, ...], subject: Subject, standing: Standing, view: View
+    order: tuple[NodeName, ...], subject: Subject, eligibility: Eligibility, view: View
 ) -> frozenset[NodeName]:
     """Return the nodes in `order` that may not announce the Service, since another is healthier."""
-    ailing = {*standing.hindered, *standing.failed, *subject.endpoints.terminating}
+    ailing = {*eligibility.hindered, *eligibility.failed, *subject.endpoints.terminating}
     if not ailing or ailing.isdisjoint(order):
         return frozenset()
-    best = _fittest_first(order, subject, standing, view)[0]
+    best = _fittest_first(order, subject, eligibility, view)[0]
     pairs = ((node, best) for node in ailing.intersection(order))
     return frozenset(
-        pair[0] for pair in pairs if _fittest_first(pair, subject, standing, view)[0] != pair[0]
+        pair[0] for pair in pairs if _fittest_first(pair, subject, eligibility, view)[0] != pair[0]
     )
 
 
 def _fittest_first(
-    order: tuple[NodeName, ...], subject: Subject, standing: Standing, view: View
+    order: tuple[NodeName, ...], subject: Subject, eligibility: Eligibility, view: View
 ) -> tuple[NodeName, ...]:
     """Reorder a Service's node ranking if its first node should not announce.
 
@@ -154,8 +154,8 @@ def _fittest_first(
     only terminating endpoints.
     """
     service, _, endpoints, _, group = subject
-    hindered = standing.hindered
-    failed = standing.failed_for(group.addresses) if standing.failed else {}
+    hindered = eligibility.hindered
+    failed = eligibility.failed_for(group.addresses) if eligibility.failed else {}
     if failed and all(node in failed for node in order):  # a node without NDP still serves IPv4
         failed = {node: failure for node, failure in failed.items() if not failure.lacks_ndp}
     if failed and not all(node in failed for node in order):  # else it hides the other hindrances
@@ -163,7 +163,7 @@ def _fittest_first(
     if order and order[0] in hindered:
         there = frozenset[str]().union(*(failure.segments for failure in failed.values()))
         attached = {node for node, segments in view.fitness.segments.items() if segments & there}
-        order = _pass_over(order, hindered, attached=attached, foreign=standing.foreign)
+        order = _pass_over(order, hindered, attached=attached, foreign=eligibility.foreign)
     if order and order[0] in endpoints.terminating and service.is_local and view.skips_terminating:
         order = _prefer_ready(order, endpoints.ready, hindered)
     return order

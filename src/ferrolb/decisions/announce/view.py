@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.announce.former import Former
 
-MAX_STANDINGS: Final = 1024
+MAX_ELIGIBILITIES: Final = 1024
 """The most sets of L2Advertisements whose eligible nodes are cached.
 
 There is usually one per pool, with service selectors up to one per Service. Each costs a few
@@ -59,7 +59,7 @@ class Hindrance(IntEnum):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Standing:
+class Eligibility:
     """The nodes that a set of L2Advertisements allows to announce, and what ranks them.
 
     It ignores endpoints, so it is computed once for all Services with these advertisements.
@@ -207,7 +207,7 @@ class View:
     """
     index: PoolIndex = field(default=PoolIndex(_NO_POOLS), repr=False, compare=False)
     """Finds the pool of an address; rebuilt when `pools` changes."""
-    _standings: dict[tuple[int, ...], Standing] = field(
+    _eligibilities: dict[tuple[int, ...], Eligibility] = field(
         init=False, repr=False, compare=False, default_factory=dict
     )
     _former_views: list[View] = field(init=False, repr=False, compare=False, default_factory=list)
@@ -291,26 +291,26 @@ class View:
             or any(selector.matches(labels) for selector in advertisement.service_selectors)
         )
 
-    def standing(self, advertisements: tuple[L2Advertisement, ...]) -> Standing:
+    def eligibility(self, advertisements: tuple[L2Advertisement, ...]) -> Eligibility:
         """Return which nodes may announce under these L2Advertisements; the result is cached.
 
         The advertisements must be this view's own objects.
         """
         # the view keeps the advertisements alive, so their ids cannot be reused
         key = tuple(map(id, advertisements))
-        found = self._standings.get(key)
+        found = self._eligibilities.get(key)
         if found is None:
-            if len(self._standings) >= MAX_STANDINGS:
-                self._standings.clear()
-            found = self._standings[key] = self._stand(advertisements)
+            if len(self._eligibilities) >= MAX_ELIGIBILITIES:
+                self._eligibilities.clear()
+            found = self._eligibilities[key] = self._find_eligible(advertisements)
         return found
 
-    def refuses_shared(self, standing: Standing) -> bool:
+    def refuses_sharing(self, eligibility: Eligibility) -> bool:
         """Return whether `serviceSelectors` forbid announcing an address that Services may share.
 
         The selectors could make each of these Services elect a different node for the same address.
         """
-        return standing.has_selectors and not self.is_mixed
+        return eligibility.has_selectors and not self.is_mixed
 
     def depends_on_subnets(self) -> bool:
         """Return whether an L2Advertisement has the annotation `ferrolb.io/nodes: in-subnet`."""
@@ -350,8 +350,8 @@ class View:
         """
         found = set(self.routed_pools)
         for pool, advertisements in self.advertisements.items():
-            standing = self.standing(advertisements)
-            if standing.candidates and not standing.has_selectors:
+            eligibility = self.eligibility(advertisements)
+            if eligibility.candidates and not eligibility.has_selectors:
                 found.add(pool)
         return frozenset(found)
 
@@ -366,7 +366,7 @@ class View:
             return NodeRule.NOT_A_MEMBER
         return None
 
-    def _stand(self, advertisements: tuple[L2Advertisement, ...]) -> Standing:
+    def _find_eligible(self, advertisements: tuple[L2Advertisement, ...]) -> Eligibility:
         listed = frozenset[NodeName]().union(
             *(advertisement.nodes for advertisement in advertisements)
         )
@@ -391,7 +391,7 @@ class View:
         bound = frozenset[NodeName]().union(
             *(advertisement.nodes for advertisement in placed if advertisement.is_in_subnet)
         )
-        return Standing(
+        return Eligibility(
             candidates=tuple(candidates),
             excluded=tuple(excluded),
             listed=listed,

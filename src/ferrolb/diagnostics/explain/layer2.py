@@ -126,8 +126,8 @@ class Layer2:
 
     def _unfit(self, node: NodeName) -> Finding | None:
         """Return a finding if a node's interface for the Service failed, or it still starts up."""
-        standing = self._decisions.view.standing(self._selecting)
-        if failed := failed_interfaces(self._service, self._ips, standing).get(node):
+        eligibility = self._decisions.view.eligibility(self._selecting)
+        if failed := failed_interfaces(self._service, self._ips, eligibility).get(node):
             return segment.failed_interface(node, failed)
         return segment.starting(self._decisions, node)
 

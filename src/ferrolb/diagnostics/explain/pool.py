@@ -82,16 +82,16 @@ def _unannounced(decisions: Decisions, name: PoolName) -> Finding | None:
     if not is_advertised(decisions, name):
         return None if decisions.only_assigns else unadvertised(decisions, name)
     layer2 = view.advertisements_of_pool(name)
-    standing = view.standing(layer2)
+    eligibility = view.eligibility(layer2)
     reach = decisions.review.reach.get(name, ())
     is_routed = name in view.routed_pools and not (reach and all(reach.obstacle for reach in reach))
-    if standing.candidates or is_routed or "Node" in decisions.snapshot.unread:
+    if eligibility.candidates or is_routed or "Node" in decisions.snapshot.unread:
         return None
     if not layer2:
         return of_bgp.POOL_NOT_ROUTED(pool=name, why=explain_unrouted(reach, view, None) or "")
     ref = kubectl.own_ref(decisions.snapshot, L2_ADVERTISEMENT_KIND, layer2[0].name)
     excluded = {
-        node: (exclusions.node_obstacle(decisions, node) if node in standing.listed else None)
+        node: (exclusions.node_obstacle(decisions, node) if node in eligibility.listed else None)
         or exclusions.not_selected(decisions, [node], ref)
         for node in view.everybody
     }

@@ -515,8 +515,8 @@ class Announcer:
             self._with_client.add(responder.interface.index)
             self._report_request(responder, frame, now)
         elif self._budget is not None and reply.ip.version == 4:
-            if not self._budget.take_answer(responder.interface.name, to=frame[6:12], now=now):
-                return DROPS[DropReason.REPEATED_PROBE]
+            has_room = self._budget.take_answer(responder.interface.name, to=frame[6:12], now=now)
+            return reply if has_room else DROPS[DropReason.REPEATED_PROBE]
         return reply
 
     def _report_sender(self, responder: InterfaceResponder, frame: bytes, now: float) -> None:

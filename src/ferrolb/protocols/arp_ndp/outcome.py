@@ -64,7 +64,7 @@ class DropReason(StrEnum):
     REPEATED_CLAIM = "repeatedClaim"
     """Another host claims an address of ours, but such a claim has just been reported."""
     REPEATED_PROBE = "repeatedProbe"
-    """An ARP probe from a host that has just had a reply, while the rate limit is nearly reached."""
+    """An ARP probe from a host that has just had a reply, while the rate limit is near."""
 
 
 class Reply(NamedTuple):

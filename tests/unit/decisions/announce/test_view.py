@@ -12,7 +12,7 @@ from ferrolb.decisions.announce import (
     explain_unannounced,
     is_moved,
 )
-from ferrolb.decisions.announce.view import MAX_STANDINGS
+from ferrolb.decisions.announce.view import MAX_ELIGIBILITIES
 from ferrolb.model import L2Advertisement, NodeName, PoolName, parse_address
 
 SERVICE = make_service(status=B_WINS)
@@ -57,13 +57,13 @@ def test_addresses_are_found_at_the_ends_of_ranges_and_not_beyond():
 
 def test_what_is_remembered_is_bounded_and_stays_true():
     wanted = frozenset({A, B})
-    ads = tuple(L2Advertisement(name=f"ad{n}", nodes=wanted) for n in range(MAX_STANDINGS + 5))
+    ads = tuple(L2Advertisement(name=f"ad{n}", nodes=wanted) for n in range(MAX_ELIGIBILITIES + 5))
     # the view must hold what it remembers
     some = replace(view(), advertisements={PoolName("pool"): ads})
     for one in ads:
-        assert some.standing((one,)).candidates == (A, B)
-    assert len(some._standings) <= MAX_STANDINGS
-    assert some.standing((ads[0],)) is some.standing((ads[0],))
+        assert some.eligibility((one,)).candidates == (A, B)
+    assert len(some._eligibilities) <= MAX_ELIGIBILITIES
+    assert some.eligibility((ads[0],)) is some.eligibility((ads[0],))
 
 
 def test_pools_whose_every_service_may_be_announced():
@@ -83,7 +83,7 @@ def test_a_member_without_a_node_is_a_candidate_only_where_it_is_listed():
     some = view(ad(), nodes=(make_node(A),), members=(A, nodeless))
     assert some.everybody == (A, nodeless)
     listing = (L2Advertisement(name="x", nodes=frozenset({nodeless})),)
-    assert some.standing(listing).candidates == (nodeless,)
+    assert some.eligibility(listing).candidates == (nodeless,)
 
 
 def test_addresses_have_moved_unless_they_are_the_same_in_any_order():

@@ -3,10 +3,11 @@
 from contextlib import nullcontext
 
 import pytest
-from tests.nodes.conftest import MANIFEST, TAG, running_nodes, wait_installed
+import yaml
+from tests.nodes.conftest import MANIFEST, PATIENCE, TAG, running_nodes, wait_installed
 from tests.nodes.releases import RELEASES, manifest_of, write_images
 from tests.nodes.traffic import asked_meanwhile, serve_web, unbroken
-from tests.support.cluster import pool, service, wait_until
+from tests.support.cluster import advertisement, pool, service, wait_until
 
 pytestmark = pytest.mark.alone
 
@@ -63,3 +64,51 @@ def test_upgrade_and_rollback_lose_no_request_and_change_no_address(images, rele
             after = addresses(cluster)
             assert after.pop(step) not in before.values()
             assert after == before
+
+
+def upgrade_only(cluster, node):
+    """Apply today's manifest, but replace no speaker other than this node's."""
+    objects = [*yaml.safe_load_all(MANIFEST.read_text())]
+    (speakers,) = (one for one in objects if one["kind"] == "DaemonSet")
+    speakers["spec"]["updateStrategy"] = {"type": "OnDelete"}
+    cluster.apply(*objects)
+    chosen = ("pods", "-n=metallb-system", "-l=component=speaker")
+    chosen += (f"--field-selector=spec.nodeName={node}",)
+    cluster.kubectl("delete", *chosen, PATIENCE)
+    wait_until("the new speaker is there", lambda: cluster.get(*chosen)["items"])
+    cluster.kubectl("wait", *chosen, "--for=condition=Ready", PATIENCE)
+
+
+@pytest.mark.parametrize("dead", ["n1", "n2"], ids=["of-a-new-speaker", "of-an-old-speaker"])
+@pytest.mark.parametrize("release", WITH_RECORDS)
+def test_a_death_during_the_upgrade_leaves_one_node_for_both_families(
+    images, release, dead, tmp_path
+):
+    with running_nodes(tmp_path, images) as cluster:
+        cluster.apply(manifest_of(release))
+        wait_installed(cluster)
+        serve_web(cluster)
+        cluster.apply(pool("both", "203.0.113.0/28", "fd00:100::/124"), advertisement("both"))
+        for number in range(9):
+            dual = {"selector": {"app": "web"}, "ipFamilyPolicy": "RequireDualStack"}
+            cluster.apply(service(f"s{number}", **dual))
+        wait_until("all have addresses", lambda: len(addresses(cluster)) == 10)
+        groups = addresses(cluster)
+
+        def owners(living):
+            found = {}
+            for name, ips in groups.items():
+                found[name] = cluster.wait_owner(ips[0], among=living)
+                cluster.assert_answering(ips[-1], found[name])
+            return found
+
+        nodes = {"n1", "n2", "n3"}
+        upgrade_only(cluster, "n1")
+        assert running_tags(cluster) == {release, TAG}
+        before = owners(nodes)
+        assert {*before.values()} == nodes
+        cluster.lab.fault("power-off", dead)
+        after = owners(nodes - {dead})
+        moved = {name for name in groups if before[name] != after[name]}
+        assert moved == {name for name in groups if before[name] == dead}
+        assert {after[name] for name in moved} == nodes - {dead}

@@ -49,6 +49,14 @@ FOUND = {
         "n1 n3 network=SUPPRESSING; service c fd00::242 10.20.128.51 fd00::171; clients;"
         " at 0 service c 10.20.128.13 fd00::242 10.20.128.51 fd00::171; at 0 restart n1 for 3"
     ),
+    "the retries of a deaf speaker's probes do not break the budget": (
+        "n7 n1 failover_s=2.0 seed=979; service a 10.20.128.213 10.20.128.139;"
+        " at 0.36 deaf n7 for 3; at 0.36 maintenance n7 for 5; at 3.38 deaf n1 for 3"
+    ),
+    "a starting speaker does not believe the old records of the first that answers": (
+        "n9 n6 n3; service a fd00::63; service b fd00::113; at 0 maintenance n3 for 5;"
+        " at 5 deaf n9 for 12; at 5.1 crash n6 for 12"
+    ),
     "a shared address counts once for the budget": (
         "n2 n3; service a fd00::206 10.20.128.120; at 0 service b 10.20.128.120;"
         " at 1.6 maintenance n2 for 0.3;"

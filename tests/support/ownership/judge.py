@@ -14,11 +14,13 @@ from tests.support.ownership.timeline import (
     UNHEARD,
     Timeline,
     covers,
+    merged,
     touching,
 )
 
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.election import elect
+from ferrolb.protocols.records.channel import RETRY_MAX_S
 
 SETTLE_S = 25
 """After the last step, a cluster comes to rest within this time."""
@@ -85,7 +87,7 @@ def _at_rest(run):
             continue
         elif names[0] not in able:
             yield Fault("an able node at rest", f"{names[0]} has {ip}, and not one of {able}")
-        elif names != [run.cache.get(ip)] and not _was_silent_unawares(run, names[0]):
+        elif names != [run.cache.get(ip)] and not _was_silent_unawares(run, names[0], ip):
             yield Fault("clients follow", f"{names[0]} has {ip}, not {run.cache.get(ip)}")
         elif any(names[0] not in run.announcers(other) for other in group):
             yield Fault("a group is together", f"{ip} is on {names[0]} without its partner")
@@ -96,9 +98,17 @@ def _at_rest(run):
             yield Fault("no leftover", f"{process.node.name} announces {ip}")
 
 
-def _was_silent_unawares(run, name):
-    """A speaker does not notice that a second card, which has its carrier, loses its frames."""
-    return run.setup.has_second_card and Timeline(run.story).of(("silence",), name)
+def _was_silent_unawares(run, name, ip):
+    """A speaker does not notice that a card with a carrier loses frames, unless another tells it.
+
+    None does if the gossip uses another card, or if its successor has died meanwhile.
+    """
+    when = Timeline(run.story)
+    if run.setup.has_second_card:
+        return when.of(("silence",), name)
+    deaths = (at for at, end in when.of(("off", "shutdown"), run.cache.get(ip)) if end == inf)
+    silences = merged(when.of(("silence", "deaf"), name), gap_s=RETRY_MAX_S)
+    return any(covers(silences, at, after_s=RETRY_MAX_S) for at in deaths)
 
 
 def _is_hashed(run, ip):

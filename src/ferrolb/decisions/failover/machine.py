@@ -565,7 +565,8 @@ class Ownership:
     def _records_deadline(self) -> float:
         members, present = self._speakers.members, self._speakers.present - {self._node}
         has_old = any(speaker.protocol < RECORDS for speaker in members.values())
-        return self._joined_at + (RECORDS_S if present and not has_old else 0.0)
+        wait_s = RECORDS_S if present and not has_old else 0.0
+        return min(self._joined_at + wait_s, self._replica.enough_at)
 
     def _review_deadline(self) -> float:
         oldest = self._replica.facts[self._node].oldest_protocol

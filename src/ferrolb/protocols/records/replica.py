@@ -45,8 +45,11 @@ DIGEST_S: Final = 15.0
 FIRST_PEERS: Final = 3
 """How many speakers a starting speaker asks for the addresses' owners.
 
-Asking only one is not enough, since that one may be shutting down.
+Asking only one is not enough, since that one may be shutting down, or have been cut off until now.
 """
+
+OTHERS_S: Final = 0.1
+"""How long after the first of these answers a starting speaker waits for the others."""
 
 UNUSED_S: Final = 60.0
 """Seconds to keep replicated data about an address or node that this speaker does not know.
@@ -131,6 +134,8 @@ class Replica:
         self._started: Collection[NodeName] = ()
         self._asked: dict[NodeName, bool] = {}  # at the start; whether each has answered
         self._digest_at = inf
+        self.enough_at = inf
+        """From when the answers so far must do, although `is_complete` is false."""
 
     def on_members(
         self, members: Sequence[NodeName], *, started: Collection[NodeName], now: float
@@ -148,7 +153,7 @@ class Replica:
                 if name not in self._asked:
                     self._asked[name] = False
                     self._send_digest(name, now=now)
-            self._check_complete()
+            self._check_complete(now)
         elif joined and self._chance() * len(members) < FIRST_PEERS:  # a partition may have ended
             self._send_digest(self._pick(joined), now=now)
         if self._node in self._stored:
@@ -260,7 +265,7 @@ class Replica:
                     self._on_digest(sender, entry, now)
                 case Complete() if sender in self._asked:
                     self._asked[sender] = True
-                    self._check_complete()
+                    self._check_complete(now)
                     news.append(entry)
                 case Record():
                     news += self._on_record(sender, entry, now)
@@ -314,15 +319,17 @@ class Replica:
     def _pick(self, names: Sequence[NodeName]) -> NodeName:
         return names[int(self._chance() * len(names))]
 
-    def _check_complete(self) -> None:
-        """Set `is_complete` once a speaker that has finished starting has sent all address owners.
+    def _check_complete(self, now: float) -> None:
+        """Set `is_complete` once the asked speakers that have finished starting have answered.
 
         A speaker that is still starting may know no owners. So if all speakers are still starting,
         each of the first `FIRST_PEERS` must have replied.
         """
-        trusted = [name for name in self._members if name in self._started]
+        trusted = [name for name in self._members if name in self._started and name in self._asked]
         answers = [self._asked.get(name, False) for name in trusted or self._members[:FIRST_PEERS]]
-        self.is_complete |= any(answers) if trusted else bool(answers) and all(answers)
+        self.is_complete |= bool(answers) and all(answers)
+        if trusted and any(answers):
+            self.enough_at = min(self.enough_at, now + OTHERS_S)
 
     def _store(self, key: Key, entries: Sequence[Record] | Sequence[FactsPart], now: float) -> bool:
         if key not in self._used:

@@ -57,6 +57,10 @@ FOUND = {
         "n9 n6 n3; service a fd00::63; service b fd00::113; at 0 maintenance n3 for 5;"
         " at 5 deaf n9 for 12; at 5.1 crash n6 for 12"
     ),
+    "a node whose speaker restarts is a witness": (
+        "n7 n9 n3 has_gateway=False; service a 10.20.128.39; at 0 restart n7 for 1.5;"
+        " at 0.1 unplug n9 for 4"
+    ),
     "a shared address counts once for the budget": (
         "n2 n3; service a fd00::206 10.20.128.120; at 0 service b 10.20.128.120;"
         " at 1.6 maintenance n2 for 0.3;"

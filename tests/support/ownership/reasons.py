@@ -5,6 +5,8 @@ from math import inf
 
 from tests.support.ownership.timeline import SILENT, UNFIT, Timeline, covers, merged, touching
 
+from ferrolb.decisions.failover.watch import DOUBT_S
+
 LATE_S = 1.5
 """A move may be seen so long after its reason has ended: the budget of frames delays it."""
 
@@ -28,6 +30,7 @@ class Reasons:
             self.unanswered,
             self.lone_deaf,
             self.former_owner,
+            self.recalled,
             self.joined,
             self.failback,
             self.balance,
@@ -55,12 +58,17 @@ class Reasons:
         return move.old is None or move.at < 0 or is_gone or covers(gaps, move.at, after_s=LATE_S)
 
     def silent(self, move):
-        """Its node has been silent for the failover time."""
+        """Its node has been silent for the failover time, as far as its watchers can tell."""
         least_s = self.setup.failover_s - 0.02
         if covers(self.when.of(("loss",)), move.at, after_s=LATE_S):
             least_s -= 0.3  # lost echoes lengthen a silence
-        spans = merged(self.when.of(SILENT, move.old), gap_s=BEAT_S)
-        spans = [(start + least_s, end) for start, end in spans if end - start >= least_s]
+        others = (name for name in self.setup.names if name not in {move.old, move.new})
+        reporters = [span for name in others for span in self.when.of(SILENT, name)]
+        spans = []
+        for start, end in merged(self.when.of(SILENT, move.old), gap_s=BEAT_S):
+            has_early_report = any(abs(back_at - start) < DOUBT_S for _, back_at in reporters)
+            due = start + least_s - (DOUBT_S if has_early_report else 0.0)
+            spans += [(due, end)] * (due <= end)
         return self._follows(spans, move)
 
     def unfit(self, move):
@@ -138,15 +146,30 @@ class Reasons:
             if each.offered_until < each.at or move.at < each.at + CONSENT_S
         )
 
+    def recalled(self, move):
+        """All speakers ended while its group was split, and the statuses name both nodes."""
+        ended = (touching(self.when.ended(name), move.at, move.at) for name in self.setup.names)
+        has_partner = any(
+            self.node_of(ip, move.at - LATE_S) == move.new for ip in self._partners(move)
+        )
+        return has_partner and all(ended)
+
     def joined(self, move):
-        """It must be with an address that another node had before they were joined."""
-        return any(
-            self.node_of(ip, at) != move.old
+        """It must be with an address that another node had before they were joined.
+
+        Until all speakers know of that, it may also follow its former partner.
+        """
+        joins = [
+            (layout.at, ip)
             for before, layout in pairwise(self.run.layouts)
             if 0 <= layout.at <= move.at
             for ip in layout.groups.get(move.ip, set()) - before.groups.get(move.ip, set())
             if ip in before.groups
-            for at in (layout.at, move.at)
+        ]
+        return any(
+            {self.node_of(ip, at), self.node_of(ip, move.at)} != {move.old}
+            or (self.node_of(move.ip, at) != move.old and move.at < self.when.known_at(at))
+            for at, ip in joins
         )
 
     def failback(self, move):

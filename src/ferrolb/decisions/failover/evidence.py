@@ -91,6 +91,10 @@ class Evidence:
         """Return the nodes whose speaker may only be paused or cut off, while its grace lasts."""
         return self._speakers.unheard(now=now)
 
+    def restarting(self, *, now: float) -> Set[NodeName]:
+        """Return the nodes whose speaker has ended, while its grace lasts."""
+        return self._speakers.restarting(now=now)
+
     def working(self) -> Set[NodeName]:
         """Return the nodes that have a running speaker, and do not count as dead."""
         return self._speakers.running - self._watch.silent

@@ -200,6 +200,11 @@ class Speakers:
         names = (name for name, absence in self._absences.items() if absence.ended_at is None)
         return {name for name in names if now < self.grace_end(name, now=now)}
 
+    def restarting(self, *, now: float) -> set[NodeName]:
+        """Return the absent speakers that have exited, and whose restart grace lasts."""
+        names = filter(self.has_ended, self._absences)
+        return {name for name in names if now < self.grace_end(name, now=now)}
+
     def has_ended(self, name: NodeName) -> bool:
         """Return whether an absent speaker is known to have exited, and is not just silent."""
         return name in self._absences and self._absences[name].ended_at is not None

@@ -176,10 +176,12 @@ class Takeovers:
             return
         others = () if is_segment_alone else sorted(evidence.working() - both)
         pinged = [*map(EchoTarget, islice(others, WITNESSES))]
-        ev.dependencies += (*probed, *pinged)
+        # These nodes may be shutting down, so only an answer means something.
+        unsure = set() if is_segment_alone else evidence.restarting(now=ev.now) - both
+        ev.dependencies += (*probed, *pinged, *map(EchoTarget, sorted(unsure)[:WITNESSES]))
         failed = [not self._prober[target].is_pending for target in probed]
         failed += (self._watch.health(target) is not Health.ANSWERING for target in pinged)
-        lost = (evidence.silent | evidence.unheard(now=ev.now)) - both
+        lost = ((evidence.silent - unsure) | evidence.unheard(now=ev.now)) - both
         checks.interfaces = checks.interfaces.union(names)
         checks.counts_echoes |= not (is_segment_alone and probed)
         checks.was_cut_off |= bool(failed) and all(failed)

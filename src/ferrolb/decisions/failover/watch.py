@@ -285,7 +285,8 @@ class Watch:
     def _believe(self, target: EchoTarget, now: float) -> None:
         """Raise a node's missed echoes to `DOUBT_MISSES`, as another speaker reports it silent.
 
-        Nothing changes if the node has answered this speaker within `DOUBT_S`.
+        Nothing changes if the node has answered this speaker within `DOUBT_S`. A reporter that was
+        itself cut off until now shortens the failover time of a silence that begins just then.
         """
         watched = self._watched[target]
         if watched.answered_at < now - DOUBT_S and watched.misses < DOUBT_MISSES:

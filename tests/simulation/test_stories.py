@@ -61,6 +61,10 @@ FOUND = {
         "n7 n9 n3 has_gateway=False; service a 10.20.128.39; at 0 restart n7 for 1.5;"
         " at 0.1 unplug n9 for 4"
     ),
+    "a successor that was cut off as it took over does not win when it returns": (
+        "n3 n7 n5 n1; service a 10.20.128.238; annotate 'spread, failback=immediate';"
+        " at 0 restart n7 for 1.5; at 1.3 silence n7 for 1; at 1.5 silence n5 for 12"
+    ),
     "a shared address counts once for the budget": (
         "n2 n3; service a fd00::206 10.20.128.120; at 0 service b 10.20.128.120;"
         " at 1.6 maintenance n2 for 0.3;"

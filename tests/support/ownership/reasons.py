@@ -133,6 +133,8 @@ class Reasons:
         when, third = self.when, {*self.setup.names} - {move.old, move.new}
         is_alone = all(covers(when.ended(name), move.at) for name in third)
         is_deaf = covers(when.of(("deaf",), move.new), move.at, after_s=BEAT_S)
+        for start, _ in touching(when.of(SILENT, move.old), move.at, move.at):
+            is_deaf |= covers(when.of(SILENT, move.new), start, after_s=BEAT_S)
         return is_deaf and is_alone and not self.setup.has_gateway
 
     def former_owner(self, move):

@@ -82,7 +82,9 @@ def as_successor(
     if isinstance(state, Owning | Provisional):
         decision = announce(ctx, ev, succession or election, state)
         if isinstance(state, Owning):
-            take(ctx, ev, election)
+            # A silent candidate may have written the next term, just as it was cut off.
+            rivals = ctx.evidence.silent - {owner} if succession else set()
+            take(ctx, ev, election, skips=len(rivals))
         return decision
     if isinstance(state, Standby) and announcement.stand_in and verdict.is_absent:
         state = StandingIn(owner, verdict.reason)

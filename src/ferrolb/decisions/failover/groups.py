@@ -150,11 +150,12 @@ class Groups:
         withheld: Iterable[IPAddress],
         *,
         is_pinned: bool = False,
+        skips: int = 0,
         now: float,
     ) -> None:
-        """Make a node the owner of all addresses of a group, with the next term."""
+        """Make a node the owner of all addresses of a group, with the next term after `skips`."""
         known = filter(None, map(self._replica.records.get, group.addresses))
-        term = min(1 + max((record.term for record in known), default=0), MAX_TERM)
+        term = min(1 + skips + max((record.term for record in known), default=0), MAX_TERM)
         election = self.election_of(group)
         key = group.ip if election is None else election.key
         record = Record(key, term, node, tuple(withheld)[:MAX_WITHHELD], is_pinned=is_pinned)

@@ -129,7 +129,7 @@ def announce(
     )
 
 
-def take(ctx: Context, ev: Evaluation, election: Judgement) -> None:
+def take(ctx: Context, ev: Evaluation, election: Judgement, *, skips: int = 0) -> None:
     """Let the group's records name this node, and the addresses that it withholds."""
     group, record, announcement = ev.group, ev.group.record, ev.announcement
     before = () if record is None else record.withheld
@@ -142,7 +142,7 @@ def take(ctx: Context, ev: Evaluation, election: Judgement) -> None:
     has_siblings = ev.election_group and placing and placing.eldest
     is_pinned = bool(has_siblings or (own and own.is_pinned and not placing))
     if own is None or set(withheld) != set(before) or is_pinned != own.is_pinned:
-        ctx.groups.write(group, ctx.node, withheld, is_pinned=is_pinned, now=ev.now)
+        ctx.groups.write(group, ctx.node, withheld, is_pinned=is_pinned, skips=skips, now=ev.now)
     ctx.groups.align(group, now=ev.now)
 
 

@@ -3,7 +3,7 @@
 The author of a change sends it to every speaker. Missed changes are found by comparing checksums
 (digests): with a few speakers at the start, and later with a random one every `DIGEST_S`.
 
-Each new owner of an address increments the record's *term*. Of two records the higher term wins,
+Each new owner of an address raises the record's *term*. Of two records the higher term wins,
 and a tie goes to the lower `rank`, so the order in which they arrive does not matter.
 """
 

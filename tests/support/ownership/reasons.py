@@ -141,6 +141,8 @@ class Reasons:
         """A node announces until it hears that it is replaced, and its successor corrects that."""
         earlier = [each for each in self._before(move.at) if each.ip == move.ip]
         apart = self.when.unheard(move.old) + self.when.unheard(move.new) + self.when.of(("loss",))
+        # a successor that ends before it is heard can tell only when it is back
+        apart += [span for span in self.when.ended(move.old) if covers(apart, span[0])]
         return any(
             each.old == move.new and covers([span], each.at, after_s=LATE_S)
             for span in touching(merged(apart, gap_s=LATE_S), move.at - LATE_S, move.at)

@@ -65,6 +65,9 @@ FOUND = {
         "n3 n7 n5 n1; service a 10.20.128.238; annotate 'spread, failback=immediate';"
         " at 0 restart n7 for 1.5; at 1.3 silence n7 for 1; at 1.5 silence n5 for 12"
     ),
+    "an address stays when it loses its sibling while no speaker runs": (
+        "n9 n4; service a fd00::39 fd00::56; at 0 restart all for 1.5; at 0.36 service b fd00::39"
+    ),
     "a shared address counts once for the budget": (
         "n2 n3; service a fd00::206 10.20.128.120; at 0 service b 10.20.128.120;"
         " at 1.6 maintenance n2 for 0.3;"

@@ -199,7 +199,7 @@ class View:
     )
     """For the commands: by address, the one whose hash ranks the nodes; by default the first."""
     pinned: frozenset[IPAddress] = frozenset()
-    """For the commands: the addresses that do not fail back, because they have had siblings."""
+    """For the commands: the addresses that do not fail back, because they have or had siblings."""
     former: tuple[Former, ...] = field(default=(), repr=False, compare=False)
     """Recently replaced pools and L2Advertisements, the newest last.
 

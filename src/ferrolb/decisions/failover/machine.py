@@ -309,11 +309,11 @@ class Ownership:
         return None if group is None or group.key == announcement.ip else group.key
 
     def is_pinned(self, key: ServiceKey) -> bool:
-        """Return whether a Service's addresses stay on their node only for having had siblings."""
+        """Return whether a Service's addresses have or have had siblings, and so do not fail back."""
         if (announcement := self._groups.announcements.get(key)) is None:
             return False
-        group = self._groups.of(announcement)
-        return group.record is not None and group.record.is_pinned and group.ip not in self._plan
+        record = self._groups.of(announcement).record
+        return record is not None and record.is_pinned
 
     # The decision
 

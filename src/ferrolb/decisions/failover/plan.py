@@ -203,9 +203,6 @@ class Plan:
             self._outdate(now)
         return self._next.get(address.ip)
 
-    def __contains__(self, ip: IPAddress) -> bool:
-        return ip in self._addresses
-
     def discard(self, ip: IPAddress, *, now: float) -> None:
         """Stop counting an address when balancing addresses over nodes."""
         if self._addresses.pop(ip, None) is not None:

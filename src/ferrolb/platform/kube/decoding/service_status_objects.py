@@ -79,7 +79,7 @@ class ServiceStatusLabels(msgspec.Struct, frozen=True, gc=False):
     election_key: str = ""
     """The address whose hash ranks the nodes, if that is not the first of the Service."""
     is_pinned: bool = False
-    """Whether the addresses do not fail back, because they have had siblings on this node."""
+    """Whether the addresses do not fail back, because they have or have had siblings."""
 
     @property
     def key(self) -> ServiceKey:

@@ -37,6 +37,11 @@ def test_a_restarted_node_does_not_act_at_once_on_the_record_of_one_that_was_fro
     assert faults_of(Case(Setup(nodes=4, seed=1), events)) == []
 
 
+def test_a_node_that_was_frozen_learns_of_a_takeover_before_it_makes_its_own():
+    events = ((0.0, "long crash", 0), (0.1, "long pause", 1))
+    assert faults_of(Case(Setup(nodes=4, network=Network.SUPPRESSING, seed=83925), events)) == []
+
+
 @pytest.mark.parametrize("nodes", [2, 3])
 @pytest.mark.parametrize(
     ("effect", "least_s", "most_s"),

@@ -126,6 +126,12 @@ if TYPE_CHECKING:
 RECORDS_S: Final = 10.0
 """Longest time that a starting speaker waits to learn from the others who owns each address."""
 
+STALL_S: Final = 1.0
+"""A speaker that has been paused for so long asks for the records, which it may have missed.
+
+The answers arrive before the checks of a takeover end.
+"""
+
 _SETTLED: Final = (Standby, StandingIn, Probing, Owning, Elected)
 """The states that are normal, or that a speaker reports in another way."""
 
@@ -506,6 +512,9 @@ class Ownership:
 
         If `has_news` is true afterwards, call `take_actions`.
         """
+        if now > self._watch.next_deadline() + STALL_S:
+            self._replica.catch_up(self._peers, now=now)
+            self._pending.has_datagrams = True
         return self._watch.echoes_to_send(now=now)
 
     def next_deadline(self) -> float:

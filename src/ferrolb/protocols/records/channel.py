@@ -105,6 +105,9 @@ class Channel:
         if message.entries is not None:
             data, _ = encode_message(self._node, message.sequence, ())
             self._acknowledgements.append((sender, data))
+            if peer is not None and peer.pause_s == RETRY_MAX_S:  # it is back, and may be waiting
+                peer.pause_s = RETRY_S
+                self._due.set(sender, now)
         elif peer is not None and peer.in_flight and peer.sequence == message.sequence:
             peer.in_flight = []
             self._due.set(sender, now)

@@ -43,7 +43,9 @@ class _Line:
         if self.ratio and self.ratio > 1 and ratio != "1":
             ratio = f"**{ratio}**"
         if self.is_met is not None:
-            limit = f"{row.max_ratio:g}" if row.max_ratio else f"{row.max_value:g} {row.unit}"
+            limit = (
+                f"{row.max_ratio:g}" if row.max_ratio else f"{row.max_value:g} {row.unit}".strip()
+            )
             goal = f"{limit}: {'met' if self.is_met else '**missed**'}"
         return [row.label, _cell(self.ours, row.unit), _cell(self.theirs, row.unit), ratio, goal]
 

@@ -94,6 +94,13 @@ SECTIONS: Final = {
             Row("after_delete_ms", "the same after a deletion, p50", "ms"),
         ],
     ),
+    "reservations": Section(
+        "[Reservations](#reservations) for half of {services:,} Services",
+        [
+            Row("time_ratio", "all get their addresses, times as long as without", max_value=1.1),
+            Row("cpu_ratio", "CPU for that, times as much"),
+        ],
+    ),
     "takeover": Section(
         "[Standby](#a-standby-takes-over), {standby_services:,} Services",
         [

@@ -7,7 +7,6 @@ from bench.controller import until_assigned
 from bench.objects import NAMESPACE, POOL_NAME, POOL_NAMESPACE, address_text, service_name
 from bench.programs import BenchError
 from bench.trial import Trial
-from ferrolb.model import JsonObject
 from ferrolb.platform.kube import IP_ADDRESS_POOLS, SERVICES
 
 
@@ -28,8 +27,10 @@ async def _assign(trial: Trial, name: str, *, reserved: range) -> tuple[float, f
         wanted = {service_name(n): address_text(trial.sizes.services - n) for n in reserved}
         if wanted:
             lines = "".join(f"{NAMESPACE}/{service} = {ip}\n" for service, ip in wanted.items())
-            patch: JsonObject = {"metadata": {"annotations": {"ferrolb.io/reserve": lines}}}
-            await cluster.client.patch(IP_ADDRESS_POOLS.path(POOL_NAMESPACE, POOL_NAME), patch)
+            await cluster.client.patch(
+                IP_ADDRESS_POOLS.path(POOL_NAMESPACE, POOL_NAME),
+                {"metadata": {"annotations": {"ferrolb.io/reserve": lines}}},
+            )
         await cluster.create_services(trial.sizes.services)
         with cluster.controller() as controller:
             all_s = await until_assigned(cluster, controller) - controller.started

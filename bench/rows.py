@@ -97,7 +97,13 @@ SECTIONS: Final = {
     "reservations": Section(
         "[Reservations](#reservations) for half of {services:,} Services",
         [
-            Row("time_ratio", "all get their addresses, times as long as without", max_value=1.1),
+            Row(
+                "time_ratio",
+                "all get their addresses, times as long as without",
+                max_value=1.1,
+                reason="In a profile, reading the reservations took 2 % of the controller's time. "
+                "The turns differ by more than that.",
+            ),
             Row("cpu_ratio", "CPU for that, times as much"),
         ],
     ),

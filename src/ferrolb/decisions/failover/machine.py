@@ -315,7 +315,7 @@ class Ownership:
         return None if group is None or group.key == announcement.ip else group.key
 
     def is_pinned(self, key: ServiceKey) -> bool:
-        """Return whether a Service's addresses have or have had siblings, and so do not fail back."""
+        """Return whether a Service's addresses have or had siblings, and so do not fail back."""
         if (announcement := self._groups.announcements.get(key)) is None:
             return False
         record = self._groups.of(announcement).record

@@ -68,6 +68,10 @@ FOUND = {
     "an address stays when it loses its sibling while no speaker runs": (
         "n9 n4; service a fd00::39 fd00::56; at 0 restart all for 1.5; at 0.36 service b fd00::39"
     ),
+    "a node that is deaf again remembers the third node": (
+        "n8 n2 n7 has_gateway=False; service a fd00::233; at 0 deaf n8 for 12;"
+        " at 12.1 deaf n8 for 12"
+    ),
     "a shared address counts once for the budget": (
         "n2 n3; service a fd00::206 10.20.128.120; at 0 service b 10.20.128.120;"
         " at 1.6 maintenance n2 for 0.3;"

@@ -95,6 +95,11 @@ class Evidence:
         """Return the nodes whose speaker has ended, while its grace lasts."""
         return self._speakers.restarting(now=now)
 
+    def has_lost_all(self, owner: NodeName) -> bool:
+        """Return whether the gossip has given up on `owner` and on a third node, and is alone."""
+        is_alone = len(self._speakers.members) <= 1 and not self._speakers.has_ended(owner)
+        return is_alone and len(self._facts.keys() - {owner}) > 1
+
     def working(self) -> Set[NodeName]:
         """Return the nodes that have a running speaker, and do not count as dead."""
         return self._speakers.running - self._watch.silent

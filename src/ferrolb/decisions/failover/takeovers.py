@@ -143,7 +143,9 @@ class Takeovers:
                 to other nodes may take another network, and prove nothing then.
             vetoes: pairs of local interface and MAC address to probe; a reply forbids the takeover.
         """
-        checks, vetoes = self._checks.setdefault(owner, _Checks(ev.now)), [*vetoes]
+        if owner not in self._checks:
+            self._checks[owner] = _Checks(ev.now, knows_others=self._evidence.has_lost_all(owner))
+        checks, vetoes = self._checks[owner], [*vetoes]
         ev.dependencies.append(Takeover(owner))
         if checks.witnessed_at is not None:
             results = [self._prober[ProbeTarget(*way, checks.witnessed_at)] for way in vetoes]

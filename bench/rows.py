@@ -152,10 +152,9 @@ SECTIONS: Final = {
                 "all speakers start, until the last address",
                 "s",
                 max_ratio=0.8,
-                reason="In a profile at this size, the three speakers used 9.5 s of CPU time until "
-                "the last frame, on two cores. Loading Python code took 18 %, and passes "
-                "50 %: a speaker decides each Service before it may take addresses, after "
-                "that, and as other speakers report. The API took only 5 %.",
+                reason="In a profile of a speaker's first 11 s at this size, on the dev server, "
+                "passes took 26 % of its CPU time, loading Python code 21 %, API writes 16 %, "
+                "frames 9 % and records 6 %. It makes 1.1 to 1.5 passes for each Service.",
             ),
             Row("start_cpu_s", "CPU for that", "s"),
             Row("start_writes", "writes for that"),

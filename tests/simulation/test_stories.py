@@ -77,6 +77,10 @@ FOUND = {
         " at 1.6 maintenance n2 for 0.3;"
         " at 2.7 service a 10.20.128.111 10.20.128.232 fd00::206 10.20.128.120"
     ),
+    "a node that loses NDP does not blame the owner for its lost echoes": (
+        "n4 n7 has_ipv6=True; service a 10.20.128.240; service b fd00::32 10.20.128.240;"
+        " at 0 crash n4 for 12; at 4.6 no-ndp n7 for 2"
+    ),
 }
 
 PROMISED = (

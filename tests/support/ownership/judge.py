@@ -20,7 +20,6 @@ from tests.support.ownership.timeline import (
 
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.election import elect
-from ferrolb.protocols.records.channel import RETRY_MAX_S
 
 SETTLE_S = 25
 """After the last step, a cluster comes to rest within this time."""
@@ -33,6 +32,9 @@ ANSWER_S = 2.0
 
 LATE_ANSWER_S = 15.0
 """The same whatever happens: speakers wait up to 10 s from the suspicion of a successor."""
+
+RESEND_S = 0.2
+"""A node that is reachable for so long gets the messages that wait for it."""
 
 MOST_ARP = 12
 
@@ -107,8 +109,8 @@ def _was_silent_unawares(run, name, ip):
     if run.setup.has_second_card:
         return when.of(("silence",), name)
     deaths = (at for at, end in when.of(("off", "shutdown"), run.cache.get(ip)) if end == inf)
-    silences = merged(when.of(("silence", "deaf"), name), gap_s=RETRY_MAX_S)
-    return any(covers(silences, at, after_s=RETRY_MAX_S) for at in deaths)
+    silences = merged(when.of(("silence", "deaf"), name), gap_s=RESEND_S)
+    return any(covers(silences, at, after_s=RESEND_S) for at in deaths)
 
 
 def _is_hashed(run, ip):

@@ -5,13 +5,14 @@ from math import inf
 
 from tests.support.ownership.timeline import SILENT, UNFIT, Timeline, covers, merged, touching
 
-from ferrolb.decisions.failover.watch import DOUBT_S
-
 LATE_S = 1.5
 """A move may be seen so long after its reason has ended: the budget of frames delays it."""
 
 BEAT_S = 0.11
 """A node that is back for less than this may get no echo meanwhile."""
+
+DOUBT_S = 0.155
+"""A watcher tells the others so long after its first lost echo. Only then can they contradict."""
 
 HANG_S = 10.0
 CONSENT_S = 3.0
@@ -63,11 +64,14 @@ class Reasons:
         if covers(self.when.of(("loss",)), move.at, after_s=LATE_S):
             least_s -= 0.3  # lost echoes lengthen a silence
         others = (name for name in self.setup.names if name not in {move.old, move.new})
-        reporters = [span for name in others for span in self.when.of(SILENT, name)]
+        returns = [end for name in others for _, end in self.when.of(SILENT, name)]
+        filters = self.when.filtered("echo", None, move.old) + self.when.filtered("reply", move.old)
+        # when a watcher misses the node for another cause, and nobody has contradicted yet
+        doubts = [(at - DOUBT_S, at + DOUBT_S) for at in returns]
+        doubts += [(at, at + BEAT_S + DOUBT_S) for at, _ in filters]
         spans = []
         for start, end in merged(self.when.of(SILENT, move.old), gap_s=BEAT_S):
-            has_early_report = any(abs(back_at - start) < DOUBT_S for _, back_at in reporters)
-            due = start + least_s - (DOUBT_S if has_early_report else 0.0)
+            due = start + least_s - (DOUBT_S if covers(doubts, start) else 0.0)
             spans += [(due, end)] * (due <= end)
         return self._follows(spans, move)
 

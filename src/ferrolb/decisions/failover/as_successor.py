@@ -162,7 +162,10 @@ def _watch(
         return ctx.evidence.verdict(owner, now=ev.now)
     if verdict.speaker is Presence.UNHEARD:
         ev.dependencies.append(SpeakerPing(owner))
-    served = (port.address_beside(ip) for _, port in segments for ip in ev.announcement.addresses)
+    # An echo that is lost on this node's own interface says nothing about the owner's.
+    failed = ev.view.fitness.failed.get(ctx.node, ())
+    ips = [ip for ip in ev.announcement.addresses if not any(card.serves([ip]) for card in failed)]
+    served = (port.address_beside(ip) for _, port in segments for ip in ips)
     targets = [EchoTarget(owner, ip) for ip in served if ip is not None]
     ev.dependencies += targets
     return ctx.evidence.verdict(owner, targets, now=ev.now)

@@ -81,6 +81,17 @@ FOUND = {
         "n4 n7 has_ipv6=True; service a 10.20.128.240; service b fd00::32 10.20.128.240;"
         " at 0 crash n4 for 12; at 4.6 no-ndp n7 for 2"
     ),
+    "a node that is deaf on the serving card takes no reply on the other for a witness": (
+        "n1 n5 n9 has_gateway=False has_second_card=True; service a 10.20.128.200 10.20.128.106;"
+        " at 0 restart n1 for 12; at 3.36 deaf n9 for 3"
+    ),
+    "a deaf owner's frames for another address are no veto": (
+        "n5 n7 has_gateway=False; service a 10.20.128.67 10.20.128.108; clients;"
+        " at 0 maintenance n5 for 5; at 6.6 deaf n7 for 12"
+    ),
+    "shared addresses keep their election through a restart of all speakers": (
+        "n8 n3 n2; service a fd00::87; service c 10.20.128.209 fd00::87; at 0 restart all for 1.5"
+    ),
 }
 
 PROMISED = (

@@ -4,6 +4,7 @@ The machine, its datagrams, the election, the announcer and its frames are real.
 kernels, the switch, the API, and the gossip's verdicts, which come as late as memberlist's.
 """
 
+from collections import defaultdict
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
 from math import inf
@@ -78,8 +79,8 @@ class World(Fabric):
         self.actions = None
         """A list here collects what the machines ask for."""
         self.routed_pools = frozenset()
-        self.status_notes = {}
-        """What the annotations of each address's ServiceL2Status say."""
+        self.status_notes = defaultdict(dict)
+        """By Service and address, what the annotations of its ServiceL2Status say."""
         self.offered_until = {}
         """By address and node, until when its speaker has named a successor."""
         self.on_api_changed()

@@ -10,7 +10,7 @@ from tests.support.ownership.nodes import (
     WAY_S,
 )
 
-from ferrolb.decisions.announce import HEAD_START_S, Announce, addresses_of
+from ferrolb.decisions.announce import HEAD_START_S, Announce, addresses_of, service_key
 from ferrolb.decisions.election import MARK, Report, with_report
 from ferrolb.decisions.failover import (
     AnnounceAgain,
@@ -144,9 +144,10 @@ class Process:
 
     def _recall_owners(self):
         world = self.world
-        for ips in map(addresses_of, self.api.parts.values()):
-            if known := next((ip for ip in ips if ip in world.statuses), None):
-                notes = world.status_notes.get(known, {})
+        for key, part in self.api.parts.items():
+            ips, written = addresses_of(part), world.status_notes[service_key(key)]
+            if known := next((ip for ip in ips if ip in world.statuses and ip in written), None):
+                notes = written[known]
                 self.machine.on_reported(ips[0], world.statuses[known], **notes, now=world.now)
 
     def _report_start(self):
@@ -297,7 +298,7 @@ class Process:
         if self.node.has_api:
             machine = self.machine
             notes = {"election_key": machine.election_key(key), "is_pinned": machine.is_pinned(key)}
-            self.world.status_notes |= dict.fromkeys(decision.addresses, notes)
+            self.world.status_notes[service_key(key)] |= dict.fromkeys(decision.addresses, notes)
         held = dict.fromkeys(decision.addresses, decision.interfaces)
         self.announcer.announce(key, held, now=now)
         if decision.successor and not (isinstance(before, Announce) and before.successor):

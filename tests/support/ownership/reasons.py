@@ -146,7 +146,9 @@ class Reasons:
         earlier = [each for each in self._before(move.at) if each.ip == move.ip]
         apart = self.when.unheard(move.old) + self.when.unheard(move.new) + self.when.of(("loss",))
         # a successor that ends before it is heard can tell only when it is back
-        apart += [span for span in self.when.ended(move.old) if covers(apart, span[0])]
+        late = [span for span in self.when.ended(move.old) if covers(apart, span[0])]
+        # and an owner without a speaker cannot correct what the other announced meanwhile
+        apart += late + [span for span in self.when.ended(move.new) if touching(apart, *span)]
         return any(
             each.old == move.new and covers([span], each.at, after_s=LATE_S)
             for span in touching(merged(apart, gap_s=LATE_S), move.at - LATE_S, move.at)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import judge
 from ferrolb.decisions.election import address_text, digest
+from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.model import InterfaceRule
 from ferrolb.protocols.records import answering_ports
 
@@ -130,13 +131,17 @@ class Cluster:
             there = _segments(other, others)
             yield from ((own, other) for own in usable if there & _segments(own, ports))
 
+    def neighbours(self, port: Port) -> Iterator[EchoTarget]:
+        """Yield the nodes of other running speakers on `port`'s segment, with an address there."""
+        local = [own.ip for own in port.addresses]  # each node may have the same local bridge
+        for name in sorted(self._speakers.running - {self._node}):
+            found = (other.address_beside(ip) for other in self._ports(name) for ip in local)
+            if address := next((ip for ip in found if ip is not None and ip not in local), None):
+                yield EchoTarget(name, address)
+
     def neighbour(self, port: Port) -> IPAddress | None:
-        """Return an IP address of another running speaker's node on `port`'s segment, or None."""
-        names = sorted(self._speakers.running - {self._node})
-        others = (other for name in names for other in self._ports(name))
-        found = (other.address_beside(own.ip) for other in others for own in port.addresses)
-        local = {own.ip for own in port.addresses}  # each node may have the same local bridge
-        return next((ip for ip in found if ip is not None and ip not in local), None)
+        """Return the address of the first of the `neighbours`, or None."""
+        return next((each.address for each in self.neighbours(port)), None)
 
     def watches(self, owner: NodeName) -> bool:
         """Return whether this speaker is one of the two that monitor `owner` by ICMP echoes."""

@@ -125,10 +125,9 @@ class Inbox:
         reply (`is_answer`) may come from a switch that answers in a host's place.
         """
         ctx, announcements = self._ctx, self._groups.having(ip)
-        ctx.prober.on_answer(interface, ip, mac, now=now)
+        ctx.prober.on_answer(interface, ip, mac, is_gratuitous=not is_answer, now=now)
         if is_answer or not announcements:
             return
-        ctx.prober.on_answer(interface, mac, mac, now=now)
         node = ctx.cluster.node_at(mac)
         for announcement in announcements:
             announcement.claimed_at = now

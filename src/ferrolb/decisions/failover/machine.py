@@ -183,7 +183,14 @@ class Ownership:
         self._oldest = OldestProtocol(grace_s=grace_s)
         self._groups = Groups(self._replica, self._plan, changed=self._on_record)
         evidence = Evidence(self._speakers, self._watch, self._replica.facts)
-        self._takeovers = Takeovers(node, self._links, evidence, self._watch, self._prober)
+        self._takeovers = Takeovers(
+            node,
+            cluster=self._cluster,
+            links=self._links,
+            evidence=evidence,
+            watch=self._watch,
+            prober=self._prober,
+        )
         self._ctx = Context(
             node=node,
             groups=self._groups,
@@ -487,8 +494,9 @@ class Ownership:
         self, node: NodeName, address: IPAddress | None, *, is_echo: bool, now: float
     ) -> None:
         """Record that a node is alive: it has answered an ICMP echo, or its speaker a ping."""
-        self._watch.on_reply(EchoTarget(node, address), is_echo=is_echo, now=now)
-        for owner in self._takeovers.on_echo_reply(now=now):
+        target = EchoTarget(node, address)
+        self._watch.on_reply(target, is_echo=is_echo, now=now)
+        for owner in self._takeovers.on_echo_reply(target, now=now):
             self._pending.decide_again(self._dependencies.users(Takeover(owner)))
 
     def on_gossip_port(

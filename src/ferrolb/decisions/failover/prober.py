@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -47,6 +47,8 @@ class ProbeResult:
     """How many times in a row the same MAC address has replied to the ARP or NDP probes."""
     misses: int = 0
     pause_s: float = REPEAT_S
+    asked: set[IPAddress] = field(default_factory=set)
+    """The addresses that the probes have asked for since the last reply."""
 
 
 _NOT_ASKED: Final = ProbeResult()
@@ -95,16 +97,22 @@ class Prober:
         self._single.set(probe, now)
 
     def on_answer(
-        self, interface: str, about: IPAddress | MacAddress, mac: MacAddress, *, now: float
+        self, interface: str, ip: IPAddress, mac: MacAddress, *, is_gratuitous: bool, now: float
     ) -> None:
-        """Record a frame from `mac` as the reply to the running probes for an IP or MAC address."""
-        for target in self._by_subject.get(ProbeTarget(interface, about), ()):
+        """Record a frame from `mac` as the reply to the running probes for `ip`.
+
+        A speaker answers a unicast probe by a gratuitous frame. One for another address is no
+        reply: a node that receives nothing may still send that.
+        """
+        unicast = self._by_subject.get(ProbeTarget(interface, mac), ()) if is_gratuitous else ()
+        asking = [target for target in unicast if ip in self._results[target].asked]
+        for target in (*self._by_subject.get(ProbeTarget(interface, ip), ()), *asking):
             result = self._results[target]
             if result.answer is not None and not result.misses:
                 continue  # a host that keeps sending must not set the pace of decisions
             result.answers = result.answers + 1 if mac == result.answer else 1
             result.is_pending, result.answer, result.answered_at = False, mac, now
-            result.misses = 0
+            result.misses, result.asked = 0, set()
             self.changed.append(target)
             self._due.set(target, now + result.pause_s)
             if target.since is None:
@@ -132,6 +140,7 @@ class Prober:
             probe = self._probe(target, result)
             if (later := self._wait_until(probe, now)) is None:
                 result.misses += 1
+                result.asked.add(probe.ip)
                 probes.append(probe)
                 later = now + (TRY_S if is_open else REPEAT_S)
             self._due.set(target, later)

@@ -24,6 +24,7 @@ from ferrolb.decisions.failover.watch import Health
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from ferrolb.decisions.failover.cluster import Cluster
     from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.evidence import Evidence
     from ferrolb.decisions.failover.links import Links
@@ -67,7 +68,9 @@ class Finding(Enum):
 class _Checks:
     since: float
     witnessed_at: float | None = None
-    counts_echoes: bool = False
+    pinged: frozenset[EchoTarget] = frozenset()
+    counts_any_echo: bool = False
+    """Whether a reply from elsewhere than `pinged` shows the connection too."""
     knows_others: bool = False
     """Whether a gateway or a third node should have answered."""
     interfaces: frozenset[str] = frozenset()
@@ -83,10 +86,18 @@ class Takeovers:
     `now` is monotonic seconds.
     """
 
-    def __init__(
-        self, node: NodeName, links: Links, evidence: Evidence, watch: Watch, prober: Prober
+    def __init__(  # noqa: PLR0913 - the sources, all by name
+        self,
+        node: NodeName,
+        *,
+        cluster: Cluster,
+        links: Links,
+        evidence: Evidence,
+        watch: Watch,
+        prober: Prober,
     ) -> None:
         self._node = node
+        self._cluster = cluster
         self._evidence = evidence
         self._links = links
         self._watch = watch
@@ -100,13 +111,16 @@ class Takeovers:
         """
         del self._checks[owner]
 
-    def on_echo_reply(self, *, now: float) -> list[NodeName]:
+    def on_echo_reply(self, target: EchoTarget, *, now: float) -> list[NodeName]:
         """Record an ICMP echo reply as proof that this node is connected to the network.
 
         Return the nodes whose addresses this node could not take over for lack of that proof.
         """
-        waiting = (name for name, checks in self._checks.items() if checks.witnessed_at is None)
-        owners = [name for name in waiting if self._checks[name].counts_echoes]
+        owners = [
+            owner
+            for owner, checks in self._checks.items()
+            if checks.witnessed_at is None and (checks.counts_any_echo or target in checks.pinged)
+        ]
         for owner in owners:
             self._on_witness(owner, now)
         return owners
@@ -139,8 +153,8 @@ class Takeovers:
             owner: the node that has the address.
             ev: the current evaluation of the Service, to which the needed probes are added.
             ports: the interfaces through which this node would announce.
-            is_segment_alone: whether the owner is unreachable only on the address's segment. Pings
-                to other nodes may take another network, and prove nothing then.
+            is_segment_alone: whether the owner is unreachable only on the address's segment. Other
+                nodes are then pinged there, because their gossip may take another network.
             vetoes: pairs of local interface and MAC address to probe; a reply forbids the takeover.
         """
         if owner not in self._checks:
@@ -176,8 +190,10 @@ class Takeovers:
         if any(self._prober[target].answer for target in probed):
             self._on_witness(owner, ev.now)
             return
-        others = () if is_segment_alone else sorted(evidence.working() - both)
-        pinged = [*map(EchoTarget, islice(others, WITNESSES))]
+        others = evidence.working() - both
+        nearby = (each for port in ports for each in self._cluster.neighbours(port))
+        targets = nearby if is_segment_alone else map(EchoTarget, sorted(others))
+        pinged = [*islice((each for each in targets if each.node in others), WITNESSES)]
         # These nodes may be shutting down, so only an answer means something.
         unsure = set() if is_segment_alone else evidence.restarting(now=ev.now) - both
         ev.dependencies += (*probed, *pinged, *map(EchoTarget, sorted(unsure)[:WITNESSES]))
@@ -185,9 +201,10 @@ class Takeovers:
         failed += (self._watch.health(target) is not Health.ANSWERING for target in pinged)
         lost = ((evidence.silent - unsure) | evidence.unheard(now=ev.now)) - both
         checks.interfaces = checks.interfaces.union(names)
-        checks.counts_echoes |= not (is_segment_alone and probed)
+        checks.pinged = checks.pinged.union(pinged)
+        checks.counts_any_echo |= not (is_segment_alone and (probed or pinged))
         checks.was_cut_off |= bool(failed) and all(failed)
-        checks.knows_others |= bool(others or lost or self._links.gateways.keys() & names)
+        checks.knows_others |= bool(pinged or lost or self._links.gateways.keys() & names)
 
     def _on_witness(self, owner: NodeName, now: float) -> None:
         checks = self._checks[owner]

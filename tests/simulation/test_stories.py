@@ -92,6 +92,20 @@ FOUND = {
     "shared addresses keep their election through a restart of all speakers": (
         "n8 n3 n2; service a fd00::87; service c 10.20.128.209 fd00::87; at 0 restart all for 1.5"
     ),
+    "an owner stops answering for an address that has left its group": (
+        "n1 n7 network=SUPPRESSING; service b fd00::231 10.20.128.85;"
+        " annotate 'spread, failback=immediate'; clients;"
+        " at 0 service a fd00::103 fd00::231 10.20.128.85; at 0.02 no-api n7 for 8;"
+        " at 2.92 service b fd00::231 fd00::103"
+    ),
+    "a successor's own outage does not use up the owner's grace": (
+        "n7 n8 n6 grace_s=8.0; service a fd00::160 fd00::231; at 0 silence n6 for 12;"
+        " at 12.02 crash n7 for 2"
+    ),
+    "a successor's own outage does not count for the failover time": (
+        "n3 n1 n7 has_gateway=False seed=774; service a fd00::25 fd00::47;"
+        " at 0 silence n3 for 12; at 12 silence n7 for 12"
+    ),
 }
 
 PROMISED = (

@@ -14,6 +14,9 @@ BEAT_S = 0.11
 DOUBT_S = 0.155
 """A watcher tells the others so long after its first lost echo. Only then can they contradict."""
 
+BURST_S = 0.6
+"""A new filter loses its first echo within this time, also if it only limits the rate."""
+
 HANG_S = 10.0
 CONSENT_S = 3.0
 """A handover follows the owner's consent within this time."""
@@ -68,7 +71,7 @@ class Reasons:
         filters = self.when.filtered("echo", None, move.old) + self.when.filtered("reply", move.old)
         # when a watcher misses the node for another cause, and nobody has contradicted yet
         doubts = [(at - DOUBT_S, at + DOUBT_S) for at in returns]
-        doubts += [(at, at + BEAT_S + DOUBT_S) for at, _ in filters]
+        doubts += [(at, at + BURST_S + DOUBT_S) for at, _ in filters]
         spans = []
         for start, end in merged(self.when.of(SILENT, move.old), gap_s=BEAT_S):
             due = start + least_s - (DOUBT_S if covers(doubts, start) else 0.0)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Replica
 
 SPLIT_S: Final = 1.0
-"""How long a group stays on its node although some of its addresses have moved.
+"""How long the rest of a group stays on its node after some of its addresses have moved.
 
 Their new owner has probably seen a Service change first, which takes them out of this group.
 """
@@ -137,6 +137,13 @@ class Groups:
             return False
         known = filter(None, map(self._replica.records.get, reversed(group.addresses)))
         return any(other.node != record.node for other in known)
+
+    def moved(self, group: AddressGroup) -> set[IPAddress]:
+        """Return the addresses of a split group that another node has taken."""
+        if group.split_since == inf or (record := group.record) is None:
+            return set()
+        own = filter(None, (self._best((ip,)) for ip in group.addresses))
+        return {each.ip for each in own if each.node != record.node and each.term > record.term}
 
     def merge(self, record: Record, *, now: float) -> None:
         """Follow a record that this speaker has inferred, without sending it to others."""

@@ -58,7 +58,7 @@ def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     if record.node != ctx.node or announcement.answering is None:
         _follow_withheld(ctx, ev, record)
     if record.node == ctx.node:
-        return _as_owner(ctx, ev, record, election)
+        return _without_moved(ctx, ev, election, _as_owner(ctx, ev, record, election))
     if not is_waiting(announcement.state):
         announcement.enter(Standby())
         ctx.groups.align(ev.group, now=ev.now)  # if groups were joined, this is the handover
@@ -73,6 +73,16 @@ def _follow_withheld(ctx: Context, ev: Evaluation, record: Record) -> None:
     announcement, known = ev.announcement, ctx.replica.records
     new = {ip for ip in announcement.unchecked if ip not in known and ip in ev.group.addresses}
     announcement.unchecked = new.union(set(record.withheld).intersection(announcement.addresses))
+
+
+def _without_moved(
+    ctx: Context, ev: Evaluation, election: Judgement, decision: Announce | Withhold
+) -> Announce | Withhold:
+    """Answer for no address that another node has taken out of the group."""
+    if not (isinstance(decision, Announce) and (moved := ctx.groups.moved(ev.group))):
+        return decision
+    kept = tuple(ip for ip in decision.addresses if ip not in moved)
+    return replace(decision, addresses=kept) if kept else stand_by(ctx, ev, election)
 
 
 def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announce | Withhold:

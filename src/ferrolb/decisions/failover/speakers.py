@@ -48,6 +48,7 @@ class Speaker(NamedTuple):
 class _Absence:
     since: float
     heard_at: float
+    """From when the grace counts: the speaker may have run until then, or was out of reach."""
     ended_at: float | None
     """When the absent speaker's process was seen to have ended; None while it may only hang."""
     had_kubelet: bool = False
@@ -174,7 +175,7 @@ class Speakers:
         if absence.why_no_grace:
             return -inf
         if absence.ended_at is not None:
-            return absence.since + self._grace_s
+            return absence.heard_at + self._grace_s
         return inf if name in self._doubted else absence.heard_at + self._hang_s
 
     def absent_since(self, name: NodeName) -> float:

@@ -203,7 +203,7 @@ class Takeovers:
         checks.interfaces = checks.interfaces.union(names)
         checks.pinged = checks.pinged.union(pinged)
         checks.counts_any_echo |= not (is_segment_alone and (probed or pinged))
-        checks.was_cut_off |= bool(failed) and all(failed)
+        checks.was_cut_off |= bool(failed or lost) and all(failed)
         checks.knows_others |= bool(pinged or lost or self._links.gateways.keys() & names)
 
     def _on_witness(self, owner: NodeName, now: float) -> None:

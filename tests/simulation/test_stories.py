@@ -106,6 +106,9 @@ FOUND = {
         "n3 n1 n7 has_gateway=False seed=774; service a fd00::25 fd00::47;"
         " at 0 silence n3 for 12; at 12 silence n7 for 12"
     ),
+    "a standby whose carrier is back waits for the node that it has lost": (
+        "n9 n3 has_gateway=False seed=498; service a 10.20.128.27; at 0 unplug n3 for 4"
+    ),
 }
 
 PROMISED = (

@@ -14,8 +14,8 @@ BEAT_S = 0.11
 DOUBT_S = 0.155
 """A watcher tells the others so long after its first lost echo. Only then can they contradict."""
 
-BURST_S = 0.6
-"""A new filter loses its first echo within this time, also if it only limits the rate."""
+UNNOTICED_S = 0.35
+"""A shorter outage of a successor may be over before its probes for a witness have failed."""
 
 HANG_S = 10.0
 CONSENT_S = 3.0
@@ -34,6 +34,7 @@ class Reasons:
             self.unanswered,
             self.lone_deaf,
             self.former_owner,
+            self.second_successor,
             self.recalled,
             self.joined,
             self.failback,
@@ -66,17 +67,27 @@ class Reasons:
         least_s = self.setup.failover_s - 0.02
         if covers(self.when.of(("loss",)), move.at, after_s=LATE_S):
             least_s -= 0.3  # lost echoes lengthen a silence
-        others = (name for name in self.setup.names if name not in {move.old, move.new})
-        returns = [end for name in others for _, end in self.when.of(SILENT, name)]
-        filters = self.when.filtered("echo", None, move.old) + self.when.filtered("reply", move.old)
-        # when a watcher misses the node for another cause, and nobody has contradicted yet
-        doubts = [(at - DOUBT_S, at + DOUBT_S) for at in returns]
-        doubts += [(at, at + BURST_S + DOUBT_S) for at, _ in filters]
+        silences, own = self.when.of(SILENT, move.old), merged(self.when.of(SILENT, move.new))
+        unnoticed = [(start, end) for start, end in own if end - start < UNNOTICED_S]
         spans = []
-        for start, end in merged(self.when.of(SILENT, move.old), gap_s=BEAT_S):
-            due = start + least_s - (DOUBT_S if covers(doubts, start) else 0.0)
-            spans += [(due, end)] * (due <= end)
+        for start, end in merged(silences + unnoticed, gap_s=BEAT_S):
+            due = start + least_s - (DOUBT_S if covers(self._doubts(move), start) else 0.0)
+            # the successor's own outage begins after it has found a witness
+            is_lengthened = any(due - DOUBT_S <= at <= end + BEAT_S for at, _ in own)
+            if touching(silences, start, end) and (due <= end or is_lengthened):
+                spans.append((due, max(due, end)))
         return self._follows(spans, move)
+
+    def _doubts(self, move):
+        """Return when a watcher may miss a living node, and nobody has contradicted it yet."""
+        when, third = self.when, {*self.setup.names} - {move.old, move.new}
+        returns = [end for name in third for _, end in when.of(SILENT, name)]
+        filters = when.filtered("echo", None, move.old) + when.filtered("reply", move.old)
+        return [
+            *((at - DOUBT_S, at + DOUBT_S) for at in returns),
+            *((at, at + BEAT_S + DOUBT_S) for at, _ in filters),
+            *(span for span in filters if span in when.of(("limit",))),  # after each burst
+        ]
 
     def unfit(self, move):
         """Its node cannot or should not serve it."""
@@ -139,7 +150,7 @@ class Reasons:
         """Without a gateway or a third node, a deaf node takes itself for the only survivor."""
         when, third = self.when, {*self.setup.names} - {move.old, move.new}
         is_alone = all(covers(when.ended(name), move.at) for name in third)
-        is_deaf = covers(when.of(("deaf",), move.new), move.at, after_s=BEAT_S)
+        is_deaf = covers(when.of(("deaf", "silence"), move.new), move.at, after_s=BEAT_S)
         for start, _ in touching(when.of(SILENT, move.old), move.at, move.at):
             is_deaf |= covers(when.of(SILENT, move.new), start, after_s=BEAT_S)
         return is_deaf and is_alone and not self.setup.has_gateway
@@ -157,6 +168,17 @@ class Reasons:
             for span in touching(merged(apart, gap_s=LATE_S), move.at - LATE_S, move.at)
             for each in earlier
             if each.offered_until < each.at or move.at < each.at + CONSENT_S
+        )
+
+    def second_successor(self, move):
+        """It replaces the owner before, because the record of the first successor is held up."""
+        last = [each for each in self._before(move.at) if each.ip == move.ip][-1]
+        apart = merged(self.when.unheard(move.new) + self.when.unheard(move.old), gap_s=LATE_S)
+        return (
+            last.old not in {None, move.new}
+            and covers(touching(apart, last.at, last.at), move.at)
+            and move.at < last.at + LATE_S
+            and self.silent(move._replace(old=last.old))
         )
 
     def recalled(self, move):
@@ -203,7 +225,7 @@ class Reasons:
     def balance(self, move):
         """It parts from a sibling, or evens the nodes out."""
         annotations = self.when.annotations(move.at - LATE_S, move.at)
-        times = (move.at - LATE_S, move.at - 0.01, move.at + 0.01)
+        times = (move.at - LATE_S, move.at - 0.01, move.at + 0.01, move.at + 0.1)
         siblings = {
             sibling
             for layout in self.run.layouts

@@ -132,9 +132,10 @@ class Cluster:
             yield from ((own, other) for own in usable if there & _segments(own, ports))
 
     def neighbours(self, port: Port) -> Iterator[EchoTarget]:
-        """Yield the nodes of other running speakers on `port`'s segment, with an address there."""
+        """Yield other nodes on `port`'s segment with an address there, running speakers first."""
         local = [own.ip for own in port.addresses]  # each node may have the same local bridge
-        for name in sorted(self._speakers.running - {self._node}):
+        running, others = self._speakers.running, self._facts.keys() - {self._node}
+        for name in (*sorted(others & running), *sorted(others - running)):
             found = (other.address_beside(ip) for other in self._ports(name) for ip in local)
             if address := next((ip for ip in found if ip is not None and ip not in local), None):
                 yield EchoTarget(name, address)

@@ -109,6 +109,11 @@ FOUND = {
     "a standby whose carrier is back waits for the node that it has lost": (
         "n9 n3 has_gateway=False seed=498; service a 10.20.128.27; at 0 unplug n3 for 4"
     ),
+    "an address that leaves its group during a handover is answered for": (
+        "n9 n4; service a 10.20.128.29 fd00::83 10.20.128.3 fd00::158;"
+        " service c 10.20.128.61 fd00::158; annotate 'spread, failback=immediate';"
+        " at 0 service c 10.20.128.29 10.20.128.61 fd00::158"
+    ),
 }
 
 PROMISED = (

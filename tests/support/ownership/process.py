@@ -294,16 +294,21 @@ class Process:
                 self.world.offered_until[ip, self.node.name] = until
         if not isinstance(decision, Announce):
             self.announcer.withdraw(key, now=now)
+            if (stand_in := self.machine.stand_in(key)) and stand_in.is_reporting:
+                self._write_notes(key, stand_in.addresses)
             return
-        if self.node.has_api:
-            machine = self.machine
-            notes = {"election_key": machine.election_key(key), "is_pinned": machine.is_pinned(key)}
-            self.world.status_notes[service_key(key)] |= dict.fromkeys(decision.addresses, notes)
+        self._write_notes(key, decision.addresses)
         held = dict.fromkeys(decision.addresses, decision.interfaces)
         self.announcer.announce(key, held, now=now)
         if decision.successor and not (isinstance(before, Announce) and before.successor):
             for ip in held:
                 self.announcer.expect_successor(ip, now=now)
+
+    def _write_notes(self, key, ips):
+        if self.node.has_api:
+            machine = self.machine
+            notes = {"election_key": machine.election_key(key), "is_pinned": machine.is_pinned(key)}
+            self.world.status_notes[service_key(key)] |= dict.fromkeys(ips, notes)
 
     # Events
 

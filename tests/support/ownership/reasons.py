@@ -37,8 +37,10 @@ class Reasons:
             self.second_successor,
             self.recalled,
             self.joined,
+            self.parted,
             self.failback,
             self.balance,
+            self.reordered,
         )
         return next((reason.__name__ for reason in reasons if reason(move)), None)
 
@@ -46,7 +48,7 @@ class Reasons:
         """Return whether a working owner has lost an address that it was not handing over."""
         since = move.at - CONSENT_S
         is_held_up = touching(self.when.of((*SILENT, "pause"), move.new), since, move.at)
-        is_handover = self.of(move) in {"failback", "balance"}
+        is_handover = self.of(move) in {"failback", "balance", "reordered"}
         return is_handover and move.offered_until < since and not is_held_up
 
     def first_use(self, move):
@@ -189,6 +191,18 @@ class Reasons:
         )
         return has_partner and all(ended)
 
+    def reordered(self, move):
+        """Its Service got another first address while no speaker ran to note the former one."""
+        when, firsts, partners = self.when, {}, {*map(str, self._partners(move))}
+        for step in (step for step in when.steps if step.kind == "service"):
+            name, first = step.words[0], step.words[1:2]
+            is_new = firsts.setdefault(name, first) != first and not partners.isdisjoint(first)
+            firsts[name] = first
+            span = (step.at, when.known_at(step.at))
+            if is_new and all(touching(when.ended(node), *span) for node in self.setup.names):
+                return step.at < move.at
+        return False
+
     def joined(self, move):
         """It must be with an address that another node had before they were joined.
 
@@ -205,6 +219,15 @@ class Reasons:
             {self.node_of(ip, at), self.node_of(ip, move.at)} != {move.old}
             or (self.node_of(move.ip, at) != move.old and move.at < self.when.known_at(at))
             for at, ip in joins
+        )
+
+    def parted(self, move):
+        """It follows a former partner: its owner has not seen the edit that parts them."""
+        return any(
+            self.node_of(ip, move.at + 0.01) == move.new
+            for before, layout in pairwise(self.run.layouts)
+            if 0 <= layout.at <= move.at < self.when.known_at(layout.at)
+            for ip in before.groups.get(move.ip, set()) - layout.groups.get(move.ip, set())
         )
 
     def failback(self, move):

@@ -166,7 +166,7 @@ class Groups:
         election = self.election_of(group)
         key = group.ip if election is None else election.key
         record = Record(key, term, node, tuple(withheld)[:MAX_WITHHELD], is_pinned=is_pinned)
-        self._copy(record, group, now)
+        self.copy(record, group, now=now)
 
     def align(self, group: AddressGroup, *, now: float) -> None:
         """Give each address of a group a copy of the record that decides."""
@@ -175,9 +175,10 @@ class Groups:
         if any(ip in self._void for ip in group.addresses):
             self.write(group, record.node, record.withheld, is_pinned=record.is_pinned, now=now)
         else:
-            self._copy(record, group, now)
+            self.copy(record, group, now=now)
 
-    def _copy(self, record: Record, group: AddressGroup, now: float) -> None:
+    def copy(self, record: Record, group: AddressGroup, *, now: float) -> None:
+        """Write a record for each address of a group to which it is news, and tell all speakers."""
         for ip in group.addresses:
             if self._replica.write(record.copy_for(ip), now=now):
                 self.on_record(ip, now=now)

@@ -136,18 +136,19 @@ class Inbox:
                 self._pending.decide_again((announcement.key,))
             elif node is not None:
                 announcement.unchecked.discard(ip)
-                self._on_claim(announcement, Claim(node, interface, mac, now))
+                self._on_claim(announcement, ip, Claim(node, interface, mac, now))
 
-    def _on_claim(self, announcement: Announcement, claim: Claim) -> None:
+    def _on_claim(self, announcement: Announcement, ip: IPAddress, claim: Claim) -> None:
         """Handle another node's gratuitous ARP or NDP, which is a handover or may be a conflict."""
         group, state = self._groups.of(announcement), announcement.state
         if (record := group.record) is not None:
             given = consent_of(state)
             if given is not None and (given.node, given.ask.term) == (claim.node, record.term):
                 # the frame has overtaken the records, and says the same
-                inferred = replace(record, term=record.term + 1, node=claim.node)
-                for ip in group.addresses:
-                    self._groups.merge(inferred.copy_for(ip), now=claim.at)
+                inferred = replace(record, term=record.term + 1, node=claim.node, is_pinned=False)
+                self._groups.merge(inferred.copy_for(ip), now=claim.at)
+                # the other node's group may lack an address of this one, and so write no record
+                self._groups.copy(inferred, group, now=claim.at)
                 return
             if claim.node != record.node and announcement.contradiction is None:
                 self._pending.decide_again((announcement.key,))

@@ -86,7 +86,7 @@ class Takeovers:
     `now` is monotonic seconds.
     """
 
-    def __init__(  # noqa: PLR0913 - the sources, all by name
+    def __init__(
         self,
         node: NodeName,
         *,

@@ -13,6 +13,7 @@ from ferrolb.protocols.codec import WireError
 from ferrolb.protocols.records import (
     MAX_DATAGRAM_BYTES,
     Ask,
+    Channel,
     Consent,
     Facts,
     Ping,
@@ -208,3 +209,14 @@ def test_a_peer_that_never_answers_is_given_up():
     speakers.run(61)
     assert speakers["n1"].channel.next_deadline() is None
     assert len(speakers.sent) < 61 * 5.5
+
+
+def test_a_peer_that_is_heard_again_gets_what_waits_for_it_at_once():
+    channel = Channel("n1", first_sequence=0)
+    channel.send("n2", [Withdrawn(IP)], now=0.0)
+    while (now := channel.next_deadline()) < 5:
+        ((_, unacknowledged),) = channel.datagrams_to_send(now=now)
+    now -= 0.1
+    assert channel.datagrams_to_send(now=now) == []
+    channel.on_message(decode_message(encode_message("n2", 7, [Ping()])[0]), now=now)
+    assert ("n2", unacknowledged) in channel.datagrams_to_send(now=now)

@@ -143,9 +143,9 @@ SECTIONS: Final = {
                 "CPU for moving them",
                 "s",
                 max_ratio=0.8,
-                reason="In a profile at this size, the API took 53 % of the new owner's CPU time: "
+                reason="In a profile at this size, the API took 35 % of the new owner's CPU time: "
                 "four writes for each address, with their watch events. Passes over "
-                "Services took 19 %, frames 8 % and gossip 6 %.",
+                "Services took 23 %, and no other task more than 3 %.",
             ),
             Row(
                 "start_s",

@@ -87,6 +87,7 @@ class Reasons:
         filters = when.filtered("echo", None, move.old) + when.filtered("reply", move.old)
         return [
             *((at - DOUBT_S, at + DOUBT_S) for at in returns),
+            *(span for name in third for span in when.of(("deaf",), name)),
             *((at, at + BEAT_S + DOUBT_S) for at, _ in filters),
             *(span for span in filters if span in when.of(("limit",))),  # after each burst
         ]
@@ -180,7 +181,7 @@ class Reasons:
             last.old not in {None, move.new}
             and covers(touching(apart, last.at, last.at), move.at)
             and move.at < last.at + LATE_S
-            and self.silent(move._replace(old=last.old))
+            and any(reason(move._replace(old=last.old)) for reason in (self.silent, self.unfit))
         )
 
     def recalled(self, move):
@@ -231,7 +232,7 @@ class Reasons:
         )
 
     def failback(self, move):
-        """It goes to a node that could not have it before, or that `spread` had passed by."""
+        """It goes to a node that could not have it before, or that an annotation had passed by."""
         when = self.when
         if when.annotations(move.at - LATE_S, move.at).isdisjoint({"none", "failback=2s"}):
             return False
@@ -239,7 +240,7 @@ class Reasons:
         earlier = [each for each in self._before(move.at - 0.01) if each.ip in partners]
         unable = when.of(UNFIT, move.new) + when.unheard(move.new) + when.ended(move.new)
         unable = [(start, when.known_at(end)) for start, end in unable]
-        was_placed = any(name.startswith("spread") for name in when.annotations(-1, move.at))
+        was_placed = bool(when.annotations(-1, move.at) - {"none", "failback=2s"})
         return was_placed or any(
             (each.old and each.at >= 0) or covers(unable, each.at, after_s=LATE_S)
             for each in earlier

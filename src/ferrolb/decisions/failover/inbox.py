@@ -144,10 +144,10 @@ class Inbox:
         if (record := group.record) is not None:
             given = consent_of(state)
             if given is not None and (given.node, given.ask.term) == (claim.node, record.term):
-                # the frame has overtaken the records, and says the same
+                # The frame has overtaken the records. Unpinned, the guess loses a tie with them.
                 inferred = replace(record, term=record.term + 1, node=claim.node, is_pinned=False)
                 self._groups.merge(inferred.copy_for(ip), now=claim.at)
-                # the other node's group may lack an address of this one, and so write no record
+                # The other node's group may lack an address of this one, and so write no record.
                 self._groups.copy(inferred, group, now=claim.at)
                 return
             if claim.node != record.node and announcement.contradiction is None:

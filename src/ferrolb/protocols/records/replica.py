@@ -236,7 +236,7 @@ class Replica:
         Return whether it was stored. It is not sent to other speakers.
         """
         known = self.records.get(record.ip)
-        if known is not None and not self._supersedes(record, known):
+        if known is not None and self.precedence(known) <= self.precedence(record):
             return False
         if not self._store(record.ip, (record,), now):
             return False
@@ -315,11 +315,6 @@ class Replica:
         """Return the key by which the lower of two records supersedes the other."""
         withheld = [ip.packed for ip in record.withheld]
         return -record.term, self._rank(record), withheld, not record.is_pinned
-
-    def _supersedes(self, record: Record, known: Record) -> bool:
-        if record.term != known.term:  # usually, and then no hash is needed
-            return record.term > known.term
-        return record != known and self.precedence(record) < self.precedence(known)
 
     def _pick(self, names: Sequence[NodeName]) -> NodeName:
         return names[int(self._chance() * len(names))]

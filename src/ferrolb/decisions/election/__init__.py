@@ -6,6 +6,8 @@ The package `announce` decides which nodes are candidates.
 from __future__ import annotations
 
 from ferrolb.decisions.election.capabilities import (
+    API_REPORTS,
+    DETOURS,
     PROTOCOL,
     RECORD_PER_ADDRESS,
     RECORDS,
@@ -37,6 +39,7 @@ from ferrolb.decisions.election.reports import (
     Report,
     failure_text,
     fitness_of,
+    lacks_api,
     node_id,
     read_failure,
     read_report,
@@ -46,6 +49,8 @@ from ferrolb.decisions.election.reports import (
 from ferrolb.decisions.election.sharing_out import keep_apart, share_out
 
 __all__ = [
+    "API_REPORTS",
+    "DETOURS",
     "DRAINS",
     "MARK",
     "MARK_WATCHING",
@@ -66,6 +71,7 @@ __all__ = [
     "keeps_lifelines",
     "knows_draining",
     "knows_preferences",
+    "lacks_api",
     "lost_interfaces",
     "node_id",
     "protocol_of",

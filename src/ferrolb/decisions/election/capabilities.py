@@ -7,6 +7,7 @@ A speaker publishes one number, such as `#2`. Each includes those before it:
 | 0 | MetalLB, FerroLB up to 0.5, `--failover-profile=metallb` | |
 | 1 | FerroLB 0.6 | records, echoes, lifelines, stand-ins, failback, `spread`, long metadata |
 | 2 | later ones | a record for each address, which names its election key |
+| 3 | this release | ranks a speaker without the API server last; detours for its messages |
 
 Within protocol 0, single words tell the releases apart. Give a new ability a new number.
 """
@@ -24,8 +25,10 @@ if TYPE_CHECKING:
 
 RECORDS: Final = 1
 RECORD_PER_ADDRESS: Final = 2
+API_REPORTS: Final = 3
+DETOURS: Final = 3
 
-PROTOCOL: Final = RECORD_PER_ADDRESS
+PROTOCOL: Final = 3
 """The protocol of this release."""
 
 
@@ -68,16 +71,19 @@ def all_know_failback(marks: Collection[bytes]) -> bool:
 
 
 class OldestProtocol:
-    """The lowest protocol among the speakers. One that has left counts for the restart grace."""
+    """The lowest protocol among the speakers. One that has left counts for the restart grace.
+
+    Protocols from `RECORD_PER_ADDRESS` on count as that one, because their records are alike.
+    """
 
     def __init__(self, *, grace_s: float) -> None:
         self._grace_s = grace_s
-        self._until = {PROTOCOL: inf}
+        self._until = {RECORD_PER_ADDRESS: inf}
 
     def on_members(self, protocols: Iterable[int], *, now: float) -> None:
         """Follow the protocols of the gossip's members."""
         present = set(protocols)
-        for older in range(PROTOCOL):
+        for older in range(RECORD_PER_ADDRESS):
             left = min(self.until(older), now + self._grace_s)
             self._until[older] = inf if older in present else left
 

@@ -11,6 +11,7 @@
 | `#NUMBER` | its `capabilities.PROTOCOL`, unless that is 0 |
 | `+place` | it elects each address of a Service, and follows the annotations about placement |
 | `+kubelet` | the kubelet has its port open on the node |
+| `+noapi` | the speaker cannot reach the API server, so its view of the cluster may be old |
 | `!NAME:SEGMENTS:NETWORKS` | the interface NAME has failed; lists are separated by commas |
 | `ndp` among those SEGMENTS | the interface works, but cannot do NDP |
 | `@SEGMENT` | a working interface is attached to that segment |
@@ -62,6 +63,7 @@ class Report:
     """Failed interfaces of other nodes, each with the `node_id` of its node."""
     protocol: int = 0
     has_kubelet: bool = False
+    has_api: bool = True
     has_pod_routes: bool = False
     forgoes_proxy: bool = False
     without_proxy: frozenset[str] = frozenset()
@@ -82,7 +84,7 @@ def with_report(mark: bytes, report: Report, *, sessions: Iterable[str] = ()) ->
     The metadata's size is limited, so the most important entries are added first.
     """
     flags = {"report": True, "starting": report.is_starting, "proxy": report.has_proxy}
-    flags |= {"place": True, "kubelet": report.has_kubelet}
+    flags |= {"place": True, "kubelet": report.has_kubelet, "noapi": not report.has_api}
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
     mark = with_words(mark, b"#", [str(report.protocol)] if report.protocol else [])
     mark = with_words(mark, b"+", (word for word, is_true in flags.items() if is_true))
@@ -111,10 +113,16 @@ def read_report(mark: bytes) -> Report | None:
         ),
         protocol=protocol_of(mark),
         has_kubelet="kubelet" in flags,
+        has_api="noapi" not in flags,
         has_pod_routes="pods" in flags,
         forgoes_proxy="noproxy" in flags,
         without_proxy=words(mark, b"~"),
     )
+
+
+def lacks_api(mark: bytes) -> bool:
+    """Return whether a speaker's gossip metadata says that it cannot reach the API server."""
+    return (report := read_report(mark)) is not None and not report.has_api
 
 
 def reports_of(marks: Mapping[NodeName, bytes]) -> dict[NodeName, Report]:

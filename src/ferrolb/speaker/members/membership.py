@@ -71,6 +71,7 @@ from ferrolb.protocols.gossip import (
     parse_settings,
 )
 from ferrolb.speaker.files import read_secret, read_tuning
+from ferrolb.speaker.members.join_log import JoinLog
 from ferrolb.speaker.members.renumbering import Renumbering
 from ferrolb.speaker.options import DEFAULT_FAILOVER_PROFILE, FailoverProfile
 
@@ -183,6 +184,7 @@ class Members:
         self._failure = ""
         self._renumbering, self._is_renumbered = Renumbering(), asyncio.Event()
         self._log = get_logger(component="Memberlist")
+        self._join_log = JoinLog(self._log)
         bind = SocketAddress(gossip.bind_address, gossip.bind_port)
         settings = _settings(gossip)
         self.port: Final = gossip.bind_port
@@ -556,6 +558,7 @@ class Members:
             for pod in pods
             for peer in _peers([pod], self._gossip.bind_port)
         }
+        self._join_log.keep_only(set(self._absent_peers()))
         return True
 
     def _advertise_address(self, pods: Sequence[PodObject]) -> None:
@@ -609,6 +612,7 @@ class Members:
             case MemberLeft(member=member):
                 self._log.info("node event - node left", node=member.name, state=member.state.name)
                 self._remember(member)
+                self._join_log.on_left(member.address)
                 if member.state is MemberState.LEFT:
                     self._on.left(member.name)
                 if member.state is MemberState.DEAD and len(self._dead) < MAX_DEAD:
@@ -620,11 +624,11 @@ class Members:
             case DeathDenied():
                 self._log.info("other speakers had considered this node dead")
                 self._on.revived()
-            case JoinSucceeded(peer=peer):
-                self._log.info("joined", peer=str(peer))
+            case JoinSucceeded():
+                self._join_log.on_outcome(event)
                 self.joined.set()
-            case JoinFailed(peer=peer, reason=reason):
-                self._log.warning("partial join", peer=str(peer), error=reason.value)
+            case JoinFailed():
+                self._join_log.on_outcome(event)
             case _:
                 self._on_evidence(event)
 

@@ -29,6 +29,7 @@ from ferrolb.protocols.gossip.constants import INCOMING_STREAMS_MAX, DropReason
 from ferrolb.protocols.gossip.errors import GossipError, KeyringError, SettingsError
 from ferrolb.protocols.gossip.keyring import KEY_BYTES, OLD_KEY_BYTES, Aead, Keyring, derive_key
 from ferrolb.protocols.gossip.membership import Membership
+from ferrolb.protocols.gossip.port_check import Transport
 from ferrolb.protocols.gossip.settings import LAN, WAN, GossipSettings, parse_settings
 from ferrolb.protocols.gossip.values import (
     CrashRefuted,
@@ -92,6 +93,7 @@ __all__ = [
     "StreamWrite",
     "SuspectsChanged",
     "SuspicionDenied",
+    "Transport",
     "UserMessage",
     "derive_key",
     "parse_settings",

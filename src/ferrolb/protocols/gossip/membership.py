@@ -26,6 +26,7 @@ from ferrolb.protocols.gossip.messages import (
     encode_message,
 )
 from ferrolb.protocols.gossip.pings import Pings
+from ferrolb.protocols.gossip.port_check import PortCheck, Transport
 from ferrolb.protocols.gossip.prober import Prober
 from ferrolb.protocols.gossip.relays import Relays, send
 from ferrolb.protocols.gossip.roster import Node, Roster
@@ -111,6 +112,7 @@ class Membership:
         self._prober = Prober(self._context, self._roster, self._streams)
         self._urgent = UrgentBroadcasts(self._context, self._roster)
         self._pings = Pings(self._context)
+        self._port_check = PortCheck(self._context, self._streams)
         self._detector: FailureDetector | None = None
         self._lifelines: Lifelines | None = None
         self._suspects: frozenset[NodeName] = frozenset()
@@ -165,6 +167,15 @@ class Membership:
         )
         self._streams.offer_user_streams(self._lifelines.adopt)
 
+    def check_ports(self, peers: Callable[[], Mapping[NodeName, SocketAddress]]) -> None:
+        """Keep `blocked_transports` for these peers, members or not; call it before `start`."""
+        self._port_check.enable(peers)
+
+    @property
+    def blocked_transports(self) -> dict[NodeName, Transport]:
+        """Some peers that answer by only one of TCP and UDP, each with the one that fails."""
+        return self._port_check.blocked
+
     @property
     def lifelines(self) -> frozenset[NodeName]:
         """The members whose crash this one would detect at once."""
@@ -201,6 +212,7 @@ class Membership:
         context, settings = self._context, self._context.settings
         self._roster.add_self(now=now)
         self._prober.start(now=now)
+        self._port_check.schedule(now=now)
         self._gossip_phase = now + context.random.random() * settings.gossip_interval_s
         if settings.push_pull_interval_s > 0:
             first = (1 + context.random.random()) * settings.push_pull_interval_s
@@ -364,6 +376,8 @@ class Membership:
             return self._prober.on_nack(answer.sequence)
         if self._detector is not None and self._detector.on_ack(answer.sequence):
             return True
+        if self._port_check.on_udp_ack(answer.sequence):
+            return True
         if (node := self._pings.on_ack(answer.sequence)) is not None:
             self._context.tell(MemberHeard(node.member()))
             return True
@@ -423,6 +437,8 @@ class Membership:
             self._push_pull(now=now)
         elif kind is TimerKind.GOSSIP:
             self._gossip(now=now)
+        elif kind is TimerKind.PORT_CHECK:
+            self._port_check.on_round(now=now)
         else:
             self._end_leaving()
 

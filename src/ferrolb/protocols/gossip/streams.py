@@ -89,6 +89,7 @@ class Streams:
         # Peers to be joined later, in their order. None is in _joining.
         self._waiting: dict[SocketAddress, None] = {}
         self._adopt: Callable[[StreamId, bytes, float], bool] = lambda *_: False
+        self._take_ack: Callable[[int], bool] = lambda _: False
 
     def __len__(self) -> int:
         return len(self._streams)
@@ -109,6 +110,10 @@ class Streams:
         `adopt` returns whether it does.
         """
         self._adopt = adopt
+
+    def report_acks(self, take: Callable[[int], bool]) -> None:
+        """Offer each TCP ping's ack to `take`; those that it refuses are left for `has_acked`."""
+        self._take_ack = take
 
     def open_raw(self, peer: SocketAddress) -> StreamId:
         """Queue the opening of a TCP connection to `peer`, and return its id.
@@ -297,7 +302,8 @@ class Streams:
     def _on_answer(self, stream: _Stream, message: StreamMessage) -> Parts[None]:
         match message:
             case Ack() if stream.purpose is _Purpose.PING and message.sequence == stream.sequence:
-                self._acked.add(message.sequence)
+                if not self._take_ack(message.sequence):
+                    self._acked.add(message.sequence)
             case PushPull() if stream.purpose is not _Purpose.PING:
                 if not (yield from self._merge(message)):
                     self._fail_join(stream, JoinFailure.INCOMPATIBLE, now=self._turns.now)

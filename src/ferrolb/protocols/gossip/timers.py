@@ -25,6 +25,7 @@ class TimerKind(IntEnum):
     URGENT_BROADCAST = 10
     TURN = 11
     LIFELINE = 12
+    PORT_CHECK = 13
 
 
 class Timer(NamedTuple):

@@ -80,7 +80,7 @@ if TYPE_CHECKING:
 
     from ferrolb.model import Fitness, IPAddress
     from ferrolb.platform.kube import ApiClient, Change, NodeObject, PodObject
-    from ferrolb.protocols.gossip import Event, GossipSettings, Member
+    from ferrolb.protocols.gossip import Event, GossipSettings, Member, Transport
     from ferrolb.speaker.options import GossipOptions, SpeakerOptions
 
 JOIN_PATIENCE_S: Final = 2.0
@@ -203,8 +203,11 @@ class Members:
         self.is_encrypted = keyring is not None
         self._membership = self._make_membership(settings, bind, keyring)
         self._driver = GossipDriver(self._membership, on_event=self._on_event, bind=bind)
-        rejoin_s = QUICK_REJOIN_S if self.is_fast else REJOIN_S
-        self._rejoin = Rejoin(self._driver, peers=self._absent_peers, interval_s=rejoin_s)
+        self._rejoin = Rejoin(
+            self._driver,
+            peers=self._absent_peers,
+            interval_s=QUICK_REJOIN_S if self.is_fast else REJOIN_S,
+        )
         self._has_address = asyncio.Event()
         if not bind.ip.is_unspecified:
             self._has_address.set()
@@ -224,7 +227,18 @@ class Members:
         )
         if self.is_fast:
             membership.keep_lifelines(keeps_lifelines)
+        membership.check_ports(self._addresses)
         return membership
+
+    def _addresses(self) -> dict[NodeName, SocketAddress]:
+        """Return where members and listed Pods listen: without TCP, none becomes a member."""
+        listed = {name: peer for peer, name in self._nodes.items() if name}
+        return listed | {member.name: member.address for member in self._membership.members}
+
+    def blocked_for(self, transport: Transport) -> tuple[NodeName, ...]:
+        """Return some nodes whose speakers answer only by the other protocol."""
+        blocked = self._membership.blocked_transports
+        return tuple(sorted(name for name in blocked if blocked[name] is transport))
 
     @property
     def names(self) -> frozenset[NodeName]:

@@ -153,6 +153,15 @@ ALERTS: Final = (
         "Allow the gossip's port between all nodes, TCP and UDP.",
     ),
     Alert(
+        "FerroLBSpeakerLacksAPI",
+        "warning",
+        "2m",
+        "max by (namespace, member) (ferrolb_gossip_member_without_api) == 1",
+        "A speaker cannot reach the API server.",
+        "The speaker on {{ $labels.member }} follows no change. "
+        "Check its log, its credentials and the node's way to the API server.",
+    ),
+    Alert(
         "FerroLBVipDegraded",
         "warning",
         "5m",

@@ -18,6 +18,7 @@ N1, N2 = 'ferrolb_gossip_members{pod="n1"}', 'ferrolb_gossip_members{pod="n2"}'
 CLAIMS, MOVES = 'ferrolb_layer2_claims_total{ip="a"}', 'ferrolb_layer2_address_moves_total{ip="a"}'
 SILENT = 'ferrolb_services_silent{reason="noEndpoint"}'
 PENDING = 'ferrolb_services_pending{pod="c1"}'
+NO_API = 'ferrolb_gossip_member_without_api{pod="n2",member="n1"}'
 ERRORS = 'ferrolb_api_writes_total{outcome="error"}'
 
 
@@ -55,6 +56,7 @@ FAULTS = [
     ("FerroLBAddressClaimed", {CLAIMS: "0+1x20"}),
     ("FerroLBAddressFlaps", {MOVES: "0+1x20"}),
     ("FerroLBGossipSplit", {N1.replace("n1", "n3"): "2x20", N1.replace("n1", "n4"): "2x20"}),
+    ("FerroLBSpeakerLacksAPI", {NO_API: "1x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_held{ip="a"}': "0x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_ready{ip="a"}': "0x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_absent_peers{ip="a"}': "1x20"}),
@@ -70,6 +72,7 @@ HARMLESS = {
     "takeover": {LEADER: "1 0 1x18"},
     "update of speakers": {CLAIMS: "0x5 1x15", MOVES: "1 3 5x18", N1: "2 1 2x18"},
     "new Service": {PENDING: "0 1 0x18", SILENT: "0 1 1 0x17"},
+    "restart of the API server": {NO_API: "_ 1 1 stale"},
     "busy API": {ERRORS: "0 1x19", ERRORS.replace("error", "conflict"): "0+9x20"},
 }
 

@@ -110,6 +110,15 @@ def test_status_names_a_limit_on_ping_and_a_restart_behind_it_moves_nothing(clus
         cluster.wait_members()
 
 
+def test_explain_names_a_gossip_port_that_is_open_only_for_udp(cluster):
+    def is_named():
+        return "open for UDP and not for TCP" in " ".join(explained(cluster).split())
+
+    with firewall(cluster, "tcp dport 7946 tcp flags syn drop"):
+        wait_until("explain names the protocol", is_named, deadline_s=90)
+    wait_until("the finding ends", lambda: not is_named())
+
+
 def test_a_node_without_a_link_local_address_gives_up_ipv6_and_explain_says_why(cluster):
     run(cluster, OWNER, "ip", "-6", "address", "flush", "dev", "eth0", "scope", "link")
     cluster.wait_status("web", SUCCESSOR)

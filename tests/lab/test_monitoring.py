@@ -155,6 +155,7 @@ def add_router(cluster: RoutedCluster, server: Prometheus) -> None:
 def cut_network(cluster: LabCluster, server: Prometheus) -> None:
     """n1 takes over from n2, which keeps running, and cannot write its status."""
     cluster.lab.fault("api-stop", "n1")
+    server.wait_alert("FerroLBSpeakerLacksAPI", member="n1")
     cluster.lab.fault("black-hole", "n2")
     server.wait(f'{FAILOVERS}_sum{{pod="n1"}} > 0')
     server.wait_alert("FerroLBTwoNodesAnswer", ip=WEB)

@@ -128,6 +128,14 @@ spec:
       annotations:
         summary: Speakers do not reach each other.
         description: A speaker knows only {{ $value }} of the speakers, itself included. Allow the gossip's port between all nodes, TCP and UDP.
+    - alert: FerroLBSpeakerLacksAPI
+      expr: max by (namespace, member) (ferrolb_gossip_member_without_api) == 1
+      for: 2m
+      labels:
+        severity: warning
+      annotations:
+        summary: A speaker cannot reach the API server.
+        description: The speaker on {{ $labels.member }} follows no change. Check its log, its credentials and the node's way to the API server.
     - alert: FerroLBVipDegraded
       expr: max by (namespace, ip) (ferrolb_vip_held) == 0 or min by (namespace, ip) (ferrolb_vip_ready) == 0 or max by (namespace, ip) (ferrolb_vip_absent_peers) > 0
       for: 5m

@@ -34,6 +34,7 @@ from ferrolb.decisions.announce.events import (
     proxy_not_healthy,
     same_subnet,
     several_announcers,
+    speaker_lacks_api,
 )
 from ferrolb.decisions.announce.former import (
     ADVERTISEMENT_HOLD_S,
@@ -148,6 +149,7 @@ __all__ = [
     "service_key",
     "session_id",
     "several_announcers",
+    "speaker_lacks_api",
     "unfit_reason",
     "unusable",
 ]

@@ -135,6 +135,16 @@ def pods_not_reached() -> EventNote:
     )
 
 
+def speaker_lacks_api(node: NodeName) -> EventNote:
+    """Return the warning, written by another speaker, that this node's lacks the API server."""
+    return EventNote(
+        EventType.WARNING,
+        "speakerLacksAPI",
+        f"the speaker on {node} cannot reach the API server, so it follows no change, and cannot "
+        "start again without it. Check its log, its credentials and the node's way to the server",
+    )
+
+
 def not_announced(explanation: str) -> EventNote:
     """Return the warning that no node may announce an address."""
     return EventNote(EventType.WARNING, "notAnnounced", explanation)

@@ -88,6 +88,11 @@ class GossipFacts(_Fact, frozen=True, kw_only=True):
     """The speaker's gossip metadata; `election.reports` describes the format."""
     nodes_without_echo: tuple[str, ...] = ()
     """Watched nodes that live, but keep missing the ICMP echoes of this speaker."""
+    nodes_without_tcp: tuple[str, ...] = ()
+    nodes_without_udp: tuple[str, ...] = ()
+    """Some nodes whose speakers answer this one's pings only by the other protocol."""
+    nodes_without_api: tuple[str, ...] = ()
+    """Nodes whose speakers say that they lack the API server. One speaker reports them for all."""
     hears_other_key: bool = False
     """The speaker has recently received gossip whose encryption does not match its own."""
 

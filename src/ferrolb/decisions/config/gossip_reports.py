@@ -1,14 +1,23 @@
-"""Compares the speakers' reports of the gossip: a blocked port, or a dead node."""
+"""Compares the speakers' reports of the gossip: a blocked port, a dead node, no API server."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
     from ferrolb.decisions.config.facts import NodeFacts
+
+
+class FilteredPath(NamedTuple):
+    """A speaker answers another's pings by only one protocol."""
+
+    source: str
+    target: str
+    blocked: str
+    """The other protocol: "TCP" or "UDP"."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -22,6 +31,9 @@ class GossipGaps:
 
     A node that itself reports unreachable speakers is alive, and so is not among them.
     """
+    filtered: tuple[FilteredPath, ...] = ()
+    without_api: frozenset[str] = frozenset()
+    """Nodes whose speakers gossip, but cannot reach the API server. Their own reports are old."""
 
 
 def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:
@@ -40,4 +52,27 @@ def gossip_gaps(facts: Mapping[str, NodeFacts]) -> GossipGaps:
     blocked = sorted(
         (node, unreached.node) for node, unreached in reports if unreached.node not in silent
     )
-    return GossipGaps(blocked=tuple(blocked), silent=silent)
+    running = facts.keys() - silent
+    without_api = _without_api(facts[node] for node in running) - silent
+    paths = (path for node in running - without_api for path in _filtered(facts[node]))
+    return GossipGaps(
+        blocked=tuple(blocked),
+        silent=silent,
+        filtered=tuple(sorted(path for path in paths if path.target not in silent)),
+        without_api=without_api,
+    )
+
+
+def _without_api(reports: Iterable[NodeFacts]) -> frozenset[str]:
+    """Read the newest report first: a speaker that it names could not take back its own."""
+    found: set[str] = set()
+    for own in sorted(reports, key=lambda own: (own.written, own.node), reverse=True):
+        if own.gossip and own.node not in found:
+            found.update(own.gossip.nodes_without_api)
+    return frozenset(found)
+
+
+def _filtered(own: NodeFacts) -> Iterator[FilteredPath]:
+    if own.gossip:
+        yield from (FilteredPath(own.node, node, "TCP") for node in own.gossip.nodes_without_tcp)
+        yield from (FilteredPath(own.node, node, "UDP") for node in own.gossip.nodes_without_udp)

@@ -29,6 +29,7 @@ from ferrolb.diagnostics.explain.catalogue import (
 from ferrolb.diagnostics.explain.edits import Edit, first_working
 from ferrolb.diagnostics.explain.events import last_announcer, newest_event
 from ferrolb.diagnostics.explain.finding import Announcement
+from ferrolb.diagnostics.explain.gossip import without_api
 from ferrolb.diagnostics.explain.programs import (
     list_pods,
     not_reported,
@@ -198,6 +199,7 @@ class Layer2:
                 yield of_layer2.NO_INTERFACE(node=leader, names=sorted(names), ref=ref, fix=fix)
         if any(ip.version == 4 for ip in self._ips):
             yield segment.no_strict_arp(decisions, decisions.facts)
+        yield without_api(decisions, [leader, *nodes])
         yield segment.blocked_gossip(decisions, [leader])
         yield segment.other_host(decisions, self._ips)
         if not nodes:

@@ -11,6 +11,7 @@ from ferrolb.decisions.assign import address_request_of
 from ferrolb.decisions.config import BadEntry, InterfaceFacts, NodeFacts, parse_entry
 from ferrolb.diagnostics.explain.catalogue import Finding, of_layer2, of_nodes, of_services
 from ferrolb.diagnostics.explain.finding import time_of
+from ferrolb.diagnostics.explain.gossip import one_protocol
 from ferrolb.diagnostics.report import Cause, Severity, count_of, name_some
 from ferrolb.model import (
     Annotation,
@@ -97,8 +98,9 @@ def is_range_asked_for(decisions: Decisions, prefixes: Sequence[IPNetwork]) -> b
 def blocked_gossip(decisions: Decisions, nodes: Collection[str]) -> Finding | None:
     """Return a finding if one of these nodes and another speaker cannot exchange gossip."""
     pairs = [pair for pair in decisions.gaps.blocked if pair[0] in nodes or pair[1] in nodes]
-    if not pairs:
-        return None
+    filtered = {frozenset((path.source, path.target)) for path in decisions.gaps.filtered}
+    if not pairs or not filtered.isdisjoint(map(frozenset, pairs)):
+        return one_protocol(decisions, nodes)
     with_other_key = [pair for pair in pairs if _keys_differ(decisions, *pair)]
     first, second = (with_other_key or pairs)[0]
     gossip = decisions.facts[NodeName(second)].gossip

@@ -29,6 +29,7 @@ from ferrolb.platform.telemetry.outage_metrics import (
     UnannouncedGauge,
     failover_histogram,
     follow_carried,
+    follow_speakers_without_api,
     follow_stand_ins,
 )
 from ferrolb.platform.telemetry.output import finish_output
@@ -52,6 +53,7 @@ __all__ = [
     "follow_bfd",
     "follow_bgp",
     "follow_carried",
+    "follow_speakers_without_api",
     "follow_stand_ins",
     "get_logger",
     "new_registry",

@@ -75,6 +75,19 @@ def follow_stand_ins(registry: Registry, owners: Callable[[], Iterable[str]]) ->
     registry.add_text(write)
 
 
+def follow_speakers_without_api(registry: Registry, nodes: Callable[[], Iterable[str]]) -> None:
+    """Add the gauge of other speakers that say in the gossip that they lack the API server."""
+
+    def write() -> Iterator[str]:
+        name = "ferrolb_gossip_member_without_api"
+        yield f"# HELP {name} 1 for each other speaker that cannot reach the API server\n"
+        yield f"# TYPE {name} gauge\n"
+        for node in nodes():
+            yield f'{name}{{member="{node}"}} 1.0\n'
+
+    registry.add_text(write)
+
+
 def follow_carried(registry: Registry, connections: Callable[[], int]) -> None:
     """Add the gauge of TCP connections still open through this node after their address moved."""
 

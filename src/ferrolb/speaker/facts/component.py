@@ -28,11 +28,12 @@ from ferrolb.decisions.election import MARK, with_report
 from ferrolb.model import array_at, text_at
 from ferrolb.platform.kube import contents
 from ferrolb.platform.net import REJOIN_S
-from ferrolb.protocols.gossip import DropReason
+from ferrolb.protocols.gossip import DropReason, Transport
 from ferrolb.speaker.facts.links import LinkFacts, observe_links
 from ferrolb.speaker.facts.onsets import Onsets
 from ferrolb.speaker.facts.publication import Publication
 from ferrolb.speaker.facts.sessions import SessionObserver
+from ferrolb.speaker.facts.without_api import SpeakersWithoutApi
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -89,6 +90,7 @@ class Facts:
         self._shared = shared
         self._interfaces = interfaces
         self._members = speakers.members
+        self._without_api = speakers.members and SpeakersWithoutApi(shared, speakers.members)
         self._layer2 = layer2
         self._replies = replies
         self._speakers = speakers
@@ -188,6 +190,9 @@ class Facts:
             nodes_without_echo=tuple(
                 self._speakers.failover.machine.nodes_without_echo()[:MAX_FACTS]
             ),
+            nodes_without_tcp=members.blocked_for(Transport.TCP),
+            nodes_without_udp=members.blocked_for(Transport.UDP),
+            nodes_without_api=self._without_api.report() if self._without_api else (),
             mark=with_report(MARK, replace(members.report, remembered=frozenset())).decode(),
         )
 

@@ -277,10 +277,14 @@ GOSSIP_BLOCKED = Entry(
         "if it is open, restart the speakers so that all have the same memberlist key",
     ),
     meaning=(
-        "Speakers do not reach each other. For `status` and `preflight` this is an error "
-        "where layer 2 is used."
+        "Speakers do not reach each other, or only by one of TCP and UDP. "
+        "For `status` and `preflight` this is an error where layer 2 is used."
     ),
     remedy="Open port 7946 for TCP and UDP, and give all speakers one key.",
+)
+GOSSIP_ONE_PROTOCOL = GOSSIP_BLOCKED.variant(
+    "{port} is open for {working} and not for {blocked} {where}, so failover is slow or unreliable",
+    "open {port} for {blocked} too, between all nodes",
 )
 GOSSIP_KEYS_DIFFER = GOSSIP_BLOCKED.variant(
     (

@@ -130,3 +130,19 @@ CONNECTIONS_NOT_KEPT = Entry(
     meaning="A speaker has `--keep-connections`, and cannot keep them in some moves.",
     remedy="See [where it does not work](connections.md#where-it-does-not-work).",
 )
+
+SPEAKER_LACKS_API = Entry(
+    "speakerLacksAPI",
+    Severity.WARNING,
+    (Kind.NODE,),
+    "the speaker on {node:some} cannot reach the API server, so it follows no change",
+    (
+        "read the speaker's log, and check its credentials and the node's way to the API server",
+        "do not restart it while that way is broken: it needs the API server to start",
+    ),
+    meaning=(
+        "A speaker has told the others that it cannot reach the API server. "
+        "For `status` and `preflight` this is an error."
+    ),
+    remedy="Check its credentials, and the node's way to the API server.",
+)

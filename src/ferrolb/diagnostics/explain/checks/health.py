@@ -28,6 +28,7 @@ from ferrolb.diagnostics.explain.configuration import (
     served_by_earlier,
 )
 from ferrolb.diagnostics.explain.finding import on_nodes
+from ferrolb.diagnostics.explain.gossip import without_api
 from ferrolb.diagnostics.explain.programs import (
     class_differs,
     controller_lacks_right,
@@ -106,6 +107,11 @@ def _configuration(decisions: Decisions) -> Iterator[Finding | None]:
 def _gossip(decisions: Decisions) -> Iterator[Finding]:
     if found := segment.blocked_gossip(decisions, decisions.facts):
         yield found.rated(Severity.ERROR if may_use_layer2(decisions) else Severity.WARNING)
+
+
+def _api_access(decisions: Decisions) -> Iterator[Finding]:
+    if found := without_api(decisions, decisions.gaps.without_api):
+        yield found.rated(Severity.ERROR)
 
 
 def _announced_twice(decisions: Decisions) -> Iterator[Finding]:
@@ -223,6 +229,7 @@ HEALTH: Final = (
     ),
     Check("configuration", _configuration, (POOL_KIND,), needs_installation=True),
     Check("gossip port", _gossip, needs_facts=True),
+    Check("speakers' API access", _api_access, needs_facts=True),
     Check("stand-ins", lambda decisions: segment.standing_in(decisions).values(), needs_facts=True),
     Check("BGP sessions", _sessions, ("Node", PEER_KIND), needs_facts=True),
     Check("BFD and graceful restart", _session_options, needs_facts=True),

@@ -1,0 +1,59 @@
+"""Reports other speakers that lack the API server, because they cannot do so themselves."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.announce import speaker_lacks_api
+from ferrolb.decisions.config import MAX_FACTS
+from ferrolb.decisions.election import API_REPORTS, lacks_api, protocol_of
+from ferrolb.platform.telemetry import follow_speakers_without_api, get_logger
+from ferrolb.speaker.facts.onsets import Onsets
+from ferrolb.speaker.maintenance import node_subject
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ferrolb.model import NodeName
+    from ferrolb.speaker.members.membership import Members
+    from ferrolb.speaker.shared import Shared
+
+PATIENCE_S: Final = 20.0
+"""After an outage of the API server itself, speakers find it again at different times."""
+
+
+class SpeakersWithoutApi:
+    """Every speaker exports them as a metric. Only one writes about them to the API server."""
+
+    def __init__(self, shared: Shared, members: Members) -> None:
+        self._shared = shared
+        self._members = members
+        self._onsets: Onsets[NodeName, float] = Onsets()
+        follow_speakers_without_api(shared.registry, lambda: self._lacking(members.working_marks))
+
+    def report(self) -> tuple[NodeName, ...]:
+        """Keep a Warning on each Node that this speaker has to report, and return their names."""
+        marks, now = self._members.working_marks, self._shared.now()
+        lacking = self._lacking(marks) if self._members.report.has_api else []
+        onsets = self._onsets.observe(lacking, now)
+        lasting = [name for name, since in onsets.items() if now - since >= PATIENCE_S]
+        reported = tuple(lasting[:MAX_FACTS]) if lasting and self._is_reporter(marks) else ()
+        events = [
+            (node_subject(node), speaker_lacks_api(name))
+            for name in reported
+            if (node := self._shared.watches.nodes.get(("", name)))
+        ]
+        for note in self._shared.recorder.keep_all(self, events):
+            get_logger().warning("another speaker lacks the API server", message=note.message)
+        return reported
+
+    def _lacking(self, marks: Mapping[NodeName, bytes]) -> list[NodeName]:
+        nodes = self._shared.watches.nodes
+        return sorted(name for name in marks if lacks_api(marks[name]) and nodes.get(("", name)))
+
+    def _is_reporter(self, marks: Mapping[NodeName, bytes]) -> bool:
+        """Return whether no speaker with an earlier name is known to report."""
+        return not any(
+            name < self._shared.node and protocol_of(mark) >= API_REPORTS and not lacks_api(mark)
+            for name, mark in marks.items()
+        )

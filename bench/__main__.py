@@ -4,7 +4,7 @@ import signal
 import sys
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
+from typing import Final, NoReturn
 
 import click
 
@@ -14,9 +14,14 @@ from bench.programs import ROOT, BenchError, has_metallb, metallb_program
 from bench.run import run
 from bench.saved import Saved
 from bench.servers import Server
-from bench.trial import TINY, Sizes
+from bench.trial import TINY, Product, Sizes
+from bench.trouble import run as trouble
+from bench.trouble import table as trouble_table
+from bench.trouble.results import PUBLISHED, Results
+from bench.trouble.rows import ROWS
 
 PAGE: Final = ROOT / "docs" / "benchmarks.md"
+TROUBLE: Final = "trouble"
 
 
 @click.command(
@@ -27,16 +32,43 @@ and `speaker`. For the case `pods`, FERROLB_MANIFESTS names one with metallb-v0.
 \b
 Each step's results are kept until FerroLB's source code, Python or the machine changes, so an
 interrupted run resumes. A step that fails is reported and left out; the exit status is then 1.
+\b
+The case `trouble` runs only if it is named, and alone. It measures what bench/trouble/results.jsonl
+lacks for the present code, and writes its table into the page. With --quick or --runs, its results
+go to the folder of --results instead, and no page is written unless it is named.
 """,
 )
 @click.option(
     "--case",
     "cases",
-    type=click.Choice(list(CASES)),
+    type=click.Choice([*CASES, TROUBLE]),
     multiple=True,
     help="Measure only this, also if it has results; may be repeated.",
 )
-@click.option("--runs", type=click.IntRange(1), help="Of `speakers` and `bgp`; default 3.")
+@click.option(
+    "--runs", type=click.IntRange(1), help="Of `speakers` and `bgp` (default 3), or `trouble` (5)."
+)
+@click.option(
+    "--row",
+    "rows",
+    type=click.Choice(list(ROWS)),
+    metavar="NAME",
+    multiple=True,
+    help="Of `trouble`: only this row; may be repeated.",
+)
+@click.option(
+    "--product",
+    type=click.Choice([product.value for product in Product], case_sensitive=False),
+    help="Of `trouble`: measure only this one.",
+)
+@click.option("--anew", is_flag=True, help="Of `trouble`: replace the kept results.")
+@click.option(
+    "--labs",
+    type=click.IntRange(1, 16),
+    default=trouble.LABS,
+    show_default=True,
+    help="Of `trouble`: how many run at a time.",
+)
 @click.option("--quick", is_flag=True, help="Tiny sizes and one run: shows only that it works.")
 @click.option("--dev-server", is_flag=True, help="Use `ferrolb devserver` wherever possible.")
 @click.option("--kept-only", is_flag=True, help="Measure nothing; report the kept results.")
@@ -55,6 +87,10 @@ def main(  # noqa: PLR0913 - one for each option
     *,
     cases: tuple[str, ...],
     runs: int | None,
+    rows: tuple[str, ...],
+    product: str | None,
+    anew: bool,
+    labs: int,
     quick: bool,
     dev_server: bool,
     kept_only: bool,
@@ -69,6 +105,19 @@ def main(  # noqa: PLR0913 - one for each option
         raise click.UsageError(str(error)) from None
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(128 + signal.SIGTERM))
     sizes = replace(TINY if quick else Sizes(), server=Server.DEV if dev_server else Server.REAL)
+    if cases == (TROUBLE,):
+        plan = trouble.Plan(
+            rows=list(dict.fromkeys(rows or ROWS)),
+            products=_products(product),
+            runs=runs or sizes.faults,
+            is_anew=anew,
+            labs=labs,
+        )
+        if quick or runs:
+            _trouble(plan, Results(results / "trouble.jsonl"), page, kept_only=kept_only)
+        _trouble(plan, Results(PUBLISHED), page or PAGE, kept_only=kept_only)
+    if TROUBLE in cases or rows or product or anew:
+        raise click.UsageError("`trouble` runs alone, and only it has --row, --product and --anew")
     planned = list(steps(cases or CASES, runs=runs or sizes.repeats, has_metallb=has_metallb()))
     saved = Saved(results, sizes, has_metallb=has_metallb())
     if not kept_only:
@@ -78,9 +127,28 @@ def main(  # noqa: PLR0913 - one for each option
     if page is None and not cases and sizes == Sizes() and has_metallb():
         page = PAGE
     if page and done:
-        page.write_text(to_page(done, missing, sizes), encoding="utf-8")
+        text = trouble_table.with_table(to_page(done, missing, sizes), Results(PUBLISHED))
+        page.write_text(text, encoding="utf-8")
     click.echo(to_table(done, sizes))
     sys.exit(bool(missing))
+
+
+def _products(name: str | None) -> list[Product]:
+    available = list(Product) if has_metallb() else [Product.FERROLB]
+    if name and name not in available:
+        raise click.UsageError(f"--product={name} needs FERROLB_METALLB_DIR")
+    return [Product(name)] if name else available
+
+
+def _trouble(
+    plan: trouble.Plan, results: Results, page: Path | None, *, kept_only: bool
+) -> NoReturn:
+    is_complete = kept_only or trouble.run(plan, results)
+    if page:
+        text = trouble_table.with_table(PAGE.read_text(encoding="utf-8"), results)
+        page.write_text(text, encoding="utf-8")
+    click.echo(trouble_table.to_table(results, plan.rows))
+    sys.exit(not is_complete)
 
 
 if __name__ == "__main__":

@@ -18,7 +18,7 @@ from bench.trial import Sizes, Trial
 
 def run(steps: Sequence[Step], sizes: Sizes, saved: Saved) -> None:
     """Measure the steps in order. One that fails has no saved result afterwards."""
-    compileall.compile_dir(Path(ferrolb.__file__).parent, quiet=2)  # or each start would compile
+    compile_source()
     progress = Progress()
     for number, step in enumerate(steps, start=1):
         title = f"{number} of {len(steps)}, {step}"
@@ -31,6 +31,11 @@ def run(steps: Sequence[Step], sizes: Sizes, saved: Saved) -> None:
         else:
             saved.put(step, done)
             progress.tell(f"{title}: {done.took_s:.0f} s")
+
+
+def compile_source() -> None:
+    """Write FerroLB's bytecode, or each start of a program would compile."""
+    compileall.compile_dir(Path(ferrolb.__file__).parent, quiet=2)
 
 
 def _measure(step: Step, sizes: Sizes, progress: Progress) -> Done:

@@ -53,6 +53,11 @@ class Saved:
         return self._folder / f"{step}.json"
 
 
+def source_digest() -> str:
+    """Return a text that changes with FerroLB's source code."""
+    return _digest(_source(Path(ferrolb.__file__).parent))
+
+
 def _source(package: Path) -> bytes:
     return b"".join(path.read_bytes() for path in sorted(package.rglob("*.py")))
 

@@ -5,6 +5,7 @@ into the statuses, records events, queues the Services that an outcome wakes.
 """
 
 from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -46,6 +47,8 @@ class World:
     lb_class: str = ""
     now: float = 0.0
     """The clock moves only by `wait` and `wait_out_delay`."""
+    started: datetime | None = None
+    """The time of day at `now` 0; without it, every Service is old."""
     later: dict[ServiceKey, float] = field(default_factory=dict)
     pools: PoolSet | None = None
     services: dict[ServiceKey, Service] = field(default_factory=dict)
@@ -83,7 +86,7 @@ class World:
             key = make_key(name)
             del self.services[key]
             self.queue.discard(key)
-            self.queue |= self.engine.forget(key)
+            self.queue |= self.engine.forget(key, now=self.now)
         return self.run()
 
     def set_pools(self, *pools: Pool, invalid: "Iterable[str]" = ()) -> "World":
@@ -149,7 +152,8 @@ class World:
         """Make one pass; a lost write changes nothing and is tried again later."""
         self.queue.discard(key)
         self.passes.append(key)
-        outcome = self.engine.converge(self.services[key], now=self.now)
+        wall = self.started and self.started + timedelta(seconds=self.now)
+        outcome = self.engine.converge(self.services[key], now=self.now, wall=wall)
         if outcome.look_again_s is not None:
             self.later[key] = self.now + outcome.look_again_s
         self.outcomes[key] = outcome

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import replace
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from ferrolb.controller.status_conflicts import StatusConflicts
@@ -94,7 +95,7 @@ class ServiceReconciler:
             return None
         now = clock.now()
         service, shown = service_from(obj), condition_from(obj)
-        outcome = self._engine.converge(service, now=now)
+        outcome = self._engine.converge(service, now=now, wall=datetime.now(UTC))
         was_waiting = service_key in self._pending
         condition = decide_condition(service, outcome, shown, was_waiting=was_waiting)
         self._signals.wake(outcome.wake)

@@ -88,7 +88,7 @@ from ferrolb.model.service import (
 )
 from ferrolb.model.tables import hanging_lines, table_lines
 from ferrolb.model.text import quote, quote_list, quote_short, quote_some, read_boolean
-from ferrolb.model.verdict import PoolVerdict, Reason, Verdict
+from ferrolb.model.verdict import AddressRule, PoolVerdict, Reason, Verdict
 
 __all__ = [
     "ADDRESSES_ANNOTATION",
@@ -110,6 +110,7 @@ __all__ = [
     "TAKEAWAY_DELAY_S",
     "AddressCondition",
     "AddressEntry",
+    "AddressRule",
     "Annotation",
     "BadAddress",
     "BfdProfile",

@@ -48,6 +48,18 @@ class Reason(StrEnum):
     OLDER_SPEAKERS = "olderSpeakers"
 
 
+class AddressRule(StrEnum):
+    """Which address a Service gets, in order. The values are the words of docs/allocation.md."""
+
+    REQUESTED = "the address that it requests"
+    KEPT = "the address that it has"
+    RESERVED = "the address that is reserved for it"
+    RENUMBERED = "its address under the pool's new prefix"
+    FORMER = "the address that it had before"
+    NAMED_POOL = "the first available address of the pool that it names"
+    ANY_POOL = "the first available address"
+
+
 @dataclass(frozen=True, slots=True)
 class PoolVerdict:
     """Why one pool was chosen or ruled out for a Service's address; `text` is a short sentence."""
@@ -82,6 +94,8 @@ class Verdict:
     """Why a Service that asks for several addresses holds only some of them."""
     loss: str = field(default="", compare=False)
     """Why the Service loses addresses that its status shows."""
+    rule: AddressRule | None = field(default=None, compare=False)
+    """The rule that gave or refused the address; None if none was reached."""
 
     @property
     def is_assigned(self) -> bool:

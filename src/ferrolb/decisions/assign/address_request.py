@@ -13,6 +13,7 @@ from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
     MAX_ADDRESS_COUNT,
+    AddressRule,
     Annotation,
     BadAddress,
     Family,
@@ -58,6 +59,12 @@ class AddressRequest:
     """
     is_count_open: bool = False
     """The Service names neither addresses nor a count, so it takes all of `reserved`."""
+
+    def rule_for(self, held: Sequence[IPAddress]) -> AddressRule:
+        """Return the rule by which a Service keeps these addresses."""
+        if any(ip in self.ips for ip in held):
+            return AddressRule.REQUESTED
+        return AddressRule.RESERVED if any(ip in self.reserved for ip in held) else AddressRule.KEPT
 
     def limit(self, version: int) -> int:
         """Return up to how many addresses of an IP version the Service keeps."""

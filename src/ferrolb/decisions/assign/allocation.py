@@ -9,6 +9,7 @@ from ferrolb.decisions.assign import events
 from ferrolb.decisions.assign.request import addresses_in
 from ferrolb.decisions.ipam import Assigned, Refused
 from ferrolb.model import (
+    AddressRule,
     Annotation,
     Family,
     IPFamilyPolicy,
@@ -36,20 +37,63 @@ class RequestAllocator:
     pools: PoolSet
     situation: Situation
 
-    def allocate(self) -> Assigned | Refused:
-        """Allocate at most one address of each family; a refusal changes nothing."""
+    def allocate(self) -> tuple[AddressRule | None, Assigned | Refused]:
+        """Allocate by the first rule that applies, and return that rule with its result.
+
+        The Service gets at most one address of each family; a refusal changes nothing.
+        """
         claim, requested = self.request.claim, self.request.requested
         if claim.family == Family.UNKNOWN:
             text = events.family_error(self.request.service.cluster_ips)
-            return Refused(Reason.FAMILY_MISMATCH, text)
+            return None, Refused(Reason.FAMILY_MISMATCH, text)
+        for rule, attempt in (
+            (AddressRule.REQUESTED, self._allocate_requested),
+            (AddressRule.RESERVED, self._allocate_reserved),
+            (AddressRule.RENUMBERED, self._allocate_renumbered),
+            (AddressRule.FORMER, self._allocate_former),
+            (AddressRule.NAMED_POOL, self._allocate_from_named_pool),
+        ):
+            if (result := attempt()) is not None:
+                return rule, result
+        return AddressRule.ANY_POOL, self.allocator.allocate(claim, room_for=requested.count)
+
+    def _allocate_requested(self) -> Assigned | Refused | None:
+        claim, requested = self.request.claim, self.request.requested
         if requested.error:
             return Refused(Reason.BAD_REQUEST, requested.error)
-        if requested.ips:
-            first = self._first_requested()
-            return first if isinstance(first, Refused) else self.allocator.assign(claim, first)
-        if requested.reserved:
-            return self._allocate_with(self._best_of(requested.reserved))
-        return self._allocate_renumbered() or self._allocate_former() or self._allocate_any()
+        if not requested.ips:
+            return None
+        first = self._first_requested()
+        return first if isinstance(first, Refused) else self.allocator.assign(claim, first)
+
+    def _allocate_reserved(self) -> Assigned | Refused | None:
+        requested = self.request.requested
+        return (
+            self._allocate_with(self._best_of(requested.reserved)) if requested.reserved else None
+        )
+
+    def move_to_reservation(self) -> Assigned | None:
+        """Replace a new Service's automatic, unshared addresses by available reserved ones."""
+        claim, allocator = self.request.claim, self.allocator
+        reserved, held = self.request.requested.reserved, allocator.allocations[claim.key].ips
+        spare = [ip for ip in held if ip not in reserved and len(allocator.holders(ip)) == 1]
+        with allocator.replacing(claim.key, spare):
+            free = tuple(ip for ip in reserved if ip not in held and not self.refusal_of([ip]))
+        if not free:
+            return None
+        given: Assigned | Refused | None = None
+        if allocator.pool_covering(free[0]) is allocator.pool_covering(held[0]):
+            new = {
+                old: ip
+                for version in claim.versions
+                for old, ip in zip(
+                    _of_family(spare, version), _of_family(free, version), strict=False
+                )
+            }
+            given = allocator.assign(claim, [new.get(ip, ip) for ip in held]) if new else None
+        elif len(spare) == len(held):
+            given = self._allocate_with(_first_of_each(free))
+        return given if isinstance(given, Assigned) else None
 
     def _allocate_with(self, ips: tuple[IPAddress, ...]) -> Assigned | Refused:
         """Assign these addresses, and one of their pool for a required family that they lack."""
@@ -100,10 +144,10 @@ class RequestAllocator:
         given = self.allocator.allocate_anew(both, room_for=requested.count)
         return given if isinstance(given, Assigned) else None
 
-    def _allocate_any(self) -> Assigned | Refused:
+    def _allocate_from_named_pool(self) -> Assigned | Refused | None:
         claim, requested = self.request.claim, self.request.requested
         if requested.pool is None or not self.pools.exists(requested.pool):
-            return self.allocator.allocate(claim, room_for=requested.count)
+            return None
         if requested.pool in self.pools.pools:
             return self.allocator.allocate_from_pool(claim, requested.pool)
         text = f"the configuration of address pool {requested.pool} is invalid"
@@ -165,14 +209,20 @@ class RequestAllocator:
             return Refused(
                 Reason.NOT_REQUESTED, text, (PoolVerdict(pool, Reason.NOT_REQUESTED, text),)
             )
-        return self.allocator.rule_conflict(claim, new) or self.allocator.foreign_conflict(
-            claim, ips
+        return (
+            self.allocator.rule_conflict(claim, new)
+            or self.allocator.foreign_conflict(claim, ips)
+            or self.allocator.holdback_conflict(claim.key, new)
         )
 
     def is_unused(self, ip: IPAddress) -> bool:
         """Return whether the address is free of others' earmarks and of uses like a Node's IP."""
         key, allocator = self.request.claim.key, self.allocator
-        return not (allocator.foreign(key, ip) or allocator.is_earmarked_for_others(key, ip))
+        return not (allocator.rightful_uses(key, ip) or allocator.is_earmarked_for_others(key, ip))
+
+    def may_return_to(self, ip: IPAddress) -> bool:
+        """Return whether the Service may take a former address without requesting it."""
+        return self.is_unused(ip) and not self.allocator.needs_request(self.request.claim, ip)
 
     def _explain_family(self) -> str:
         if self.request.claim.family == Family.DUAL:
@@ -202,7 +252,7 @@ class RequestAllocator:
             return None
         is_named = requested.pool is not None and self.pools.exists(requested.pool)
         is_suitable = requested.pool == pool if is_named else self.pools.pools[pool].auto_assign
-        if not is_suitable or not all(map(self.is_unused, former)) or self.refusal_of(former):
+        if not is_suitable or not all(map(self.may_return_to, former)) or self.refusal_of(former):
             return None
         given = self.allocator.assign(claim, former)
         return given if isinstance(given, Assigned) else None
@@ -210,6 +260,10 @@ class RequestAllocator:
 
 def _asked(ips: Sequence[IPAddress]) -> str:
     return f"requested loadBalancer IP(s) {quote_list(ips)}"
+
+
+def _of_family(ips: Sequence[IPAddress], version: int) -> list[IPAddress]:
+    return [ip for ip in ips if ip.version == version]
 
 
 def _first_of_each(ips: Sequence[IPAddress]) -> tuple[IPAddress, ...]:

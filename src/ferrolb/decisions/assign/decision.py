@@ -20,6 +20,7 @@ from ferrolb.decisions.assign.validation import Illegal, Legal, Validator
 from ferrolb.decisions.assign.waiting import NOTHING, Waits, waits_after
 from ferrolb.decisions.ipam import Refused
 from ferrolb.model import (
+    AddressRule,
     Family,
     PoolVerdict,
     Reason,
@@ -104,6 +105,7 @@ class Pass:
         self._standing_events: list[EventNote] = []
         self._explanation = self._cause = self._loss = ""
         self._waits = NOTHING
+        self._rule: AddressRule | None = None
 
     def adopt(self) -> bool:
         """Record the addresses in the Service's status in the allocator, if it may keep them.
@@ -151,7 +153,7 @@ class Pass:
     def _keep_or_allocate(self) -> Decision:
         request = self._request
         if self._keep():
-            return self._decide_kept()
+            return self._follow_reservation() or self._decide_kept()
         if self._keep_for_now():
             return self._decision(Reason.KEPT_FOR_NOW, "")
         if self._keep_some():
@@ -310,6 +312,18 @@ class Pass:
 
     # step 8: what else to do for a Service that keeps its addresses
 
+    def _follow_reservation(self) -> Decision | None:
+        """Move a new Service to its reservation, which was applied just after it."""
+        requested = self._request.requested
+        lacking = frozenset(requested.reserved).difference(self._held())
+        if not (self._situation.follows_reservation and lacking) or requested.ips:
+            return None
+        self._waits = Waits(addresses=lacking)
+        if (moved := self._request_allocator.move_to_reservation()) is None:
+            return None
+        self._rule, self._loss = AddressRule.RESERVED, "another address is now reserved for it"
+        return self._decide_given(moved)
+
     def _decide_kept(self) -> Decision:
         held = self._allocator.allocations[self._request.claim.key]
         if held.pool is None:
@@ -321,6 +335,7 @@ class Pass:
             self._standing_events.append(note)
             return self._decision(Reason.FROZEN, note.message)
         reason, text = Reason.KEPT, ""
+        self._rule = self._request.requested.rule_for(held.ips)
         considered: tuple[PoolVerdict, ...] = (
             PoolVerdict(held.pool, Reason.KEPT, "holds the address already"),
         )
@@ -394,7 +409,7 @@ class Pass:
             text = events.LOST_POOLS_TEXT
             self._standing_events.append(events.allocation_failed(self._request.claim.key, text))
             return self._decision(Reason.NO_POOLS, text)
-        given = self._request_allocator.allocate()
+        self._rule, given = self._request_allocator.allocate()
         if isinstance(given, Refused):
             requested = self._request.requested
             text = self._explained(given, requested.ips or requested.reserved)
@@ -476,6 +491,7 @@ class Pass:
                 pools=pools,
                 shortfall=self._shortfall,
                 loss=self._why_lost(ips),
+                rule=self._rule,
             ),
             new_events=tuple(self._new_events),
             standing_events=(*self._standing_events, *remarks),

@@ -11,8 +11,11 @@ from ferrolb.decisions.assign.adoption import adopt_all, is_settled
 from ferrolb.decisions.assign.cooling import Cooling
 from ferrolb.decisions.assign.decision import Decision, Pass
 from ferrolb.decisions.assign.known import AS_MARKED, NOTHING_KNOWN, Known, known_after
+from ferrolb.decisions.assign.manifest import Manifest, manifest_of
 from ferrolb.decisions.assign.memory import Former, MissingPools, Unconfirmed, Written
+from ferrolb.decisions.assign.newcomers import Newcomers
 from ferrolb.decisions.assign.outcome import Outcome, differs, untouched
+from ferrolb.decisions.assign.precedence import Precedence
 from ferrolb.decisions.assign.promises import Promises
 from ferrolb.decisions.assign.renumbering import Renumbering
 from ferrolb.decisions.assign.replacing import Replacer
@@ -33,6 +36,7 @@ from ferrolb.model.deadlines import earliest
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
+    from datetime import datetime
 
     from ferrolb.decisions.config import Freed
     from ferrolb.decisions.ipam import Breach, PoolUsage
@@ -49,6 +53,10 @@ if TYPE_CHECKING:
 
 SPEAKERS_AGAIN_S: Final = 10.0
 """Seconds between rechecks of a Service that awaits a speaker upgrade; Pods are not watched."""
+
+
+_REQUESTS_FIRST_S: Final = 0.1
+"""The head start of Services that request an address whose holdback ends."""
 
 
 class Engine:
@@ -85,6 +93,9 @@ class Engine:
         # since when each Service has held its addresses provisionally
         self._provisional_since: dict[ServiceKey, float] = {}
         self._former = Former()
+        self._manifests: dict[ServiceKey, Manifest] = {}
+        self._newcomers = Newcomers()
+        self._precedence = Precedence(self._allocator)
         self._unconfirmed = Unconfirmed()
         self._written = Written()
         self._missing_pools = MissingPools()
@@ -166,6 +177,7 @@ class Engine:
         for service in unsettled:
             self._mark_leaving(service, self._unconfirmed.get(service.key))
             self._written.forget_versions(service.key)
+            self._note_holder(service)
         self._is_adopted = True
         return self._woken().union(woken, (service.key for service in unsettled))
 
@@ -183,7 +195,9 @@ class Engine:
         if self._takeaway_delay_s:
             self._keep_wanted_pool(service)
         has_addresses = bool(service.addresses_in_status)
-        return not has_addresses or Pass(service, self._allocator, self._pools).adopt()
+        is_legal = not has_addresses or Pass(service, self._allocator, self._pools).adopt()
+        self._note_holder(service)
+        return is_legal
 
     def undo_adoption(self, key: ServiceKey) -> None:
         """Undo `adopt_if_legal`. Unlike `forget`, it does not count the addresses as freed."""
@@ -251,10 +265,13 @@ class Engine:
         concerned = self._allocator.set_foreign(service.key, uses) | self._note_request(service)
         return concerned | self._woken()
 
-    def converge(self, service: Service, *, now: float = 0.0) -> Outcome:
+    def converge(
+        self, service: Service, *, now: float = 0.0, wall: datetime | None = None
+    ) -> Outcome:
         """Reconcile one Service: decide which addresses it holds, and which events it gets.
 
         `now` is in monotonic seconds, and matters only with a `takeaway_delay_s` or `reuse-after`.
+        `wall` is the time of day; without it, no Service counts as new.
         """
         key = service.key
         if self._pools is None or not self._is_adopted:
@@ -262,16 +279,20 @@ class Engine:
             return untouched(service, Reason.WAITING_FOR_ADOPTION)
         self._now = now
         self.cooling.expire(now)
+        self._allocator.holdbacks.expire(now)
+        is_replaced = self._is_replaced(service, self._pools)
+        concerned = self.forget(key, now=now) if is_replaced else frozenset()
         self._note_status(service)
         is_handled = self._is_handled(service)
         uses = uses_of_service(service, is_handled=is_handled)
-        concerned = self._allocator.set_foreign(key, uses)
+        concerned |= self._allocator.set_foreign(key, uses)
         if not is_handled:
             return self._let_go(service, concerned | self._note_request(service))
         had = self._in_use(key)
         self._allocator.set_leaving(key, ())
         untold_s = self._report_delay_s(service, self._pools, now)
-        situation = self._situation_of(key, now, is_unreported=untold_s is not None)
+        situation = self._situation_of(service, wall, is_unreported=untold_s is not None)
+        concerned |= self._precedence.displace_for(service, self._pools)
         held = self._allocator.allocations.get(key)
         decision = Pass(service, self._allocator, self._pools, situation).decide()
         decision = self._replacer.review(service, decision, self._pools)
@@ -282,6 +303,7 @@ class Engine:
         events = decision.new_events + decision.standing_events
         reported = self._known.get(key, NOTHING_KNOWN).reported_of(service)
         self._remember(service, decision)
+        self._newcomers.note(service, decision.verdict, wall)
         concerned |= self._note_request(service)
         if self._allocator.allocations.get(key) != held:
             # the change may make the address legal again for its provisional holders
@@ -300,7 +322,9 @@ class Engine:
             reported=reported,
             verdict=decision.verdict,
             wake=(self._woken() | concerned) - {key},
-            look_again_s=earliest(untold_s, self._look_again_s(key, decision, now)),
+            look_again_s=earliest(
+                untold_s, self._look_again_s(key, decision, now), self._holdback_s(key, decision)
+            ),
         )
 
     def on_status_written(self, service: Service) -> frozenset[ServiceKey]:
@@ -330,8 +354,12 @@ class Engine:
         """Release a deleted Service's addresses; return the Services to reconcile again."""
         self._now = max(self._now, now)
         held, had = self._allocator.allocations.get(key), self._in_use(key)
+        manifest = self._manifests.pop(key, None)
         if held is not None:
-            self._former.put(key, held.ips)
+            self._former.put(key, held.ips, manifest)
+            self._hold_back(key, [ip for ip in held.ips if ip in had])
+        self._newcomers.forget(key)
+        self._precedence.forget(key)
         self._known.pop(key, None)
         self._unconfirmed.drop(key)
         self._provisional_since.pop(key, None)
@@ -395,6 +423,35 @@ class Engine:
     def _is_handled(self, service: Service) -> bool:
         return is_served(service.load_balancer_class, self._lb_class)
 
+    def _note_holder(self, service: Service) -> None:
+        self._precedence.note(service)
+        if self.has_address(service.key):
+            self._manifests[service.key] = manifest_of(service)
+        else:
+            self._manifests.pop(service.key, None)
+
+    def _is_replaced(self, service: Service, pools: PoolSet) -> bool:
+        """Return whether a Service was deleted and created differently between two passes."""
+        before = self._manifests.get(service.key)
+        if before is None or before.uid == service.uid or service.ingress:
+            return False
+        return not before.is_kept_by(service, pools)
+
+    def _hold_back(self, key: ServiceKey, ips: Iterable[IPAddress]) -> None:
+        until = self._now + self._takeaway_delay_s
+        for ip in ips if self._takeaway_delay_s else ():
+            self._allocator.holdbacks.add(ip, key, sharers=self.holders(ip), until=until)
+
+    def _holdback_s(self, key: ServiceKey, decision: Decision) -> float | None:
+        """Return the seconds until a deleted Service's address opens to this waiting one."""
+        waits, holdbacks = decision.waits, self._allocator.holdbacks
+        for ip in () if waits is NOTHING else holdbacks.against(key):
+            if ip in waits.addresses:
+                return holdbacks.end_of(ip) - self._now
+            if (pool := self._allocator.pool_covering(ip)) and pool.name in waits.pools:
+                return holdbacks.end_of(ip) - self._now + _REQUESTS_FIRST_S
+        return None
+
     def _note_status(self, service: Service) -> None:
         self._renumbering.note(service.key, service if self._is_handled(service) else None)
 
@@ -418,13 +475,17 @@ class Engine:
         wanted = PoolName(service.annotation(Annotation.ADDRESS_POOL)) or None
         return self._missing_pools.untold_s(service.key, wanted, pools, now=now)
 
-    def _situation_of(self, key: ServiceKey, now: float, *, is_unreported: bool) -> Situation:
-        delay_s = self._takeaway_delay_s
+    def _situation_of(
+        self, service: Service, wall: datetime | None, *, is_unreported: bool
+    ) -> Situation:
+        key, now, delay_s = service.key, self._now, self._takeaway_delay_s
+        has_changed = self._pools is not None and self._former.has_changed(service, self._pools)
         return Situation(
             is_patient=delay_s > 0 and now < self._provisional_since.get(key, now) + delay_s,
             leaves_foreign=delay_s > 0,
             wanted_pool=self._known.get(key, NOTHING_KNOWN).wanted_pool,
-            former=self._former.get(key) or self.cooling.of(key),
+            former=() if has_changed else self._former.get(key) or self.cooling.of(key),
+            follows_reservation=self._newcomers.follows_reservation(service, wall),
             older_speakers=self._older_speakers,
             is_promised=partial(self._promises.withholds, key),
             unwritten=self._unconfirmed.get(key),
@@ -493,6 +554,7 @@ class Engine:
         if decision.duplicates - self._known.pop(key, NOTHING_KNOWN).duplicates:
             self._duplicates_resolved += 1
         self._waiting.put(key, decision.waits)
+        self._note_holder(service)
         if (known := known_after(service, decision)) != NOTHING_KNOWN:
             self._known[key] = known
 

@@ -109,7 +109,9 @@ class Filler:
         request_allocator = self.request_allocator
         for ip in request_allocator.situation.former:
             is_new = (
-                ip.version == version and ip not in self._held and request_allocator.is_unused(ip)
+                ip.version == version
+                and ip not in self._held
+                and request_allocator.may_return_to(ip)
             )
             if is_new and not self._is_requested(ip) and self._add(ip) is None:
                 return None

@@ -11,11 +11,12 @@ from ferrolb.decisions.assign.request import addresses_in
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ferrolb.decisions.assign.manifest import Manifest
     from ferrolb.model import IPAddress, PoolName, PoolSet, Service, ServiceKey
 
 MAX_FORMER: Final = 10_000
 """Deleted Services whose addresses are remembered, so that one which is made again gets its own
-back. As many as a large cluster has; each costs some 300 bytes."""
+back. As many as a large cluster has; each costs about a kilobyte."""
 
 MAX_WRITTEN: Final = 1_000
 """The most Services for which the resourceVersion of our status write is remembered.
@@ -37,13 +38,21 @@ class Former:
 
     def __init__(self) -> None:
         self._ips: OrderedDict[ServiceKey, tuple[IPAddress, ...]] = OrderedDict()
+        self._manifests: dict[ServiceKey, Manifest | None] = {}
 
-    def put(self, key: ServiceKey, ips: tuple[IPAddress, ...]) -> None:
-        """Remember the addresses of a Service that has been deleted."""
-        self._ips[key] = ips
+    def put(
+        self, key: ServiceKey, ips: tuple[IPAddress, ...], manifest: Manifest | None = None
+    ) -> None:
+        """Remember the addresses of a Service that has been deleted, and its last manifest."""
+        self._ips[key], self._manifests[key] = ips, manifest
         self._ips.move_to_end(key)
         if len(self._ips) > MAX_FORMER:
-            self._ips.popitem(last=False)
+            del self._manifests[self._ips.popitem(last=False)[0]]
+
+    def has_changed(self, service: Service, pools: PoolSet) -> bool:
+        """Return whether a Service asks for something else than the deleted one of its name."""
+        manifest = self._manifests.get(service.key)
+        return manifest is not None and not manifest.is_kept_by(service, pools)
 
     def get(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return the addresses that a deleted Service of this name had; empty if unknown."""

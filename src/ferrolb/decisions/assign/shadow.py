@@ -14,6 +14,7 @@ from ferrolb.model import NodeName
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+    from datetime import datetime
 
     from ferrolb.decisions.assign.memory import Former
     from ferrolb.decisions.assign.situation import Situation
@@ -61,6 +62,8 @@ class Shadow(Engine):
         return former
 
     @override
-    def _situation_of(self, key: ServiceKey, now: float, *, is_unreported: bool) -> Situation:
-        situation = super()._situation_of(key, now, is_unreported=is_unreported)
+    def _situation_of(
+        self, service: Service, wall: datetime | None, *, is_unreported: bool
+    ) -> Situation:
+        situation = super()._situation_of(service, wall, is_unreported=is_unreported)
         return replace(situation, leaves_foreign=True)

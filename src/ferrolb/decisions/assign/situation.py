@@ -28,6 +28,8 @@ class Situation:
 
     It lost them recently, or held them before it was deleted and created again.
     """
+    follows_reservation: bool = False
+    """The Service is so new that a reservation still replaces the address chosen for it."""
     unwritten: frozenset[IPAddress] = frozenset()
     """Addresses that were assigned to the Service and are not in its status yet."""
     written: Mapping[IPAddress, int] = field(default_factory=lambda: MappingProxyType({}))

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.ipam.allocation import Allocation, Assigned
 from ferrolb.decisions.ipam.choice import choose, pick, why_not, why_skipped
 from ferrolb.decisions.ipam.foreign import UseKind
+from ferrolb.decisions.ipam.holdbacks import Holdbacks
 from ferrolb.decisions.ipam.occupancy import Occupancy
 from ferrolb.decisions.ipam.pools import Candidates, PoolTable, is_compatible, why_reserved
 from ferrolb.decisions.ipam.refusal import (
@@ -34,7 +36,7 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ferrolb.decisions.ipam.claim import Claim
     from ferrolb.decisions.ipam.foreign import ForeignUse, Owner
@@ -52,7 +54,8 @@ class Allocator:
     """
 
     def __init__(self) -> None:
-        self._table = PoolTable(PoolSet())
+        self.holdbacks = Holdbacks()
+        self._table = PoolTable(PoolSet(), self.holdbacks)
         self._occupancy = Occupancy(self._table)
         self._allocations: dict[ServiceKey, Allocation] = {}
         self._leaving: dict[ServiceKey, tuple[IPAddress, ...]] = {}
@@ -86,7 +89,7 @@ class Allocator:
         no other Service gets them until `set_leaving` clears them.
         """
         self._touched |= self._table.states.keys() | pools.pools.keys()
-        self._table = PoolTable(pools)
+        self._table = PoolTable(pools, self.holdbacks)
         self._occupancy.set_table(self._table)
         moved = set()
         for key, held in list(self._allocations.items()):
@@ -183,10 +186,7 @@ class Allocator:
         """
         ports = frozenset(claim.terms.ports)
         for ip in ips:
-            for use in self._occupancy.foreign(claim.key, ip):
-                # anybody can write `externalIPs`, which must not defeat a reservation
-                if use.kind is UseKind.EXTERNAL_IP and self.is_reserved_for(claim.key, ip):
-                    continue
+            for use in self.rightful_uses(claim.key, ip):
                 if use.excludes(ports):
                     text = (
                         f"can't change sharing key for {quote(claim.key)}, address also in use by "
@@ -197,6 +197,37 @@ class Allocator:
                     cause = f"{quote(ip)} is {use.describe()}; request another address"
                     return refuse(Reason.ADDRESS_IN_USE, text, name, cause=cause)
         return None
+
+    def rightful_uses(self, key: ServiceKey, ip: IPAddress) -> list[ForeignUse]:
+        """Return the `foreign` uses of an address that count against a Service's right to it.
+
+        Anybody can write `externalIPs`, which must defeat neither a reservation nor a pool's list
+        of namespaces.
+        """
+        uses = self._occupancy.foreign(key, ip)
+        pool = self.pool_covering(ip) if uses else None
+        admitted = pool.allocation.namespaces if pool and pool.allocation else None
+
+        def counts(use: ForeignUse) -> bool:
+            if use.kind is not UseKind.EXTERNAL_IP or not isinstance(use.owner, ServiceKey):
+                return True
+            is_admitted = admitted is None or use.owner.namespace in admitted
+            return is_admitted and not self.is_reserved_for(key, ip)
+
+        return list(filter(counts, uses))
+
+    def holdback_conflict(self, key: ServiceKey, ips: Sequence[IPAddress]) -> Refused | None:
+        """Return a refusal if a Service of another namespace had one of the addresses just now."""
+        for ip in ips:
+            if owner := self.holdbacks.owner_against(key, ip):
+                text = f"{quote(ip)} stays with the namespace of the deleted Service {owner}"
+                cause = "this Service is checked again in a few seconds"
+                return refuse(Reason.ADDRESS_IN_USE, text, cause=cause)
+        return None
+
+    def needs_request(self, claim: Claim, ip: IPAddress) -> bool:
+        """Return whether the Service joins the address's holders only if it requests it."""
+        return bool(self._occupancy.why_only_on_request(claim, ip))
 
     def rule_conflict(self, claim: Claim, ips: Sequence[IPAddress]) -> Refused | None:
         """Return a refusal if the pool's exclusions, quota, classes or retirement bar the IPs."""
@@ -273,6 +304,10 @@ class Allocator:
                 is_doubtful=True,
             ),
         )
+
+    def put_in_doubt(self, key: ServiceKey) -> None:
+        """Make what a Service holds provisional, as `hold_in_doubt` does."""
+        self._put(key, replace(self._allocations[key], is_doubtful=True))
 
     def adopt_in_doubt(self, claim: Claim, ips: Sequence[IPAddress]) -> None:
         """Let a Service provisionally hold addresses that it would no longer be given.
@@ -414,15 +449,24 @@ class Allocator:
             all_states = (*self._table.pinned, *self._table.unpinned)
             states += [state for state in all_states if state.pool.auto_assign]
         held = self._allocations[claim.key]
-        self._count(claim.key, held, -1, ips=[ip])  # the new address takes its place in the limit
-        found = [
-            state.first(claim, ip.version, avoids=held.ips.__contains__)
-            for state in states
-            if state is not None
-        ]
-        self._count(claim.key, held, +1, ips=[ip])
+        with self.replacing(claim.key, [ip]):
+            found = [
+                state.first(claim, ip.version, avoids=held.ips.__contains__)
+                for state in states
+                if state is not None
+            ]
         given = (self.assign(claim, (*others, free)) for free in found if free is not None)
         return next((result for result in given if isinstance(result, Assigned)), None)
+
+    @contextmanager
+    def replacing(self, key: ServiceKey, ips: Sequence[IPAddress]) -> Iterator[None]:
+        """Leave a Service's addresses out of its namespace's quota, to look for replacements."""
+        held = self._allocations[key]
+        self._count(key, held, -1, ips=ips)
+        try:
+            yield
+        finally:
+            self._count(key, held, +1, ips=ips)
 
     def unassign(self, key: ServiceKey) -> None:
         """Release what the Service holds; no-op when that is nothing."""
@@ -467,6 +511,7 @@ class Allocator:
         self.unassign(key)
         self._allocations[key] = wanted
         for ip in wanted.ips:
+            self.holdbacks.on_assigned(key, ip)
             if wanted.is_doubtful:
                 self._occupancy.add_provisional(key, ip)
             else:

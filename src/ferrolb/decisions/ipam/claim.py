@@ -23,6 +23,8 @@ class Terms:
     """The sharing key; "" disables sharing."""
     backend: str = ""
     """The Service's Pod selector as text with `externalTrafficPolicy: Local`; otherwise empty."""
+    local_namespace: str = ""
+    """The Service's namespace with `externalTrafficPolicy: Local`; otherwise empty."""
     sharing_annotation: str = Annotation.ALLOW_SHARED_IP.stable
     """The annotation's name with the user's prefix; for messages only."""
     is_being_deleted: bool = False
@@ -32,6 +34,19 @@ class Terms:
     def group(self) -> tuple[str, str]:
         """What two Services must have in common to share an address."""
         return self.sharing, self.backend
+
+    @property
+    def automatic_group(self) -> tuple[str, ...]:
+        """What they must have in common for one to join the other without requesting its address.
+
+        Equal selectors mean the same Pods only within a namespace.
+        """
+        return *self.group, self.local_namespace
+
+    def conflicts_with(self, other: Terms) -> bool:
+        """Return whether two Services with these terms cannot have one address."""
+        is_apart = not self.sharing or self.group != other.group
+        return is_apart or not set(self.ports).isdisjoint(other.ports)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,6 +85,7 @@ def claim_of(service: Service) -> Claim:
             ports=service.ports,
             sharing=service.annotation(Annotation.ALLOW_SHARED_IP),
             backend=local if service.is_local else "",
+            local_namespace=service.key.namespace if service.is_local else "",
             sharing_annotation=service.annotation_name(Annotation.ALLOW_SHARED_IP),
             is_being_deleted=service.is_being_deleted,
         ),

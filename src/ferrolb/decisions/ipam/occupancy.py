@@ -7,7 +7,7 @@ from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from ferrolb.decisions.ipam.refusal import Refused, refuse
-from ferrolb.decisions.ipam.sharing import being_deleted, why_apart, why_port_taken
+from ferrolb.decisions.ipam.sharing import being_deleted, why_apart, why_not_unasked, why_port_taken
 from ferrolb.model import Reason, quote
 
 if TYPE_CHECKING:
@@ -63,6 +63,7 @@ class _Snapshot(NamedTuple):
     When this set grows, the Services that wait for the address are requeued, so that they report
     the pending deletion as their reason for waiting.
     """
+    local_namespaces: frozenset[str] = frozenset()
 
 
 @dataclass(slots=True)
@@ -107,11 +108,17 @@ class _Holder:
         return (
             bool(self.users)
             and bool(self.group[0])
+            and len({terms.local_namespace for terms in self.users.values()}) == 1
             and not self.leavers
             and not self.provisional
             and all(key in self.users for key in self.earmarked_for)
             and all(use.is_last_resort or use.owner in self.users for use in self.foreign)
         )
+
+    @property
+    def automatic_group(self) -> tuple[str, ...]:
+        """What the users of a joinable address have in common."""
+        return next(iter(self.users.values())).automatic_group
 
     @property
     def is_nobodys(self) -> bool:
@@ -134,6 +141,7 @@ class _Holder:
             frozenset(self.leavers),
             others,
             frozenset(key for key, terms in self.users.items() if terms.is_being_deleted),
+            frozenset(terms.local_namespace for terms in self.users.values()),
         )
 
 
@@ -228,6 +236,14 @@ class Occupancy:
                     cause=why_port_taken(other, holder.users[other]),
                 )
         return None
+
+    def why_only_on_request(self, claim: Claim, ip: IPAddress) -> str:
+        """Return why the Service joins the address's holders only if it requests it, or ""."""
+        users = self._holders[ip].users if ip in self._holders else {}
+        causes = (
+            why_not_unasked(claim, key, users[key]) for key in sorted(users.keys() - {claim.key})
+        )
+        return next(filter(None, causes), "")
 
     def add_user(self, key: ServiceKey, ip: IPAddress, terms: Terms) -> None:
         """Add the Service to an address's holders, with its sharing key and ports."""
@@ -366,10 +382,11 @@ class Occupancy:
         elif holder.place is not None and holder.is_last_resort:
             holder.place.space.remove_last_resort(holder.place.position, holder.rank)
         _count(holder, ip, -1)
-        self._before.setdefault(ip, holder.snapshot())
+        if ip not in self._before:
+            self._before[ip] = holder.snapshot()
         if holder.place is not None and holder.is_joinable:
             holder.place.space.withdraw(
-                holder.place.position, holder.group, frozenset(holder.ports)
+                holder.place.position, holder.automatic_group, frozenset(holder.ports)
             )
         return holder
 
@@ -420,14 +437,16 @@ def _count(holder: _Holder, ip: IPAddress, change: int) -> None:
 
 def _offer(holder: _Holder) -> None:
     if holder.place is not None and holder.is_joinable:
-        holder.place.space.offer(holder.place.position, holder.group, frozenset(holder.ports))
+        holder.place.space.offer(
+            holder.place.position, holder.automatic_group, frozenset(holder.ports)
+        )
 
 
 def _cause(claim: Claim, holder: _Holder, others: Collection[ServiceKey]) -> str:
     """Explain why a Service cannot share the address, naming the first Service in its way."""
     # a Service that stays is named first: waiting for a deleted one would not help then
     for other in sorted(others, key=lambda other: (holder.users[other].is_being_deleted, other)):
-        if cause := why_apart(claim.terms, other, holder.users[other]):
+        if cause := why_apart(claim, other, holder.users[other]):
             return being_deleted(other) if holder.users[other].is_being_deleted else cause
     if provisional := holder.provisional - {claim.key}:
         return f"{min(provisional)} is about to lose it; this Service is checked again then"
@@ -444,5 +463,6 @@ def _is_looser(before: _Snapshot, after: _Snapshot) -> bool:
     return not (
         before.ports <= after.ports
         and before.users <= after.users
+        and before.local_namespaces <= after.local_namespaces
         and before.deleted >= after.deleted
     )

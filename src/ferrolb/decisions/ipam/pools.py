@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.ipam.claim import Claim
     from ferrolb.decisions.ipam.foreign import ForeignUse
+    from ferrolb.decisions.ipam.holdbacks import Holdbacks
     from ferrolb.model import IPAddress, Pool, PoolName, PoolSet, ServiceKey
 
 
@@ -62,8 +63,9 @@ class Candidates(NamedTuple):
 class PoolState:
     """One pool with its address spaces and counters."""
 
-    def __init__(self, pool: Pool) -> None:
+    def __init__(self, pool: Pool, holdbacks: Holdbacks) -> None:
         self.pool = pool
+        self.holdbacks = holdbacks
         self.assigned = {4: 0, 6: 0}
         """Distinct addresses in use, by IP version."""
         self.assigned_skipped = {4: 0, 6: 0}
@@ -168,10 +170,16 @@ class PoolState:
         space = self.spaces.get(version)
         if space is None or closed_to(self.pool, claim.load_balancer_class) is not None:
             return None
+
+        def skips(ip: IPAddress) -> bool:
+            return bool(self.holdbacks.owner_against(claim.key, ip) or (avoids and avoids(ip)))
+
         held = self.at_limit(claim, version)
         if held is None:
-            return space.find(claim.terms, at_last=at_last, avoids=avoids)
-        suitable = (ip for ip in held if avoids is None or not avoids(ip))
+            return space.find(
+                claim.terms, at_last=at_last, avoids=skips if self.holdbacks else avoids
+            )
+        suitable = (ip for ip in held if not skips(ip))
         return space.find_shared(claim.terms, self._positions(suitable, version))
 
     def _positions(self, ips: Iterable[IPAddress], version: int) -> set[int]:
@@ -211,9 +219,11 @@ class PoolTable:
     Relies on the configuration's overlap check: no two prefixes hold one address.
     """
 
-    def __init__(self, pools: PoolSet) -> None:
+    def __init__(self, pools: PoolSet, holdbacks: Holdbacks) -> None:
         self.config = pools
-        self.states = {name: PoolState(pool) for name, pool in sorted(pools.pools.items())}
+        self.states = {
+            name: PoolState(pool, holdbacks) for name, pool in sorted(pools.pools.items())
+        }
         self.pinned = sorted(
             (state for state in self.states.values() if state.pool.allocation is not None),
             key=_rank,

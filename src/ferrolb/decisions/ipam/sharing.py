@@ -4,15 +4,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.model import quote, quote_short
+from ferrolb.model import quote_short
 
 if TYPE_CHECKING:
-    from ferrolb.decisions.ipam.claim import Terms
+    from ferrolb.decisions.ipam.claim import Claim, Terms
     from ferrolb.model import ServiceKey
 
 
-def why_apart(terms: Terms, other: ServiceKey, others_terms: Terms) -> str:
-    """Return why two Services cannot share an address, and the remedy; ports are not compared."""
+def why_apart(claim: Claim, other: ServiceKey, others_terms: Terms) -> str:
+    """Return why two Services cannot share an address, and the remedy; ports are not compared.
+
+    The sharing key of another namespace is never shown: whoever has it can join that address.
+    """
+    terms = claim.terms
+    has_same_key = terms.sharing and terms.sharing == others_terms.sharing
+    if other.namespace != claim.key.namespace and not has_same_key:
+        return f"{other}, of another namespace, has this address; request another address"
     name = (terms if terms.sharing or not others_terms.sharing else others_terms).sharing_annotation
     own, others = quote_short(terms.sharing), quote_short(others_terms.sharing)
     remedy = f"request another address, or set {name} to the same value on both to share it"
@@ -32,6 +39,19 @@ def why_apart(terms: Terms, other: ServiceKey, others_terms: Terms) -> str:
     return ""
 
 
+def why_not_unasked(claim: Claim, other: ServiceKey, others_terms: Terms) -> str:
+    """Return why a Service that may share another's address has to request it; "" if not so."""
+    own, others = claim.terms.local_namespace, others_terms.local_namespace
+    if own == others:
+        return ""
+    if own and others:
+        return (
+            f"{other} is in another namespace, and with externalTrafficPolicy Local such Services "
+            "share an address only on request"
+        )
+    return f"only one of this Service and {other} has externalTrafficPolicy Local"
+
+
 def why_port_taken(other: ServiceKey, others_terms: Terms) -> str:
     """Return which Service uses a port of a shared address, and the remedy."""
     if others_terms.is_being_deleted:
@@ -48,4 +68,4 @@ def being_deleted(other: ServiceKey) -> str:
 
 
 def _backend(terms: Terms) -> str:
-    return f"Local and {quote(terms.backend)}" if terms.backend else "Cluster"
+    return f"Local and {quote_short(terms.backend)}" if terms.backend else "Cluster"

@@ -41,6 +41,9 @@ def with_cause(
                 return replace(verdict, reason=refused.reason, cause=refused.explanation)
             cause = f"{quote(ip)} cannot be shared: {refused.cause}"
             return replace(verdict, reason=Reason.SHARING_REFUSED, cause=cause)
+        if why := occupancy.why_only_on_request(claim, ip):
+            cause = f"{quote(ip)} is not shared: {why}"
+            return replace(verdict, reason=Reason.SHARING_REFUSED, cause=cause)
     return replace(verdict, cause="; ".join(_other_causes(claim, state, version)))
 
 
@@ -50,6 +53,8 @@ def _other_causes(claim: Claim, state: PoolState, version: int) -> Iterator[str]
         yield f"{PoolRule.RESERVE} keeps some of its addresses for particular Services"
     elif not space.capacity:
         yield "avoidBuggyIPs leaves out all its addresses"
+    if any(state.position_of(ip) is not None for ip in state.holdbacks.against(claim.key)):
+        yield "for a few seconds, a deleted Service's address stays with its namespace"
     if space.has_exclusions:
         yield f"{PoolRule.EXCLUDE} leaves out some of its addresses"
     if uses := [use for use in state.used_elsewhere.values() if use.ip.version == version]:

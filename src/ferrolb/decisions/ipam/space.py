@@ -67,8 +67,8 @@ class AddressSpace:
         self._taken = Runs(self._skipped.ranges())
         # rank and position of the last-resort addresses, ascending
         self._last_resorts: list[tuple[float, int]] = []
-        # (sharing key, backend key) -> ports in use there -> positions, ascending
-        self._shared: dict[tuple[str, str], dict[frozenset[Port], list[int]]] = {}
+        # `Terms.automatic_group` -> ports in use there -> positions, ascending
+        self._shared: dict[tuple[str, ...], dict[frozenset[Port], list[int]]] = {}
         self.capacity = self._count(prefixes)
         """The number of addresses neither excluded nor reserved; `SATURATED` for a huge pool."""
 
@@ -147,7 +147,7 @@ class AddressSpace:
         return None if best is None else self._address_at(best)
 
     def _joinable(self, terms: Terms) -> Iterator[list[int]]:
-        for ports, positions in self._shared.get(terms.group, {}).items():
+        for ports, positions in self._shared.get(terms.automatic_group, {}).items():
             if ports.isdisjoint(terms.ports):
                 yield positions
 
@@ -173,16 +173,16 @@ class AddressSpace:
         if position not in self._skipped:
             del self._last_resorts[bisect_left(self._last_resorts, (rank, position))]
 
-    def offer(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
+    def offer(self, position: int, group: tuple[str, ...], ports: frozenset[Port]) -> None:
         """Make the taken address at this position available for sharing.
 
-        A Service may share it if it has the same `group` (sharing key and backend Pods), and uses
-        none of `ports`.
+        A Service may share it if it has the same `Terms.automatic_group`, and uses none
+        of `ports`.
         """
         if position not in self._skipped:
             insort(self._shared.setdefault(group, {}).setdefault(ports, []), position)
 
-    def withdraw(self, position: int, group: tuple[str, str], ports: frozenset[Port]) -> None:
+    def withdraw(self, position: int, group: tuple[str, ...], ports: frozenset[Port]) -> None:
         """Undo `offer`: let no further Service share the address at this index of the pool."""
         if position in self._skipped:
             return

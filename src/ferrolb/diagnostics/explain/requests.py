@@ -121,7 +121,8 @@ def taken(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
                 if own.backend and others.backend
                 else of_services.POLICIES_DIFFER
             )
-        if len(holders) == 1 or not others.backend:
+        is_own = all(holder.key.namespace == service.key.namespace for holder in holders)
+        if is_own and (len(holders) == 1 or not others.backend):
             fix = _share(service, other) or fix
     return entry.under(_TAKEN[reason])(
         service=service.key,

@@ -97,6 +97,8 @@ class Assignments:
         if service is not None:
             ingress = old.ingress if old and service.is_load_balancer else ()
             service = _with_status(service, ingress, old.allocated_from if old else None)
+            if old is None:
+                service = replace(service, created=self._before.snapshot.now)
             self.services[key] = service
             self.applied.add(key)
             if service.external_ips:
@@ -161,10 +163,12 @@ class Assignments:
         writing: list[Outcome] = []
         while len(writing) < _WRITES_AT_ONCE and (key := self._queue.take(now=self._now)):
             if key not in self.services:
-                self._wake(engine.forget(key))
+                self._wake(engine.forget(key, now=self._now))
                 self._queue.done(key)
                 continue
-            outcome = self.outcomes[key] = engine.converge(self.services[key], now=self._now)
+            outcome = self.outcomes[key] = engine.converge(
+                self.services[key], now=self._now, wall=self._before.snapshot.now
+            )
             self._wake(outcome.wake)
             if outcome.is_changed:
                 writing.append(outcome)

@@ -92,20 +92,20 @@ def test_a_service_made_again_does_not_get_what_a_node_has_taken_meanwhile():
 
 
 def test_a_service_made_again_gets_those_of_its_addresses_that_are_unused():
-    w = world().apply(several(addresses="10.0.0.4,10.0.0.5,10.0.0.6,10.0.0.7")).delete("svc")
+    w = world().apply(several(count=4, status="10.0.0.4,10.0.0.5,10.0.0.6,10.0.0.7")).delete("svc")
     w.set_node("n", "10.0.0.5").apply(make_service("thief", ip="10.0.0.4"))
     assert set(w.apply(several(count=4)).ips()) == {f"10.0.0.{end}" for end in (0, 1, 6, 7)}
 
 
 def test_its_own_external_ip_does_not_keep_a_service_from_its_former_address():
-    w = world().apply(make_service(ip="10.0.0.5")).delete("svc")
+    w = world().apply(make_service(status="10.0.0.5")).delete("svc")
     assert w.apply(several(external="10.0.0.5")).ips() == ["10.0.0.5"]
 
 
 @pytest.mark.parametrize(("wanted", "ip"), [(None, "10.0.0.0"), ("manual", "10.1.0.5")])
 def test_a_former_address_of_a_manual_pool_needs_the_pools_name(wanted, ip):
     w = world(LAN, make_pool("manual", "10.1.0.0/24", auto_assign=False))
-    assert w.apply(make_service(ip="10.1.0.5")).delete("svc").apply(
+    assert w.apply(make_service(status="10.1.0.5", pool=wanted)).delete("svc").apply(
         make_service(pool=wanted)
     ).ips() == [ip]
 

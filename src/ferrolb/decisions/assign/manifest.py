@@ -1,0 +1,67 @@
+"""The part of a Service's manifest that decides whether it gets its former address back."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.decisions.assign.address_request import address_request_of
+from ferrolb.decisions.ipam import claim_of, is_compatible
+from ferrolb.model import Annotation
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ferrolb.decisions.ipam import Claim
+    from ferrolb.model import PoolName, PoolSet, Service
+
+
+_MAX_LABELS: Final = 64
+"""Most labels that are remembered. Those of one deleted Service could take megabytes."""
+
+
+class Manifest(NamedTuple):
+    """What is remembered of a Service that holds an address, also after its deletion."""
+
+    uid: str
+    wishes: int
+    """A hash of its sharing key and of the pool and addresses that it requests."""
+    labels: Mapping[str, str] | None
+    """None if there are too many to remember; they then count as unchanged."""
+    load_balancer_class: str
+
+    def is_kept_by(self, service: Service, pools: PoolSet) -> bool:
+        """Return whether a Service has the same sharing key, requests and matching pools.
+
+        Both manifests are compared with today's pools, so a new pool or priority is no change.
+        """
+        if self.wishes != _wishes(service):
+            return False
+        if service.annotation(Annotation.ADDRESS_POOL) in pools.pools:
+            return True
+        claim = claim_of(service)
+        labels = claim.labels if self.labels is None else self.labels
+        before = replace(claim, labels=labels, load_balancer_class=self.load_balancer_class)
+        return _matching(before, pools) == _matching(claim, pools)
+
+
+def manifest_of(service: Service) -> Manifest:
+    """Return what to remember of a Service's manifest."""
+    labels = service.labels if len(service.labels) <= _MAX_LABELS else None
+    return Manifest(service.uid, _wishes(service), labels, service.load_balancer_class or "")
+
+
+def _wishes(service: Service) -> int:
+    requested = address_request_of(service)
+    sharing = service.annotation(Annotation.ALLOW_SHARED_IP)
+    return hash((sharing, requested.pool, frozenset(requested.ips)))
+
+
+def _matching(claim: Claim, pools: PoolSet) -> list[PoolName]:
+    return [
+        name
+        for name, pool in pools.pools.items()
+        if pool.auto_assign
+        and is_compatible(pool, claim)
+        and pool.rules.admits_class(claim.load_balancer_class)
+    ]

@@ -70,7 +70,7 @@ from ferrolb.model.pool import (
     Withheld,
 )
 from ferrolb.model.pool_ranges import PoolRanges
-from ferrolb.model.pool_rules import NO_RULES, PoolRule, PoolRules, Reservation
+from ferrolb.model.pool_rules import NO_RULES, UNKNOWN_NAMESPACE, PoolRule, PoolRules, Reservation
 from ferrolb.model.selector import LabelSelector, Operator, Requirement, label_keys
 from ferrolb.model.service import (
     ADDRESS_ASSIGNED,
@@ -108,6 +108,7 @@ __all__ = [
     "OTHER_SHARING_KEYS",
     "SOURCE_RANGES_ANNOTATION",
     "TAKEAWAY_DELAY_S",
+    "UNKNOWN_NAMESPACE",
     "AddressCondition",
     "AddressEntry",
     "AddressRule",

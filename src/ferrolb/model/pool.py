@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model.pool_rules import NO_RULES, PoolRules, Reservation
+from ferrolb.model.pool_rules import NO_RULES, UNKNOWN_NAMESPACE, PoolRules, Reservation
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -112,6 +112,16 @@ class PoolSet:
     """Whether pools may be missing only because the IPAddressPool CRD was deleted."""
     reserved: Mapping[ServiceKey, Reserved] = field(default_factory=lambda: MappingProxyType({}))
     """What the pools' `ferrolb.io/reserve` annotations give to each Service."""
+
+    unreadable_lines: Mapping[ServiceKey, PoolName] = field(
+        default_factory=lambda: MappingProxyType({})
+    )
+    """The Services whose reservations cannot be read, each with the pool that names it."""
+
+    def awaited_by(self, key: ServiceKey) -> PoolName | None:
+        """Return the pool with an unreadable reservation that is probably this Service's."""
+        lines = self.unreadable_lines
+        return lines.get(key) or lines.get(key._replace(namespace=UNKNOWN_NAMESPACE))
 
     @property
     def is_frozen(self) -> bool:

@@ -33,10 +33,12 @@ _BANS: Final = frozenset(
         PoolRule.MAX_PER_NAMESPACE,
         PoolRule.RETIRED,
         PoolRule.CLASSES,
-        PoolRule.RESERVE,
     }
 )
-"""The pool annotations that can forbid assigning an address."""
+"""The pool annotations that close the pool if they cannot be read."""
+
+UNKNOWN_NAMESPACE: Final = "?"
+"""Stands for the namespace that a malformed reservation lacks."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +47,9 @@ class Reservation:
 
     service: ServiceKey
     ips: tuple[IPAddress, ...]
+    is_unreadable: bool = False
+    """Its line has an error and no valid predecessor: the Service waits, and `ips`, which are the
+    legible addresses, go to nobody. The namespace may be `UNKNOWN_NAMESPACE`."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

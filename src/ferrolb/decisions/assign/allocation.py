@@ -13,6 +13,7 @@ from ferrolb.model import (
     Annotation,
     Family,
     IPFamilyPolicy,
+    PoolRule,
     PoolVerdict,
     Reason,
     families_of,
@@ -68,9 +69,14 @@ class RequestAllocator:
 
     def _allocate_reserved(self) -> Assigned | Refused | None:
         requested = self.request.requested
-        return (
-            self._allocate_with(self._best_of(requested.reserved)) if requested.reserved else None
-        )
+        if requested.reserved:
+            return self._allocate_with(self._best_of(requested.reserved))
+        pool = self.pools.awaited_by(self.request.claim.key)
+        if pool is None or (requested.pool != pool and requested.pool in self.pools.pools):
+            return None
+        text = f"its line in {PoolRule.RESERVE} of pool {pool} cannot be read"
+        verdict = PoolVerdict(pool, Reason.RULE_UNREADABLE, text)
+        return Refused(verdict.reason, text, (verdict,), "correct it; the pool's events say how")
 
     def move_to_reservation(self) -> Assigned | None:
         """Replace a new Service's automatic, unshared addresses by available reserved ones."""

@@ -13,6 +13,7 @@ from ferrolb.decisions.assign.decision import Decision, Pass
 from ferrolb.decisions.assign.known import AS_MARKED, NOTHING_KNOWN, Known, known_after
 from ferrolb.decisions.assign.manifest import Manifest, manifest_of
 from ferrolb.decisions.assign.memory import Former, MissingPools, Unconfirmed, Written
+from ferrolb.decisions.assign.near_misses import near_misses
 from ferrolb.decisions.assign.newcomers import Newcomers
 from ferrolb.decisions.assign.outcome import Outcome, differs, untouched
 from ferrolb.decisions.assign.precedence import Precedence
@@ -94,6 +95,7 @@ class Engine:
         self._provisional_since: dict[ServiceKey, float] = {}
         self._former = Former()
         self._manifests: dict[ServiceKey, Manifest] = {}
+        self._load_balancers: set[ServiceKey] = set()
         self._newcomers = Newcomers()
         self._precedence = Precedence(self._allocator)
         self._unconfirmed = Unconfirmed()
@@ -359,6 +361,7 @@ class Engine:
             self._former.put(key, held.ips, manifest)
             self._hold_back(key, [ip for ip in held.ips if ip in had])
         self._newcomers.forget(key)
+        self._load_balancers.discard(key)
         self._precedence.forget(key)
         self._known.pop(key, None)
         self._unconfirmed.drop(key)
@@ -413,8 +416,13 @@ class Engine:
         return self._allocator.usage()
 
     def breaches(self) -> tuple[Breach, ...]:
-        """Return the pool restrictions, such as exclusions or quotas, that held addresses break."""
-        return self._allocator.breaches()
+        """Return the pool restrictions, such as exclusions or quotas, that held addresses break.
+
+        They are followed by the reservations that narrowly miss a Service's name.
+        """
+        if self._pools is None or not self._pools.reserved:
+            return self._allocator.breaches()
+        return *self._allocator.breaches(), *near_misses(self._pools, self._load_balancers)
 
     def pools_touched(self) -> frozenset[PoolName]:
         """Return the pools, also deleted ones, whose counters may have changed since last asked."""
@@ -453,6 +461,10 @@ class Engine:
         return None
 
     def _note_status(self, service: Service) -> None:
+        if service.is_load_balancer:
+            self._load_balancers.add(service.key)
+        else:
+            self._load_balancers.discard(service.key)
         self._renumbering.note(service.key, service if self._is_handled(service) else None)
 
     def _note_request(self, service: Service) -> frozenset[ServiceKey]:

@@ -17,7 +17,7 @@ from ferrolb.decisions.config.conflicts import Candidate, DraftT, Resolution, re
 from ferrolb.decisions.config.diagnosis import explain_line, intended_prefixes
 from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, errors_of, remarks_of
 from ferrolb.decisions.config.path_annotations import own_annotations
-from ferrolb.decisions.config.pool_rules import exclusion_remarks, read_pool_rules
+from ferrolb.decisions.config.pool_rules import exclusion_remarks, folding_remarks, read_pool_rules
 from ferrolb.decisions.config.pools import (
     LEGACY_POOL_KIND,
     POOL_KIND,
@@ -147,7 +147,7 @@ def parse_pools(objects: PoolObjects, *, accepted: AcceptedPools) -> PoolConfig:
             pools=MappingProxyType(in_force),
             communities=MappingProxyType(dict(communities.in_force)),
         ),
-        remarks=(*_remarks(objects, candidates, in_force), *outside),
+        remarks=(*_remarks(objects, candidates, in_force, pool_set), *outside),
     )
 
 
@@ -173,6 +173,7 @@ def _remarks(
     objects: PoolObjects,
     candidates: Sequence[Candidate[PoolDraft]],
     in_force: Mapping[ObjectRef, PoolDraft],
+    pools: PoolSet,
 ) -> Iterator[ConfigRemark]:
     for candidate in candidates:
         yield from remarks_of(candidate.ref, pool_remarks(candidate.draft))
@@ -185,7 +186,8 @@ def _remarks(
             strays = stray_annotations(kind, own_annotations(raw))
             yield from remarks_of(ObjectRef(kind, *object_name(raw)), strays)
     for ref, draft in in_force.items():
-        yield from remarks_of(ref, list(exclusion_remarks(draft)))
+        issues = [*exclusion_remarks(draft, pools.pools[draft.name]), *folding_remarks(draft)]
+        yield from remarks_of(ref, issues)
     for raw in objects.config_maps:
         yield from remarks_of(
             ObjectRef(CONFIG_MAP_KIND, *object_name(raw)), config_map_remarks(raw)

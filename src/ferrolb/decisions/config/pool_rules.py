@@ -16,12 +16,13 @@ from ferrolb.decisions.config.durations import read_seconds
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.overlap import PrefixIndex
 from ferrolb.decisions.config.path_annotations import own_annotations
-from ferrolb.decisions.config.reservations import read_reservations
+from ferrolb.decisions.config.reservations import is_folded, read_reservations, write_reservations
 from ferrolb.decisions.config.slips import plain
 from ferrolb.model import (
     NO_CLASS,
     NO_RULES,
     BadAddress,
+    Pool,
     PoolRule,
     PoolRules,
     parse_address,
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
     from ferrolb.decisions.config.pools import PoolDraft
-    from ferrolb.model import IPNetwork, Json, Reservation
+    from ferrolb.model import IPNetwork, Json
 
 MAX_EXCLUDED_PREFIXES: Final = 65_536
 """Most prefixes in `ferrolb.io/exclude`, as for a pool: one IPv6 range can need 254."""
@@ -57,8 +58,7 @@ def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules
         if rule not in annotations:
             continue
         text = str(annotations[rule])
-        # `plain` would join lines
-        value = read(text if rule is PoolRule.RESERVE else plain(text).strip())
+        value = read(plain(text).strip())
         if isinstance(value, _Unreadable):
             message = f"annotation {rule} cannot be read: {value.cause}"
             issues.append(Issue(rule_path(rule), message))
@@ -68,12 +68,42 @@ def read_pool_rules(raw: Json, *, last: PoolRules = NO_RULES) -> tuple[PoolRules
             value, text = getattr(last, name), dict(last.texts).get(rule, text)
         rules = replace(rules, texts=(*rules.texts, (rule, text)))
         rules = replace(rules, written=rules.written | {rule}, **{name: value})  # type: ignore[arg-type]
+    if PoolRule.RESERVE in annotations:
+        rules, errors = _with_reservations(rules, str(annotations[PoolRule.RESERVE]), last=last)
+        issues += errors
     return rules, issues
 
 
-def exclusion_remarks(draft: PoolDraft) -> Iterator[Issue]:
+def _with_reservations(
+    rules: PoolRules, text: str, *, last: PoolRules
+) -> tuple[PoolRules, list[Issue]]:
+    rule = PoolRule.RESERVE
+    lines, errors = read_reservations(text, last.reservations)
+    rules = replace(
+        rules,
+        reservations=lines,
+        written=rules.written | {rule},
+        texts=(*rules.texts, (rule, write_reservations(lines) if errors else text)),
+        unreadable=rules.unreadable | {rule for line in lines if line.is_unreadable},
+    )
+    return rules, [
+        Issue(rule_path(rule), f"annotation {rule} cannot be read: {error}") for error in errors
+    ]
+
+
+def folding_remarks(draft: PoolDraft) -> Iterator[Issue]:
+    """Yield a warning if YAML has joined the lines of `ferrolb.io/reserve` to a comment."""
+    if is_folded(dict(draft.rules.texts).get(PoolRule.RESERVE, "")):
+        yield Issue(
+            rule_path(PoolRule.RESERVE),
+            f"annotation {PoolRule.RESERVE} has reservations inside a comment, where they have no "
+            'effect; give each a line, in YAML after "|" and not ">"',
+        )
+
+
+def exclusion_remarks(draft: PoolDraft, pool: Pool) -> Iterator[Issue]:
     """Yield warnings if `ferrolb.io/exclude` covers none or all of a pool, as typing errors do."""
-    excluded, path = draft.rules.excluded, rule_path(PoolRule.EXCLUDE)
+    excluded, path = pool.rules.excluded, rule_path(PoolRule.EXCLUDE)
     if not excluded:
         return
     own = PrefixIndex()
@@ -85,7 +115,7 @@ def exclusion_remarks(draft: PoolDraft) -> Iterator[Issue]:
             f"annotation {PoolRule.EXCLUDE} has no effect for {quote_some(outside)}, which this "
             "pool does not contain; correct or remove that part",
         )
-    for version in draft.rules.covered_versions(prefix for _, prefix in draft.prefixes()):
+    for version in pool.rules.covered_versions(prefix for _, prefix in draft.prefixes()):
         yield Issue(
             path,
             f"annotation {PoolRule.EXCLUDE} means {quote_some(excluded)}, which leaves the pool no "
@@ -115,11 +145,6 @@ def _excluded(text: str) -> tuple[IPNetwork, ...] | _Unreadable:
         if len(prefixes) > MAX_EXCLUDED_PREFIXES:
             return _Unreadable(f"it has over {MAX_EXCLUDED_PREFIXES} prefixes; join some of them")
     return tuple(prefixes)
-
-
-def _reservations(text: str) -> tuple[Reservation, ...] | _Unreadable:
-    read = read_reservations(text)
-    return _Unreadable(read) if isinstance(read, str) else read
 
 
 def _seconds(text: str) -> float | _Unreadable:
@@ -163,6 +188,5 @@ _READERS: Final[Mapping[PoolRule, tuple[str, Callable[[str], object]]]] = {
     PoolRule.CLASSES: ("classes", _classes),
     PoolRule.EXTERNAL_IPS: ("takes_external_ips", _word("request", "ignore")),
     PoolRule.ANNOUNCE_CLASSES: ("announced_classes", _classes),
-    PoolRule.RESERVE: ("reservations", _reservations),
 }
-"""For each annotation, its field of `PoolRules` and its parser."""
+"""For each annotation that is read as a whole, its field of `PoolRules` and its parser."""

@@ -32,6 +32,7 @@ from ferrolb.model import (
     Namespace,
     Pool,
     PoolName,
+    PoolRanges,
     PoolRules,
     ServiceAllocation,
     quote,
@@ -152,8 +153,9 @@ def resolve_pool(
 
     Unassignable addresses, such as loopback and multicast, are removed only at this step: overlaps
     and aggregation lengths are checked against the ranges as written, as in MetalLB.
+    Exclusions of a former IPv6 prefix move to the present one.
     """
-    return Pool(
+    pool = Pool(
         name=draft.name,
         entries=tuple(without_never_given(entry) for entry in draft.entries),
         auto_assign=draft.auto_assign,
@@ -162,6 +164,11 @@ def resolve_pool(
         legacy=draft.legacy,
         rules=draft.rules,
     )
+    if all(prefix.version == 4 for prefix in pool.rules.excluded):
+        return pool
+    ranges = PoolRanges(pool)
+    excluded = tuple(ranges.renumbered_prefix(prefix) or prefix for prefix in pool.rules.excluded)
+    return replace(pool, rules=replace(pool.rules, excluded=excluded))
 
 
 def _resolve_allocation(

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.diagnosis import explain_address
 from ferrolb.decisions.config.slips import plain
 from ferrolb.model import (
     MAX_ADDRESS_COUNT,
+    UNKNOWN_NAMESPACE,
     BadAddress,
     PoolRanges,
     Reservation,
@@ -18,7 +20,9 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from ferrolb.model import IPAddress, Pool
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from ferrolb.model import Pool
 
 MAX_RESERVATIONS: Final = 4_000
 """Most Services in one pool's annotation. At 64 bytes a line, they fill the 256 KiB that the API
@@ -26,28 +30,92 @@ server allows for an object's annotations."""
 
 _LABEL: Final = r"([a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?)"
 _SERVICE: Final = re.compile(rf"{_LABEL}\s?/\s?{_LABEL}")
+_ENTRY: Final = re.compile(rf"\b{_SERVICE.pattern}\s?=\s?[0-9a-f]{{1,4}}[.:]")
 
 
-def read_reservations(text: str) -> tuple[Reservation, ...] | str:
-    """Parse the annotation, or return its first error. Lines for the same Service add up."""
-    found: dict[ServiceKey, tuple[IPAddress, ...]] = {}
+def read_reservations(
+    text: str, last: Sequence[Reservation] = ()
+) -> tuple[tuple[Reservation, ...], list[str]]:
+    """Parse each line by itself; return the reservations, and an error for each bad line.
+
+    Lines for the same Service add up. The Service of a bad line keeps what it has in `last`, the
+    previous result; if it has nothing there, its reservation is marked as unreadable.
+    """
+    found: dict[ServiceKey, Reservation] = {}
+    bad_lines, errors = [], []
     for number, written in enumerate(text.splitlines(), start=1):
-        if not (line := plain(written).partition("#")[0].strip()):
-            continue
-        read = _read_line(line)
-        if isinstance(read, str):
-            return f"line {number}: {read}"
-        key = read.service
-        ips = found[key] = tuple(dict.fromkeys((*found.get(key, ()), *read.ips)))
-        ipv4 = sum(ip.version == 4 for ip in ips)
-        if max(ipv4, len(ips) - ipv4) > MAX_ADDRESS_COUNT:
-            return (
-                f"line {number}: {key} has more addresses of one family than the limit of "
-                f"{MAX_ADDRESS_COUNT}; remove some"
-            )
-        if len(found) > MAX_RESERVATIONS:
-            return f"it names more Services than the limit of {MAX_RESERVATIONS}; split the pool"
-    return tuple(Reservation(key, ips) for key, ips in found.items())
+        line = plain(written).partition("#")[0].strip()
+        if line and (error := _add_line(line, found)):
+            bad_lines.append(line)
+            errors.append(f"line {number}: {error}")
+    if bad_lines:
+        valid = [line for line in last if not line.is_unreadable]
+        meant = list(_meant_by(bad_lines, valid))
+        is_garbage = not found and all(
+            line.service.namespace == UNKNOWN_NAMESPACE for line in meant
+        )
+        found |= {line.service: line for line in (valid if is_garbage and valid else meant)}
+    return tuple(found.values()), errors
+
+
+def write_reservations(lines: Iterable[Reservation]) -> str:
+    """Return an annotation with the readable ones of these reservations."""
+    return "".join(
+        f"{line.service}={','.join(map(str, line.ips))}\n"
+        for line in lines
+        if not line.is_unreadable
+    )
+
+
+def is_folded(text: str) -> bool:
+    """Return whether a comment has swallowed reservations, because YAML has joined the lines.
+
+    A line that is commented out does not count, nor does a note between intact lines.
+    """
+    lines = [plain(line).lower().partition("#") for line in text.strip().splitlines()]
+    # folding leaves a line break only where the YAML has a blank line
+    may_be_note = len(lines) > 1 and any(content.strip() for content, _, _ in lines)
+    for _, _, comment in lines:
+        starts = [found.start() for found in _ENTRY.finditer(comment.lstrip("# "))]
+        if len(starts) > 1 or (any(starts) and not may_be_note):
+            return True
+    return False
+
+
+def _add_line(line: str, found: dict[ServiceKey, Reservation]) -> str:
+    """Add a line's addresses to its Service's; return what is wrong with the line instead."""
+    if isinstance(read := _read_line(line), str):
+        return read
+    key = read.service
+    if key not in found and len(found) >= MAX_RESERVATIONS:
+        return f"it names more Services than the limit of {MAX_RESERVATIONS}; split the pool"
+    ips = tuple(dict.fromkeys((*found.get(key, read).ips, *read.ips)))
+    ipv4 = sum(ip.version == 4 for ip in ips)
+    if max(ipv4, len(ips) - ipv4) > MAX_ADDRESS_COUNT:
+        return (
+            f"{key} has more addresses of one family than the limit of {MAX_ADDRESS_COUNT}; "
+            "remove some"
+        )
+    found[key] = Reservation(key, ips)
+    return ""
+
+
+def _meant_by(bad_lines: Iterable[str], last: Sequence[Reservation]) -> Iterator[Reservation]:
+    """Yield what stands in for bad lines, by the names and addresses that are legible in them."""
+    by_service = {line.service: line for line in last}
+    by_address = {ip: line for line in last for ip in line.ips}
+    for text in bad_lines:
+        words = re.findall(r"[\w./:-]+", re.sub(r"\s?/\s?", "/", text.lower()))
+        parsed = (parse_address(word.partition("/")[0]) for word in words)
+        ips = tuple(ip for ip in parsed if not isinstance(ip, BadAddress))
+        names = (_SERVICE.fullmatch(word.partition(":")[0]) for word in words)
+        keys = [ServiceKey(*name.groups()) for name in names if name]
+        keys = keys or [by_address[ip].service for ip in ips if ip in by_address]
+        if not keys and (labels := re.findall(_LABEL, re.split("=|: ", text.lower())[0])):
+            keys = [ServiceKey(UNKNOWN_NAMESPACE, labels[-1])]
+        for key in keys:
+            yield by_service.get(key) or Reservation(key, ips, is_unreadable=True)
+            ips = () if key not in by_service else ips  # once is enough to keep them from others
 
 
 def _read_line(line: str) -> Reservation | str:
@@ -77,7 +145,7 @@ def locate_reservations(pool: Pool) -> tuple[tuple[Reservation, ...], list[Reser
     for line in pool.rules.reservations:
         located = {ip: ip if ip in ranges else ranges.renumbered(ip) for ip in line.ips}
         if ips := tuple(dict.fromkeys(ip for ip in located.values() if ip is not None)):
-            inside.append(Reservation(line.service, ips))
+            inside.append(replace(line, ips=ips))
         if missing := tuple(ip for ip, found in located.items() if found is None):
             outside.append(Reservation(line.service, missing))
     return tuple(inside), outside

@@ -31,28 +31,38 @@ def with_reservations(
     reserved: dict[ServiceKey, Reserved] = {}
     # a Service waits for its invalid pool, since it would keep another pool's address for good
     awaited: dict[ServiceKey, Reserved] = {}
+    unreadable: dict[ServiceKey, PoolName] = {}
     errors: list[ConfigError] = []
     remarks: list[ConfigRemark] = []
     for raw in sorted(objects, key=_age):
         ref = ObjectRef(POOL_KIND, *object_name(raw))
         name = PoolName(ref.name)
-        if (pool := by_name.get(name)) is None:
-            lines = read_pool_rules(raw)[0].reservations
-            awaited.update((line.service, Reserved(name, line.ips)) for line in lines)
-        elif pool.rules.reservations:
+        pool = by_name.get(name)
+        lines = (read_pool_rules(raw)[0] if pool is None else pool.rules).reservations
+        unreadable.update((line.service, name) for line in lines if line.is_unreadable)
+        if pool is None:
+            awaited.update((line.service, Reserved(name, line.ips)) for line in _readable(lines))
+        elif lines:
             lines, outside = locate_reservations(pool)
             by_name[name] = replace(pool, reservations=lines)
             twice = []
-            for line in lines:
+            for line in _readable(lines):
                 first = reserved.setdefault(line.service, Reserved(name, line.ips))
                 if first.pool != name:
                     twice.append(_named_twice(line.service, first.pool))
             errors += errors_of(ref, twice)
-            remarks += remarks_of(ref, [*map(_outside, outside)])
+            remarks += remarks_of(ref, [*map(_outside, _readable(outside))])
     applied = replace(
-        pools, pools=MappingProxyType(by_name), reserved=MappingProxyType(awaited | reserved)
+        pools,
+        pools=MappingProxyType(by_name),
+        reserved=MappingProxyType(awaited | reserved),
+        unreadable_lines=MappingProxyType(unreadable),
     )
     return applied, errors, remarks
+
+
+def _readable(lines: Sequence[Reservation]) -> list[Reservation]:
+    return [line for line in lines if not line.is_unreadable]
 
 
 def _age(raw: Json) -> tuple[bool, str, tuple[str, str]]:

@@ -50,7 +50,7 @@ def unmet_reservations(
                 yield breach([other, *owners], text)
     for line in state.pool.reservations:
         held = allocations.get(line.service)
-        if held is None or held.is_doubtful:
+        if held is None or held.is_doubtful or line.is_unreadable:
             continue
         lacking = [ip for ip in line.ips if ip not in held.ips]
         if lacking and (instead := [ip for ip in held.ips if ip not in line.ips]):

@@ -11,6 +11,7 @@ from ferrolb.decisions.assign import (
     POOL_REASONS,
     Outcome,
     address_request_of,
+    near_misses,
     reason_of,
     refusal_text,
 )
@@ -51,6 +52,7 @@ from ferrolb.model import (
     IPFamilyPolicy,
     Json,
     Pool,
+    PoolRule,
     PoolVerdict,
     Reason,
     Service,
@@ -89,7 +91,8 @@ def needs_all_services(decisions: Decisions, service: Service) -> bool:
     if any(rules.max_per_namespace is not None or rules.announced_classes for rules in rules):
         return True
     requested = address_request_of(service, decisions.pools.pools)
-    if requested.is_several or requested.reserved:
+    is_nearly_named = any(near_misses(decisions.pools.pools, {service.key}))
+    if requested.is_several or requested.reserved or is_nearly_named:
         return True
     if service.ingress or requested.ips:
         return False
@@ -309,7 +312,9 @@ def _unreadable_bans(decisions: Decisions, pool: Pool) -> str:
 
     Each error is prefixed with ": ", so that the result can be appended to a message.
     """
-    paths = set(map(rule_path, pool.rules.unreadable_bans))
+    paths = set(
+        map(rule_path, pool.rules.unreadable_bans or pool.rules.unreadable & {PoolRule.RESERVE})
+    )
     return "".join(
         f": {error.message}"
         for error in decisions.pools.errors

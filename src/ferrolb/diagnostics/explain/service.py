@@ -240,6 +240,9 @@ def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) 
         Kind.CONTROLLER: ["controller"],
     }
     pool = (view.pool_of(service, ips) if ips else None) or service.allocated_from
+    path[Kind.POOL] = [
+        breach.pool for breach in decisions.breaches if service.key in breach.services
+    ]
     if not (pool := PoolName(pool or service.annotation(Annotation.ADDRESS_POOL))):
         return path
     refs = advertisements_for(decisions, pool) | {kubectl.own_ref(snapshot, POOL_KIND, pool)}
@@ -255,7 +258,11 @@ def _path(decisions: Decisions, service: Service, ways: Sequence[Announcement]) 
     refs |= {kubectl.own_ref(snapshot, PEER_KIND, name) for name in peers}
     reserved = view.pools.reserved.get(service.key)
     pools = [pool, reserved.pool] if reserved else [pool]
-    path |= {Kind.POOL: pools, Kind.PEER: peers, Kind.OBJECT: set(names_in(refs))}
+    path |= {
+        Kind.POOL: [*pools, *path[Kind.POOL]],
+        Kind.PEER: peers,
+        Kind.OBJECT: set(names_in(refs)),
+    }
     if ways:
         path[Kind.NODE] = {
             node for announcement in ways for node in announcement.nodes

@@ -49,7 +49,7 @@ def reservation_patches(decisions: Decisions, names: Collection[str] = ()) -> Re
         metadata = object_at(decisions.snapshot.find(POOL_KIND, name), "metadata")
         written = text_at(metadata, "annotations", PoolRule.RESERVE).rstrip().splitlines()
         lines = (*written, *_new_lines(pools, pool, held=held, gaps=result.gaps))
-        text = "".join(f"{line.rstrip().expandtabs()}\n" for line in lines)
+        text = "".join(f"{_printable(line.rstrip().expandtabs())}\n" for line in lines)
         if why := _why_unusable(text):
             result.gaps.append(f"no patch for pool {quote(name)}: {PoolRule.RESERVE}: {why}")
         elif text:
@@ -107,9 +107,14 @@ def _new_lines(
             yield f"{key} = {', '.join(map(str, new))}"
 
 
+def _printable(line: str) -> str:
+    """Remove what a terminal would obey or hide. The controller ignores such characters too."""
+    return "".join(char if char.isprintable() else " " * char.isspace() for char in line)
+
+
 def _why_unusable(text: str) -> str:
-    if isinstance(error := read_reservations(text), str):
-        return error
+    if errors := read_reservations(text)[1]:
+        return errors[0]
     if len(text.encode()) > _MAX_BYTES:
         return f"it exceeds the API server's limit of {_MAX_BYTES >> 10} KiB; split the pool"
     return ""

@@ -43,11 +43,11 @@ def test_each_service_keeps_its_last_64_bits_and_new_ones_get_the_rest(is_runnin
         (["fd0b::/64"], "fd0b::7"),
         (["fd0b::/126", "fd0c::/120"], "fd0c::7"),
         (["fd0b::/63"], "fd0b::"),
-        (["fd0b::/120", "fd0c::/120"], "fd0b::"),
+        (["fd0b::/120", "fd0c::/120"], "fd0b::7"),
         (["fd0b::/126"], "fd0b::"),
     ],
 )
-def test_the_pool_needs_exactly_one_such_address(ranges, ip):
+def test_the_most_similar_subnet_with_such_an_address_is_taken(ranges, ip):
     w = world(holding("svc", "fd0a::7")).set_pools(make_pool("p", *ranges))
     assert w.wait_out_delay().ips() == [ip]
 
@@ -85,3 +85,20 @@ def test_only_the_loss_of_the_first_family_moves_it_to_a_pool_with_both(left, ot
     w = world(holding("svc", "10.0.0.5,fd0a::7", **PREFER, **fields))
     w.set_pools(make_pool("p", left), make_pool("q", *other))
     assert w.wait_out_delay().restart().ips() == ips
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+def test_services_and_rules_follow_a_public_prefix_beside_a_private_one(is_running):
+    def pools(site):
+        ranges = (
+            f"{net}::1-{net}::9" for net in (f"2001:db8:{site}:1", f"2001:db8:{site}:2", "fd0a")
+        )
+        rules = {"exclude": "2001:db8:a:1::/126", "reserve": "default/r = 2001:db8:a:2::5"}
+        return loaded(pool_object("p", *ranges, **rules))
+
+    w = World().configure(pools("a"))
+    w.apply(holding("r"), holding("s", "2001:db8:a:2::7"), holding("t", "fd0a::7"))
+    w.pools = pools("b")
+    (w.configure(w.pools) if is_running else w.restart()).wait_out_delay().apply(holding("u"))
+    wanted = ["2001:db8:b:2::5", "2001:db8:b:2::7", "fd0a::7", "2001:db8:b:1::4"]
+    assert [ip for name in "rstu" for ip in w.ips(name)] == wanted

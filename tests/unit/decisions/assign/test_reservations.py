@@ -144,3 +144,23 @@ def test_several_addresses_outlast_a_typing_error_and_a_replaced_pool():
     w = World().configure(good).apply(make_service()).forget_history()
     w.configure(pools("oops")).restart().wait(10).configure(loaded(SPARE)).wait(1).configure(good)
     assert (w.wait(10).ips(), w.writes) == ([ONE, THREE], [])
+
+
+@pytest.mark.parametrize("bad", [f"default/svc: {ONE}", f"svc = {ONE}", f"{LINE}/32", f"{LINE}, x"])
+def test_only_the_service_of_a_bad_line_waits(bad):
+    w = world(f"{bad}\ndefault/b = {THREE}", SPARE).apply(*map(make_service, ["a", "b", "svc"]))
+    assert (w.ips("a"), w.ips("b"), w.ips()) == ([TWO], [THREE], [])
+    assert reason_of(w.last().verdict) is Reason.RULE_UNREADABLE
+    assert w.configure(pools()).ips() == [ONE]
+
+
+@pytest.mark.parametrize("name", ["dns/web-1", "default/wbe-1", "default/web1", "web-1/default"])
+def test_a_line_that_nearly_names_a_service_gets_a_remark(name):
+    w = world(f"{name} = {ONE}").apply(make_service("web-1"))
+    assert f'"{name}"' in remark(w)
+    assert not w.apply(make_service(name)).engine.breaches()
+
+
+@pytest.mark.parametrize("name", ["default/web-2", "default/mail", "dns/wbe-1"])
+def test_a_line_for_a_service_to_come_gets_none(name):
+    assert not world(f"{name} = {ONE}").apply(make_service("web-1")).engine.breaches()

@@ -60,12 +60,34 @@ UNREADABLE = {
 
 
 @pytest.mark.parametrize("cause", UNREADABLE)
-def test_an_unreadable_value_is_refused_or_keeps_the_last_or_closes_the_pool(cause):
-    bad, good = reserving(UNREADABLE[cause]), load(reserving(CLEAN))
-    assert cause in judged(bad)["status"]["message"]
-    assert load(bad).pools.pools["p"].rules.is_closed
-    later = load(bad, accepted=good.accepted)
-    assert (later.pools, len(later.errors)) == (good.pools, 1)
+def test_a_bad_line_is_refused_or_leaves_the_others_in_force(cause):
+    assert cause in judged(reserving(UNREADABLE[cause]))["status"]["message"]
+    config = load(reserving(f"x/y = 10.0.99.9\n{UNREADABLE[cause]}"))
+    assert lines(config)["x/y"] == ["10.0.99.9"]
+    assert config.errors
+    assert not config.pools.pools["p"].rules.is_closed
+
+
+@pytest.mark.parametrize("bad", ["shop/web = 10.0.0.256", "shop web = 10.0.0.1", "shop/web"])
+def test_a_bad_line_keeps_its_last_reservation_while_others_change(bad):
+    cluster = Cluster(reserving(CLEAN))
+    cluster.apply(reserving(f"{bad}\nx/y = 10.0.0.9"))
+    cluster.restart()
+    config = cluster.configuration().load_pools(cluster.speakers[0].accepted.pools)
+    assert lines(config) == {"shop/web": ["10.0.0.1"], "x/y": ["10.0.0.9"]}
+
+
+@pytest.mark.parametrize(
+    ("text", "remarks"),
+    [
+        ("# namespace/name = addresses a/b = 10.0.0.1", 1),
+        ("a/b = 10.0.0.1 # the web a/c = fd00::1\n", 1),
+        ("# a/b = 10.0.0.1", 0),
+        ("# namespace/name = addresses", 0),
+    ],
+)
+def test_lines_that_yaml_has_folded_into_a_comment_get_a_remark(text, remarks):
+    assert len(load(reserving(text)).remarks) == remarks
 
 
 def test_the_last_valid_lines_outlast_a_restart():

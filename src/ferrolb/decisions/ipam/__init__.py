@@ -14,6 +14,7 @@ from ferrolb.decisions.ipam.occupancy import AddressChange
 from ferrolb.decisions.ipam.pools import PoolUsage, is_compatible, why_reserved
 from ferrolb.decisions.ipam.refusal import Refused
 from ferrolb.decisions.ipam.rules import Breach
+from ferrolb.decisions.ipam.sharing import why_not_joined
 
 __all__ = [
     "AddressChange",
@@ -30,5 +31,6 @@ __all__ = [
     "UseKind",
     "claim_of",
     "is_compatible",
+    "why_not_joined",
     "why_reserved",
 ]

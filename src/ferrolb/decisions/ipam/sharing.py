@@ -52,6 +52,15 @@ def why_not_unasked(claim: Claim, other: ServiceKey, others_terms: Terms) -> str
     return f"only one of this Service and {other} has externalTrafficPolicy Local"
 
 
+def why_not_joined(claim: Claim, other: Claim) -> str:
+    """Return which rule keeps a Service from another's address unless it asks; "" if none does."""
+    if common := set(claim.terms.ports).intersection(other.terms.ports):
+        return f"both use port {min(common)}"
+    return why_apart(claim, other.key, other.terms) or why_not_unasked(
+        claim, other.key, other.terms
+    )
+
+
 def why_port_taken(other: ServiceKey, others_terms: Terms) -> str:
     """Return which Service uses a port of a shared address, and the remedy."""
     if others_terms.is_being_deleted:

@@ -37,7 +37,7 @@ from ferrolb.diagnostics.explain import (
     users_of,
 )
 from ferrolb.diagnostics.snapshot import Decisions
-from ferrolb.model import IPAddress, NodeName, PoolName, ServiceKey, quote, text_at
+from ferrolb.model import Annotation, IPAddress, NodeName, PoolName, ServiceKey, quote, text_at
 from ferrolb.platform import kube
 
 if TYPE_CHECKING:
@@ -217,6 +217,8 @@ class Explainer:
                 )
             ),
         )
+        if any(service.annotation(Annotation.ALLOW_SHARED_IP) for service in services):
+            await survey.read_sharers(keys[0].namespace)
         if any(depends_on_summary(self._decisions(), service) for service in services):
             await survey.read_services()
             if survey.snapshot().has_all_services:

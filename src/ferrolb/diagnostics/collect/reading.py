@@ -26,6 +26,7 @@ from ferrolb.diagnostics.snapshot import (
 )
 from ferrolb.model import (
     ADDRESSES_ANNOTATION,
+    Annotation,
     IPAddress,
     Namespace,
     NodeName,
@@ -216,6 +217,18 @@ class Survey:
             return kube.decode_service(data) if any(text in content for text in texts) else None
 
         self._add_services(filter(None, await self._read(kube.SERVICES, _ALL, decode)))
+
+    async def read_sharers(self, namespace: str) -> None:
+        """Read the Services with a sharing key; only one namespace's if the rest is forbidden."""
+        listing = await self._source.read(kube.SERVICES, _ALL)
+        if listing.failure:
+            listing = await self._source.read(kube.SERVICES, Query(namespace=namespace))
+        name = Annotation.ALLOW_SHARED_IP.encode()
+
+        def decode(data: msgspec.Raw) -> kube.ServiceObject | None:
+            return kube.decode_service(data) if name in bytes(data) else None
+
+        self._add_services(filter(None, self._decode(kube.SERVICES, listing, decode)))
 
     async def read_events(self, key: ServiceKey) -> None:
         """Read the events of one Service."""

@@ -19,7 +19,7 @@ from ferrolb.diagnostics.explain.migration.report import check_migration, check_
 from ferrolb.diagnostics.explain.migration.services import has_newer_selectors
 from ferrolb.diagnostics.explain.node import explain_node
 from ferrolb.diagnostics.explain.peer import explain_peer
-from ferrolb.diagnostics.explain.pending import needs_all_services
+from ferrolb.diagnostics.explain.pending import can_decide, needs_all_services
 from ferrolb.diagnostics.explain.pool import explain_pool
 from ferrolb.diagnostics.explain.preflight import cluster_preflight
 from ferrolb.diagnostics.explain.programs import controller_problem, unreached_webhook
@@ -44,6 +44,7 @@ __all__ = [
     "Migration",
     "State",
     "as_sentence",
+    "can_decide",
     "carried_by_node",
     "check_migration",
     "check_way_back",

@@ -46,6 +46,7 @@ from ferrolb.diagnostics.explain.programs import (
     speaker_problem,
 )
 from ferrolb.diagnostics.explain.routing import Routing
+from ferrolb.diagnostics.explain.sharing import not_sharing
 from ferrolb.diagnostics.explain.summaries import misleading_summary
 from ferrolb.diagnostics.report import Answer, Cause, Severity, name_some
 from ferrolb.model import (
@@ -68,7 +69,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.assign import Outcome
     from ferrolb.diagnostics.explain.checks.examination import Examination
-    from ferrolb.diagnostics.snapshot import Decisions, Snapshot
+    from ferrolb.diagnostics.snapshot import Decisions
 
 _ORDER: Final = (Severity.ERROR, Severity.WARNING, Severity.UNKNOWN, Severity.OK)
 
@@ -137,7 +138,9 @@ def diagnose(
         own = [
             *_about_address(decisions, service),
             *_about_ways(ways, connections),
-            *filter(None, [misleading_summary(decisions, service)]),
+            *filter(
+                None, [misleading_summary(decisions, service), not_sharing(decisions, service)]
+            ),
             *about_backends(decisions.snapshot, service),
             *filter(None, about_clients(decisions, service, connections)),
         ]
@@ -190,7 +193,7 @@ def explain_service(
     causes += [Cause("from here", connection.describe()) for connection in connections]
     causes += [cause for announcement in found.ways for cause in announcement.causes]
     if found.ways:
-        causes += _background(snapshot, service)
+        causes += _background(examination.decisions, service)
     if problem:
         answer = answer_of(problem, snapshot, found.opening, causes)
     else:
@@ -457,11 +460,14 @@ def _about_ways(
         yield found
 
 
-def _background(snapshot: Snapshot, service: Service) -> Iterator[Cause]:
+def _background(decisions: Decisions, service: Service) -> Iterator[Cause]:
+    snapshot = decisions.snapshot
     if nodes := snapshot.endpoints.get(service.key, Endpoints()).nodes:
         yield Cause("endpoints", f"on {name_some(sorted(nodes))}")
     if service.allocated_from:
         yield Cause("pool", service.allocated_from)
+        if can_decide(snapshot) and (rule := decisions.assigner.decide(service).verdict.rule):
+            yield Cause("rule", f"a Service gets {rule}")
 
 
 def _how_to_test(service: Service, *, is_connected: bool, answers_ping: bool) -> str:

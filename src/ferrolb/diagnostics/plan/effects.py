@@ -149,7 +149,9 @@ class Comparison:
             is_same = loss in verdict.explanation
             return code, verdict.explanation if is_same else f"{loss}; {verdict.explanation}"
         if now.addresses < then.addresses and now.announced() <= then.announced():
-            return EffectCode.ADDRESS_ASSIGNED, f"from pool {quote(outcome.pool)}"
+            rule = write.outcome.verdict.rule if write and not now.addresses else None
+            source = f"from pool {quote(outcome.pool)}"
+            return EffectCode.ADDRESS_ASSIGNED, f"{source}: {rule}" if rule else source
         if now.addresses < then.addresses:
             return self._node_effect(self.after.snapshot.services[key], now, then)
         return EffectCode.ADDRESS_CHANGED, loss

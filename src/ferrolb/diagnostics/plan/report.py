@@ -28,7 +28,7 @@ from ferrolb.diagnostics.report import (
     name_some,
     render_text,
 )
-from ferrolb.model import MAINTENANCE_ANNOTATION, TAKEAWAY_DELAY_S, Reason
+from ferrolb.model import MAINTENANCE_ANNOTATION, TAKEAWAY_DELAY_S, Reason, describe_classes
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -61,6 +61,7 @@ _PROBLEMS: Final = {
     "addressesMissing": "would have fewer addresses than it asks for",
     "badRequest": "would have an invalid request",
     "stillWaiting": "would still wait for an address",
+    "otherClass": "would be left to another load balancer",
     "annotationIgnored": "would have an annotation without effect",
 }
 
@@ -226,6 +227,10 @@ def _unmet_requests(comparison: Comparison) -> Iterator[Cause]:
             yield Cause(name, verdict.explanation, "badRequest", severity=Severity.ERROR)
         elif was_waiting and verdict.text and not verdict.is_assigned:
             yield Cause(name, verdict.explanation, "stillWaiting", severity=Severity.WARNING)
+        elif after[key].is_load_balancer and not comparison.after.view.announces(after[key]):
+            classes = describe_classes([after[key].load_balancer_class or ""])
+            text = f"this installation assigns no address to Services {classes}"
+            yield Cause(name, text, "otherClass", severity=Severity.WARNING)
         for note in outcome.events:
             if note.reason in ("AnnotationIgnored", "AddressPoolNotFound"):
                 yield Cause(name, note.message, "annotationIgnored", severity=Severity.WARNING)

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.assign import address_request_of
 from ferrolb.decisions.config import POOL_KIND, read_reservations
+from ferrolb.diagnostics.explain import can_decide
+from ferrolb.diagnostics.snapshot import Decisions, losses_at_start
 from ferrolb.model import PoolName, PoolRule, object_at, quote, quote_some, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
-    from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import IPAddress, JsonObject, Pool, PoolSet, ServiceKey
 
 _MAX_BYTES: Final = 256 << 10
@@ -37,7 +38,7 @@ def reservation_patches(decisions: Decisions, names: Collection[str] = ()) -> Re
     """Return the patches for the named pools, or for all. Existing lines stay as they are."""
     result, pools = ReservationPatches(), decisions.pools.pools
     assigned, outside = _assignments(decisions)
-    if outside and not names:
+    if outside:
         result.gaps.append(f"no valid pool has the addresses of {quote_some(outside)}")
     for name in sorted(set(map(PoolName, names)) or {*pools.pools, *pools.invalid}):
         pool, held = pools.pools.get(name), assigned.get(name, {})
@@ -61,7 +62,32 @@ def reservation_patches(decisions: Decisions, names: Collection[str] = ()) -> Re
         for breach in decisions.breaches
         if breach.rule is not PoolRule.RESERVE and (not names or breach.pool in names)
     ]
+    result.gaps += _losses(decisions, result.patches, names)
     return result
+
+
+def _losses(
+    decisions: Decisions, patches: list[JsonObject], names: Collection[str]
+) -> Iterator[str]:
+    """Yield the addresses of these pools that the controller would take despite the patches."""
+    snapshot = decisions.snapshot
+    if not can_decide(snapshot):
+        return
+    marks = {
+        text_at(patch, "metadata", "name"): object_at(patch, "metadata", "annotations")
+        for patch in patches
+    }
+    pools: list[JsonObject] = []
+    for pool in snapshot.own(POOL_KIND):
+        metadata = object_at(pool, "metadata")
+        annotations = object_at(metadata, "annotations") | marks.get(text_at(metadata, "name"), {})
+        pools.append({**pool, "metadata": {**metadata, "annotations": annotations}})
+    patched = Decisions(replace(snapshot, objects={**snapshot.objects, POOL_KIND: pools}))
+    for change in losses_at_start(patched):
+        ips = addresses_of(change.service)
+        name = decisions.view.index.pool_of(ips) if ips else None
+        if not names or name is None or name in names:
+            yield f"{change.service.key} would lose {quote_some(change.lost)}: {change.why}"
 
 
 def _assignments(

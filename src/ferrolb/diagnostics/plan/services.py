@@ -72,6 +72,7 @@ def complete_service(
 def _check_balancer(old: JsonObject, spec: JsonObject) -> None:
     if not array_at(spec, "ports"):
         raise RefusedError("spec.ports must list at least one port")
+    _check_ports(array_at(spec, "ports"))
     if spec.get("clusterIP") == "None":
         raise RefusedError("a headless Service cannot be a load balancer")
     if old.get("clusterIP") and text_at(spec, "clusterIP") not in ("", old["clusterIP"]):
@@ -79,6 +80,17 @@ def _check_balancer(old: JsonObject, spec: JsonObject) -> None:
     name = "loadBalancerClass"
     if old.get("type") == _BALANCER and spec.get(name) != old.get(name):
         raise RefusedError(f"spec.{name} cannot be changed")
+
+
+def _check_ports(ports: Sequence[Json]) -> None:
+    names = {text_at(port, "name") for port in ports}
+    if len(names) < len(ports) or (len(ports) > 1 and "" in names):
+        raise RefusedError("each of several spec.ports needs a name of its own")
+    numbers = {
+        (str(object_at(port).get("port")), text_at(port, "protocol") or "TCP") for port in ports
+    }
+    if len(numbers) < len(ports):
+        raise RefusedError("spec.ports has the same port and protocol twice")
 
 
 def _cluster_ips(spec: JsonObject) -> list[Json]:

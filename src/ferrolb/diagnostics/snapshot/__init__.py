@@ -16,6 +16,7 @@ from ferrolb.diagnostics.snapshot.installation import (
     is_ferrolb,
     read_program_pod,
 )
+from ferrolb.diagnostics.snapshot.starting import StatusChange, changes_at_start, losses_at_start
 
 __all__ = [
     "DEFAULT_NAMESPACE",
@@ -25,9 +26,12 @@ __all__ = [
     "Installation",
     "ProgramPod",
     "Snapshot",
+    "StatusChange",
     "Webhook",
+    "changes_at_start",
     "find_installation",
     "is_ferrolb",
+    "losses_at_start",
     "read_backend",
     "read_program_pod",
     "read_targets",

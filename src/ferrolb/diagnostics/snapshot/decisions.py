@@ -35,6 +35,7 @@ from ferrolb.decisions.last_valid import (
 from ferrolb.diagnostics.snapshot.assigning import Assigner
 from ferrolb.diagnostics.snapshot.guests import refused_guests
 from ferrolb.model import (
+    Annotation,
     BadAddress,
     IPAddress,
     NodeName,
@@ -259,6 +260,16 @@ class Decisions:
         Only classes that a pool lists in `ferrolb.io/announce-classes` are considered.
         """
         return refused_guests(self.snapshot.services.values(), self.view)
+
+    @cached_property
+    def by_sharing_key(self) -> dict[str, list[Service]]:
+        """Our Services that have an address and a sharing key, by that key."""
+        found: dict[str, list[Service]] = {}
+        for _, service in sorted(self.snapshot.services.items()):
+            key = service.annotation(Annotation.ALLOW_SHARED_IP)
+            if key and service.addresses_in_status and self.view.handles(service):
+                found.setdefault(key, []).append(service)
+        return found
 
     def reporting(self, part: Service) -> list[NodeName]:
         """Return the nodes whose ServiceL2Status says that they announce these addresses."""

@@ -33,6 +33,11 @@ OTHER_CLASS = Entry(
 SERVED_BY_OTHER = OTHER_CLASS.variant(
     "it has {has}, so another load balancer serves it", severity=Severity.UNKNOWN
 )
+CLASS_FORGOTTEN = OTHER_CLASS.variant(
+    "pool {pool:q} has the addresses of {service:some}, but Services {classes} are not served",
+    "add the class to --lb-class, or, if another load balancer serves them, exclude the addresses",
+    severity=Severity.WARNING,
+)
 CLASS_NOT_LISTED = OTHER_CLASS.variant(
     "it has {has}, which ferrolb.io/announce-classes of pool {pool:q} does not list, so it is "
     "left to another load balancer",
@@ -209,6 +214,15 @@ SELECTORS_DIFFER = SHARING_REFUSED.variant(
 )
 POLICIES_DIFFER = SHARING_REFUSED.variant(
     _HELD + "only one of them has externalTrafficPolicy Local", *_ANOTHER
+)
+
+NOT_SHARING = Entry(
+    "notSharing",
+    Severity.OK,
+    (Kind.SERVICE,),
+    "{other} has the same sharing key, but {ips:some}: {why}",
+    meaning="Two Services with one sharing key have different addresses.",
+    remedy="If they are meant to share, request one address on both.",
 )
 
 PORT_IN_USE = Entry(

@@ -6,6 +6,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.explain.catalogue import Kind
+from ferrolb.diagnostics.explain.checks.assignments import KEPT_ADDRESSES, SERVED_CLASSES
 from ferrolb.diagnostics.explain.checks.check import Check
 from ferrolb.diagnostics.explain.checks.cluster import CLUSTER, STRICT_ARP
 from ferrolb.diagnostics.explain.checks.health import ANNOUNCERS, HEALTH, LEADER, POOL_USAGE
@@ -24,8 +25,10 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.report import Cause
     from ferrolb.diagnostics.snapshot import Decisions
 
-PREFLIGHT: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK, REPLY_PATH, REPLY_RULES, LEFTOVERS)
-STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP, REPLY_RULES, ECHO)
+_SURROUNDINGS: Final = (STRICT_ARP, *CLUSTER, *HEALTH, *NETWORK, REPLY_PATH, REPLY_RULES, LEFTOVERS)
+PREFLIGHT: Final = (*_SURROUNDINGS, KEPT_ADDRESSES)
+
+STATUS: Final = (*HEALTH, ANNOUNCERS, LEADER, STRICT_ARP, REPLY_RULES, ECHO, SERVED_CLASSES)
 """The cluster checks of `ferrolb status`.
 
 The command also reports the Services' problems, `POOL_USAGE`, `SPREAD`, and those findings of
@@ -33,7 +36,7 @@ The command also reports the Services' problems, `POOL_USAGE`, `SPREAD`, and tho
 """
 
 _EVERY: Final = (
-    *PREFLIGHT,
+    *_SURROUNDINGS,
     ANNOUNCERS,
     LEADER,
     POOL_USAGE,

@@ -6,13 +6,16 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import NodeRule, decide
-from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND, POOL_KIND
+from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_migration, of_nodes
+from ferrolb.diagnostics.explain.checks.assignments import address_changes
 from ferrolb.diagnostics.explain.checks.check import may_use_layer2
 from ferrolb.diagnostics.explain.configuration import invalid
 from ferrolb.diagnostics.explain.exclusions import excluded_by_label
+from ferrolb.diagnostics.explain.pending import can_decide
 from ferrolb.diagnostics.report import Severity, command, name_some
+from ferrolb.diagnostics.snapshot import changes_at_start
 from ferrolb.model import Annotation, NodeName, array_at, object_at, text_at
 
 if TYPE_CHECKING:
@@ -45,23 +48,16 @@ def configuration(migration: Migration) -> Iterator[Finding]:
 
 def addresses(migration: Migration) -> Iterator[Finding]:
     """Yield findings for Services whose address FerroLB's controller would change at its start."""
-    if "Namespace" in migration.snapshot.unread and any(
-        array_at(pool, "spec", "serviceAllocation", "namespaceSelectors")
-        for pool in migration.snapshot.own(POOL_KIND)
-    ):
+    if not can_decide(migration.snapshot):
         return
-    engine, pools = migration.decisions.engine(), migration.decisions.pools.pools.pools
-    for service in sorted(_served(migration), key=lambda service: not service.ingress):
-        outcome, held = engine.converge(service), service.addresses_in_status
-        if not outcome.is_changed:
-            continue
+    pools = migration.decisions.pools.pools.pools
+    for change in changes_at_start(migration.decisions):
+        service, outcome = change
+        held = service.addresses_in_status
         ref, then = kubectl.ref_of(service), name_some(outcome.addresses) or "no address"
         wanted = service.annotation(Annotation.ADDRESS_POOL)
-        if not set(held) <= set(outcome.addresses):
-            why = next((f": {note.message}" for note in outcome.events), "")
-            yield of_migration.ADDRESS_CHANGES(
-                service=service.key, ref=ref, held=held, then=then, why=why
-            )
+        if change.lost:
+            yield address_changes(change)
         elif 0 < len(held) < len(outcome.addresses):
             yield of_migration.GETS_SECOND_ADDRESS(service=service.key, ref=ref, then=then)
         elif outcome.addresses and not held and wanted and wanted not in pools:

@@ -8,7 +8,7 @@ from types import MappingProxyType
 from tests.fakes.event_recorder import FakeRecorder
 from tests.support.frames import mac_of
 
-from ferrolb.decisions.announce import View
+from ferrolb.decisions.announce import Sharers, View
 from ferrolb.decisions.failover import Decide, Ownership, Speaker, Withdraw
 from ferrolb.model import (
     AddressEntry,
@@ -77,7 +77,7 @@ class AnnouncingSpeaker:
         self.passes = ServiceAnnouncer(
             decide=lambda *known: self.machine.decide(*known, now=self.now),
             services=self.services,
-            endpoints=self.endpoints,
+            sharers=Sharers(self.endpoints.endpoints),
             announcer=AnnouncerHandle(
                 announcer=self.announcer,
                 now=lambda: self.now,

@@ -55,6 +55,8 @@ class Fitness:
     """Whether all speakers support delaying an address's return to a recovered node."""
     has_record_per_address: bool = False
     """Whether all speakers let an address keep its node when its Service gains or loses one."""
+    elects_for_sharers: bool = False
+    """Whether all speakers announce a shared address by the endpoints of all its Services."""
     without_placement: frozenset[NodeName] = frozenset()
     """Nodes whose older speakers ignore placement annotations, and elect one node per Service."""
     subnets: Mapping[NodeName, frozenset[str]] = field(default_factory=lambda: MappingProxyType({}))

@@ -18,6 +18,7 @@ from ferrolb.platform.kube import (
     RightEvents,
     Rights,
     StateIdentity,
+    announced_service_from,
     connect,
     is_selected_anew,
     node_from,
@@ -269,6 +270,7 @@ class _Speaker:
             on_return=self._on_return,
         )
         watches.slices.subscribe(shared.endpoints.on_change)
+        watches.services.subscribe(self._index_sharer)
         rights = RightEvents(
             self._rights, shared.recorder, pod=shared.pod, namespace=options.namespace
         )
@@ -396,9 +398,18 @@ class _Speaker:
         if self._configuration.may_change_guests(change):
             self._config_queue.add(GUESTS)
 
+    def _index_sharer(self, change: Change[AnnouncedServiceObject]) -> None:
+        new = change.new
+        service = announced_service_from(new) if new and new.metadata.has_sharing_key else None
+        self._decide_again(self._shared.sharers.on_service(ServiceKey(*change.key), service))
+
     def _on_endpoints(self, key: ServiceKey) -> None:
-        self._shared.passes.add(key)
-        self._layer2.on_endpoints(key)
+        self._decide_again({key, *self._shared.sharers.on_endpoints(key)})
+
+    def _decide_again(self, keys: Iterable[ServiceKey]) -> None:
+        for key in keys:
+            self._shared.passes.add(key)
+            self._layer2.on_endpoints(key)
 
     def _on_node(self, change: Change[NodeObject]) -> None:
         is_own = change.key.name == self._shared.node

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce import UnannouncedReason
+from ferrolb.decisions.announce import Sharers, UnannouncedReason
 from ferrolb.platform import clock
 from ferrolb.platform.kube import (
     ApiClient,
@@ -60,6 +60,7 @@ class Shared:
         self.endpoints: Final = EndpointIndex(
             endpoints_changed, is_followed=self.watches.is_load_balancer
         )
+        self.sharers: Final = Sharers(self.endpoints.endpoints, lb_class=options.lb_class)
         self.pod: Final = OwnPod(client, namespace=options.namespace, name=options.pod_name)
         self.registry: Final = new_registry()
         self.client_metrics: Final = ClientMetrics(self.registry)

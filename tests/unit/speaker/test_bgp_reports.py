@@ -15,7 +15,7 @@ from tests.support.announcing import A, B, ad, ends, make_view
 from tests.support.background import in_background
 from tests.support.routing import bgp_ad, parse_routing, peer_object
 
-from ferrolb.decisions.announce import Obstacle, session_id
+from ferrolb.decisions.announce import Obstacle, Sharers, session_id
 from ferrolb.model import NodeName, ServiceKey
 from ferrolb.platform.kube import ForbiddenError, decode_announced_service, decode_frr_node_state
 from ferrolb.platform.telemetry import ClientMetrics, SpeakerMetrics, UnannouncedGauge, new_registry
@@ -61,7 +61,7 @@ class Speaker:
             options=SpeakerOptions(namespace="metallb-system", node_name=node),
             client=self,
             watches=self.watches,
-            endpoints=SimpleNamespace(endpoints=lambda _: self.endpoints),
+            sharers=Sharers(lambda _: self.endpoints),
             recorder=self.recorder,
             passes=self.woken,
             decision_logger=SimpleNamespace(on_routes=lambda *_: None),

@@ -10,6 +10,7 @@ from tests.fakes.event_recorder import FakeRecorder
 from tests.support.announcing import make_view, match
 from tests.support.routing import bgp_ad, parse_routing, peer_object, written
 
+from ferrolb.decisions.announce import Sharers
 from ferrolb.model import NodeName, ServiceKey
 from ferrolb.platform.kube import (
     AnnouncedServiceObject,
@@ -53,7 +54,7 @@ class Speaker:
         shared = SimpleNamespace(
             node=NODE,
             watches=SimpleNamespace(services=self.services),
-            endpoints=endpoints,
+            sharers=Sharers(endpoints.endpoints),
             recorder=self.recorder,
             decision_logger=SimpleNamespace(on_routes=lambda *_: None),
             decided=None,

@@ -13,7 +13,7 @@ from tests.support.announcing import ad, make_node, make_view, match
 from tests.support.background import in_background
 from tests.support.builders import make_pool
 
-from ferrolb.decisions.announce import View
+from ferrolb.decisions.announce import Sharers, View
 from ferrolb.model import NodeName, ServiceKey
 from ferrolb.platform.kube import (
     AnnouncedServiceObject,
@@ -63,7 +63,7 @@ class SpeakerCluster:
         self.reporter = UnannouncedReporter(
             node=node,
             services=self.services,
-            endpoints=endpoints,
+            sharers=Sharers(endpoints.endpoints),
             recorder=cast("Any", self.recorder),
             turn=turn,
             list_speakers=self._list_speakers,

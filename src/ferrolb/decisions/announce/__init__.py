@@ -65,6 +65,7 @@ from ferrolb.decisions.announce.routes import (
     merge_routes,
     routes_by_peer,
 )
+from ferrolb.decisions.announce.sharers import Joint, Sharers
 from ferrolb.decisions.announce.subnets import attached_nodes
 from ferrolb.decisions.announce.unannounced import (
     DELAY_S,
@@ -93,6 +94,7 @@ __all__ = [
     "ElectionGroup",
     "Eligibility",
     "Former",
+    "Joint",
     "Judgement",
     "NodeRule",
     "NodeVerdict",
@@ -107,6 +109,7 @@ __all__ = [
     "Reporter",
     "RouteTable",
     "Sessions",
+    "Sharers",
     "Unannounced",
     "UnannouncedReason",
     "View",

@@ -126,18 +126,29 @@ class OtherNodes:
 
     def _is_configured(self, name: NodeName, peers: list[BgpPeer]) -> bool:
         """Return whether a node should announce the Service to one of these peers."""
-        node = self.view.nodes.get(name)
-        if node is None or self.view.excluding_rule(name) is not None:
-            return False
         if self.service.is_local and name not in self.endpoints.nodes:
             return False
-        pool_advertisements = (
-            *self.bgp.advertisements_of(self.pool),
-            *self.bgp.other_by_pool.get(self.pool, ()),
+        return is_routing(
+            name, self.service, pool=self.pool, view=self.view, bgp=self.bgp, peers=peers
         )
-        return any(
-            advertisement.allows(peer.name) and peer.is_at(node.labels)
-            for advertisement in pool_advertisements
-            if advertisement.is_at(node.labels) and advertisement.selects(self.service.labels)
-            for peer in peers
-        )
+
+
+def is_routing(
+    name: NodeName,
+    service: Service,
+    *,
+    pool: PoolName,
+    view: View,
+    bgp: BgpConfig,
+    peers: list[BgpPeer],
+) -> bool:
+    """Return whether a node with an endpoint would announce a Service to one of these peers."""
+    node = view.nodes.get(name)
+    if node is None or view.excluding_rule(name) is not None:
+        return False
+    return any(
+        advertisement.allows(peer.name) and peer.is_at(node.labels)
+        for advertisement in (*bgp.advertisements_of(pool), *bgp.other_by_pool.get(pool, ()))
+        if advertisement.is_at(node.labels) and advertisement.selects(service.labels)
+        for peer in peers
+    )

@@ -8,6 +8,7 @@ A speaker publishes one number, such as `#2`. Each includes those before it:
 | 1 | FerroLB 0.6 | records, echoes, lifelines, stand-ins, failback, `spread`, long metadata |
 | 2 | later ones | a record for each address, which names its election key |
 | 3 | this release | ranks a speaker without the API server last; detours for its messages |
+| | | announces a shared address by the endpoints of all its Services |
 
 Within protocol 0, single words tell the releases apart. Give a new ability a new number.
 """
@@ -27,6 +28,7 @@ RECORDS: Final = 1
 RECORD_PER_ADDRESS: Final = 2
 API_REPORTS: Final = 3
 DETOURS: Final = 3
+SHARERS: Final = 3
 
 PROTOCOL: Final = 3
 """The protocol of this release."""

@@ -21,13 +21,14 @@
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election.capabilities import (
     RECORD_PER_ADDRESS,
+    SHARERS,
     all_know_failback,
     knows_placement,
     protocol_of,
@@ -147,15 +148,16 @@ def fitness_of(marks: Mapping[NodeName, bytes]) -> Fitness:
     if any(knows_preferences(mark) for name, mark in marks.items() if name not in reports):
         return Fitness(has_earlier_release=True, without_placement=older)
     starting = (name for name, report in reports.items() if report.is_starting)
-    return Fitness.of(
+    protocol = min(map(protocol_of, marks.values()), default=0)
+    fitness = Fitness.of(
         starting=starting if len(reports) == len(marks) else (),
         failed={name: report.failed for name, report in reports.items()},
         segments={name: report.segments for name, report in reports.items()},
         knows_failback=all_know_failback(marks.values()),
-        has_record_per_address=min(map(protocol_of, marks.values()), default=0)
-        >= RECORD_PER_ADDRESS,
+        has_record_per_address=protocol >= RECORD_PER_ADDRESS,
         without_placement=older,
     )
+    return replace(fitness, elects_for_sharers=protocol >= SHARERS)
 
 
 def failure_text(failed: FailedInterface) -> str:

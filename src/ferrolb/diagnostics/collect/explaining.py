@@ -219,6 +219,9 @@ class Explainer:
         )
         if any(service.annotation(Annotation.ALLOW_SHARED_IP) for service in services):
             await survey.read_sharers(keys[0].namespace)
+            sharers = self._decisions().sharers
+            partners = {other for key in keys for other in sharers.partners(key)}.difference(keys)
+            await asyncio.gather(*map(survey.read_endpoints, partners))
         if any(depends_on_summary(self._decisions(), service) for service in services):
             await survey.read_services()
             if survey.snapshot().has_all_services:

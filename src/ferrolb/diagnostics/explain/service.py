@@ -11,6 +11,7 @@ from ferrolb.decisions.config import (
     L2_ADVERTISEMENT_KIND,
     PEER_KIND,
     POOL_KIND,
+    BgpConfig,
 )
 from ferrolb.diagnostics.explain import exclusions, kubectl, requests, segment
 from ferrolb.diagnostics.explain.backends import about_backends
@@ -46,7 +47,7 @@ from ferrolb.diagnostics.explain.programs import (
     speaker_problem,
 )
 from ferrolb.diagnostics.explain.routing import Routing
-from ferrolb.diagnostics.explain.sharing import not_sharing
+from ferrolb.diagnostics.explain.sharing import not_sharing, overruled
 from ferrolb.diagnostics.explain.summaries import misleading_summary
 from ferrolb.diagnostics.report import Answer, Cause, Severity, name_some
 from ferrolb.model import (
@@ -139,7 +140,12 @@ def diagnose(
             *_about_address(decisions, service),
             *_about_ways(ways, connections),
             *filter(
-                None, [misleading_summary(decisions, service), not_sharing(decisions, service)]
+                None,
+                [
+                    misleading_summary(decisions, service),
+                    not_sharing(decisions, service),
+                    overruled(decisions, service),
+                ],
             ),
             *about_backends(decisions.snapshot, service),
             *filter(None, about_clients(decisions, service, connections)),
@@ -388,13 +394,26 @@ def _announcements(decisions: Decisions, service: Service) -> list[Announcement]
     ):
         return [_as_reported(decisions, service)]
     else:
-        ways = []
-        if view.advertisements_of_pool(pool):
-            ways.append(examine_layer2(decisions, service, pool=pool, endpoints=endpoints))
-        if pool in view.routed_pools:
-            ways.append(Routing(decisions, service, pool=pool, endpoints=endpoints).examine())
-        return ways
+        return list(_ways(decisions, service, pool=pool, own=endpoints))
     return [Announcement(problem=problem)]
+
+
+def _ways(
+    decisions: Decisions, service: Service, *, pool: PoolName, own: Endpoints
+) -> Iterator[Announcement]:
+    """Yield how each protocol announces the address, which other Services may share."""
+    view = decisions.view
+
+    def joint(bgp: BgpConfig | None) -> tuple[Service, Endpoints]:
+        found = decisions.sharers.joint(service, view, bgp)
+        return found[:2] if found.endpoints.has_usable else (service, own)
+
+    if view.advertisements_of_pool(pool):
+        elected, endpoints = joint(None)
+        yield examine_layer2(decisions, elected, pool=pool, endpoints=endpoints)
+    if pool in view.routed_pools:
+        routed, endpoints = joint(decisions.any_bgp)
+        yield Routing(decisions, routed, pool=pool, endpoints=endpoints).examine()
 
 
 def _as_reported(decisions: Decisions, service: Service) -> Announcement:

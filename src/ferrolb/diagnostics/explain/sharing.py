@@ -1,4 +1,4 @@
-"""Says why two Services with one sharing key have two addresses."""
+"""Says why two Services with one sharing key have two addresses, or do not suit one node."""
 
 from __future__ import annotations
 
@@ -12,6 +12,12 @@ from ferrolb.model import Annotation
 if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import Service
+
+
+def overruled(decisions: Decisions, service: Service) -> Finding | None:
+    """Return a finding if the shared address follows the endpoints of another Service."""
+    other = decisions.sharers.joint(service, decisions.view).overruled_by
+    return other and of_services.NO_COMMON_NODE(service=service.key, other=other)
 
 
 def not_sharing(decisions: Decisions, service: Service) -> Finding | None:

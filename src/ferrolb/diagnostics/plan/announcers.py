@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import BgpPeer, Service
 
-_NO_ENDPOINTS: Final = Endpoints()
 _NO_NODE: Final = NodeName("")
 
 
@@ -100,7 +99,9 @@ class Announcers:
     def inputs_of(self, service: Service) -> object:
         """Return a Service with its endpoints and pool, to see if a plan changes any of them."""
         ips = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
-        return service, self._endpoints(service), ips and self._view.pool_of(service, ips)
+        return self._state.sharers.joint(service, self._view), ips and self._view.pool_of(
+            service, ips
+        )
 
     def unseen_interfaces(self) -> set[str]:
         """Return interfaces that a plan adds to L2Advertisements, but some speaker cannot use."""
@@ -124,7 +125,7 @@ class Announcers:
         ips = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
         if not ips or len(ips) != len(service.ingress):
             return Routing()
-        endpoints = self._endpoints(service)
+        service, endpoints = self._joint(service, is_routed=True)
         key = (
             self._view.pool_of(service, ips),
             frozenset(ip.version for ip in ips),
@@ -140,11 +141,10 @@ class Announcers:
 
         With `ip` it is about that address on layer 2, otherwise about BGP.
         """
-        endpoints = self._endpoints(service)
         if node not in self._running:
             return "notAMember"
         if ip is None:
-            routes = self._decide_routes(service, endpoints, node)
+            routes = self._decide_routes(*self._joint(service, is_routed=True), node)
             return "noPeer" if isinstance(routes, Advertise) else routes.reason
         parts = parts_of(service, self._view)
         part = next((part for part in parts if ip in addresses_of(part)), service)
@@ -169,7 +169,7 @@ class Announcers:
 
     def _decide(self, part: Service, node: NodeName) -> Announce | Withhold:
         holder = next(filter(None, map(self._holders.get, addresses_of(part))), None)
-        return decide(part, self._endpoints(part), self._view, node=node, holder=holder)
+        return decide(*self._joint(part), self._view, node=node, holder=holder)
 
     @cached_property
     def _holders(self) -> dict[IPAddress, NodeName]:
@@ -194,14 +194,15 @@ class Announcers:
         for service in self._state.snapshot.services.values():
             parts = parts_of(service, self._view)
             for part in parts if has_spread or parts[1:] else ():
-                verdict = decide(part, self._endpoints(part), self._view, node=_NO_NODE).verdict
+                verdict = decide(*self._joint(part), self._view, node=_NO_NODE).verdict
                 if verdict.placing:
                     ip = addresses_of(part)[0]
                     placed[ip] = verdict, holders.get(ip)
         return holders | settle(placed)
 
-    def _endpoints(self, service: Service) -> Endpoints:
-        return self._state.snapshot.endpoints.get(service.key, _NO_ENDPOINTS)
+    def _joint(self, service: Service, *, is_routed: bool = False) -> tuple[Service, Endpoints]:
+        bgp = self._state.any_bgp if is_routed else None
+        return self._state.sharers.joint(service, self._view, bgp)[:2]
 
     def _lacks_interface(self, service: Service, node: NodeName) -> bool:
         if not (lost := self._lost.get(node)):

@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import View, addresses_of, guests_of
+from ferrolb.decisions.announce import Sharers, View, addresses_of, guests_of
 from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.config import (
     POOL_KIND,
@@ -37,6 +37,7 @@ from ferrolb.diagnostics.snapshot.guests import refused_guests
 from ferrolb.model import (
     Annotation,
     BadAddress,
+    Endpoints,
     IPAddress,
     NodeName,
     ObjectRef,
@@ -271,6 +272,16 @@ class Decisions:
                 found.setdefault(key, []).append(service)
         return found
 
+    @cached_property
+    def sharers(self) -> Sharers:
+        """The endpoints by which the speakers announce each Service's address."""
+        endpoints, nothing = self.snapshot.endpoints, Endpoints()
+        sharers = Sharers(lambda key: endpoints.get(key, nothing), lb_class=self.view.lb_class)
+        for services in self.by_sharing_key.values():
+            for service in services:
+                sharers.on_service(service.key, service)
+        return sharers
+
     def reporting(self, part: Service) -> list[NodeName]:
         """Return the nodes whose ServiceL2Status says that they announce these addresses."""
         ips, listed = part.addresses_in_status, self.snapshot.layer2_addresses
@@ -322,6 +333,11 @@ class Decisions:
                 is_frr=self.snapshot.installation.bgp_type == "frr-k8s",
             )
         return self._bgp[node]
+
+    @cached_property
+    def any_bgp(self) -> BgpConfig | None:
+        """One node's BGP configuration, which also has the peers and advertisements of the rest."""
+        return self.bgp(min(self.snapshot.nodes)) if self.snapshot.nodes else None
 
     def engine(self, *, takeaway_delay_s: float = 0.0) -> Engine:
         """Return a new allocation engine with the snapshot's pools, nodes and assignments."""

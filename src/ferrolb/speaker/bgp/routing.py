@@ -20,7 +20,7 @@ from ferrolb.decisions.announce import (
     is_giving_way,
 )
 from ferrolb.decisions.config import BgpConfig
-from ferrolb.model import BadAddress
+from ferrolb.model import BadAddress, Endpoints
 from ferrolb.platform.kube import announced_service_from, find_subject
 from ferrolb.platform.runtime import UnannouncedWarner, in_pieces
 from ferrolb.platform.telemetry import get_logger
@@ -136,8 +136,11 @@ class RouteAnnouncer:
             return
         self._view, node = view, self._shared.node
         obj = self._services.get(key)
-        service = None if obj is None else announced_service_from(obj)
-        endpoints = self._shared.endpoints.endpoints(key)
+        service, endpoints = None, Endpoints()
+        if obj is not None:
+            service, endpoints, _ = self._shared.sharers.joint(
+                announced_service_from(obj), view, self._config
+            )
         if service is not None and is_giving_way(service, endpoints, view, node=node):
             self._giving_way.add(key)
         decision = decide_routes(
@@ -191,7 +194,9 @@ class RouteAnnouncer:
         obj, delivery = self._services.get(key), self._reports.delivery_of(key)
         if obj is None or not (delivery.missing or key in self._without_peer):
             return None
-        service = announced_service_from(obj)
+        service, endpoints, _ = self._shared.sharers.joint(
+            announced_service_from(obj), self._view, self._config
+        )
         addresses = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
         if not addresses or (pool := self._view.pool_of(service, addresses)) is None:
             return None
@@ -199,7 +204,7 @@ class RouteAnnouncer:
             node=self._shared.node,
             service=service,
             pool=pool,
-            endpoints=self._shared.endpoints.endpoints(key),
+            endpoints=endpoints,
             view=self._view,
             bgp=self._config,
             sessions=self._sessions,

@@ -52,7 +52,7 @@ class Layer2:
         self.services: Final = ServiceAnnouncer(
             decide=speakers.decide,
             services=shared.watches.services,
-            endpoints=shared.endpoints,
+            sharers=shared.sharers,
             announcer=interfaces.handle,
             reports=Reports(
                 node=shared.node,
@@ -85,7 +85,7 @@ class Layer2:
         self._unannounced = UnannouncedReporter(
             node=shared.node,
             services=shared.watches.services,
-            endpoints=shared.endpoints,
+            sharers=shared.sharers,
             recorder=shared.recorder,
             turn=shared.decided,
             list_speakers=None if speakers.members is None else speakers.members.list_pods,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ferrolb.decisions.announce import (
     Announce,
+    Sharers,
     UnannouncedReason,
     WithholdReason,
     address_occupied,
@@ -17,7 +18,7 @@ from ferrolb.decisions.announce import (
     service_key,
     unusable,
 )
-from ferrolb.model import InterfaceRule, ServiceKey
+from ferrolb.model import Endpoints, InterfaceRule, ServiceKey
 from ferrolb.model.deadlines import earliest
 from ferrolb.platform.kube import RequeueAfter, announced_service_from, subject_of
 from ferrolb.platform.runtime import in_pieces
@@ -27,11 +28,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
     from ferrolb.decisions.announce import View, Withhold
-    from ferrolb.model import Endpoints, EventNote, IPAddress, NodeName, Service
+    from ferrolb.model import EventNote, IPAddress, NodeName, Service
     from ferrolb.platform.kube import (
         AnnouncedServiceObject,
         Cache,
-        EndpointIndex,
     )
     from ferrolb.platform.reconcile import EventSubject
     from ferrolb.speaker.interfaces.announcer import AnnouncerHandle
@@ -60,7 +60,7 @@ class ServiceAnnouncer:
         *,
         decide: Decide,
         services: Cache[AnnouncedServiceObject],
-        endpoints: EndpointIndex,
+        sharers: Sharers,
         announcer: AnnouncerHandle,
         reports: Reports,
         life: Life,
@@ -68,7 +68,7 @@ class ServiceAnnouncer:
         self._decision = decide
         self._node = reports.node
         self._services = services
-        self._endpoints = endpoints
+        self._sharers = sharers
         self._announcer = announcer
         self._reports = reports
         self._life = life
@@ -240,7 +240,10 @@ class ServiceAnnouncer:
 
     def _decide(self, key: ServiceKey, part: Service | None, view: View) -> Announce | Withhold:
         self._announcer.announcer.reach.watch(key, () if part is None else addresses_of(part))
-        return self._decision(key, part, self._endpoints.endpoints(service_key(key)), view)
+        if part is None:
+            return self._decision(key, None, Endpoints(), view)
+        joint = self._sharers.joint(part, view)
+        return self._decision(key, joint.service, joint.endpoints, view)
 
     def _set_passing(self, key: ServiceKey, *, is_passing: bool) -> None:
         if is_passing and key not in self._passing:

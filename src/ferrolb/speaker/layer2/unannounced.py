@@ -15,6 +15,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import (
+    Sharers,
     Unannounced,
     UnannouncedReason,
     View,
@@ -35,7 +36,6 @@ if TYPE_CHECKING:
         AnnouncedServiceObject,
         Cache,
         Change,
-        EndpointIndex,
         EventRecorder,
         PodObject,
     )
@@ -56,7 +56,7 @@ class UnannouncedReporter:
         *,
         node: NodeName,
         services: Cache[AnnouncedServiceObject],
-        endpoints: EndpointIndex,
+        sharers: Sharers,
         recorder: EventRecorder,
         turn: asyncio.Event,
         list_speakers: Callable[[], Awaitable[Collection[PodObject]]] | None,
@@ -68,7 +68,7 @@ class UnannouncedReporter:
         """
         self._node = node
         self._services = services
-        self._endpoints = endpoints
+        self._sharers = sharers
         self._list_speakers = list_speakers
         self._warner = UnannouncedWarner(
             explain=self._explain,
@@ -163,12 +163,15 @@ class UnannouncedReporter:
         else:
             self._warner.forget_all()
 
-    def _explain(self, key: ServiceKey) -> Unannounced | None:
+    def _explain(self, key: ServiceKey) -> Unannounced | str | None:
         self._lacking_speaker.discard(key)
         obj = self._services.get(key)
         if obj is None or not obj.ingress:
             return None
-        service, endpoints = announced_service_from(obj), self._endpoints.endpoints(key)
+        joint = self._sharers.joint(announced_service_from(obj), self._view)
+        if joint.warning:
+            return joint.warning
+        service, endpoints, _ = joint
         why = find_unannounced(service, endpoints, self._view)
         if why is None or find_unannounced(service, None, self._view_without_gossip) is not None:
             return None

@@ -216,6 +216,16 @@ POLICIES_DIFFER = SHARING_REFUSED.variant(
     _HELD + "only one of them has externalTrafficPolicy Local", *_ANOTHER
 )
 
+NO_COMMON_NODE = Entry(
+    "noCommonNode",
+    Severity.ERROR,
+    (Kind.SERVICE,),
+    "the shared address follows the older {other} to nodes where this Service has no endpoint",
+    ("run the Pods of both on the same nodes, or request another address",),
+    meaning="No node has endpoints of all `Local` Services that share an address.",
+    remedy="Run their Pods on the same nodes, or give one another address.",
+)
+
 NOT_SHARING = Entry(
     "notSharing",
     Severity.OK,

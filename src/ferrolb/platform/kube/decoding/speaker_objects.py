@@ -377,6 +377,12 @@ class AnnouncedServiceMeta(LabelledMeta, frozen=True, gc=False):
 
     annotations: _AnnouncedAnnotations | None = None
 
+    @property
+    def has_sharing_key(self) -> bool:
+        """Whether the Service may share its address."""
+        marks = self.annotations
+        return bool(marks and (marks.allow_shared_ip or marks.allow_shared_ip_legacy))
+
 
 class _AnnouncedSpec(msgspec.Struct, frozen=True, gc=False):
     type: str = ""
@@ -412,9 +418,9 @@ class AnnouncedServiceObject(msgspec.Struct, frozen=True, gc=False):
     is_local: bool
     ingress: tuple[_IngressEntry, ...]
     created: datetime | None = None
-    """The Service's creation time, kept only if it has a loadBalancerClass.
+    """The Service's creation time, kept only if it has a loadBalancerClass or a sharing key.
 
-    It is the tie-breaker between Services to which another controller has given the same address.
+    It is the tie-breaker between Services that have the same address.
     """
 
 
@@ -439,14 +445,14 @@ def decode_announced_service(data: bytes | msgspec.Raw) -> AnnouncedServiceObjec
     wire = _service_decoder.decode(data)
     spec = wire.spec or _AnnouncedSpec()
     balancer = wire.status.loadBalancer if wire.status is not None else None
-    has_class = bool(spec.loadBalancerClass)
+    needs_age = spec.loadBalancerClass or wire.metadata.has_sharing_key
     return AnnouncedServiceObject(
         metadata=wire.metadata,
         is_load_balancer=spec.type == "LoadBalancer",
         load_balancer_class=spec.loadBalancerClass,
         is_local=spec.externalTrafficPolicy == "Local",
         ingress=(balancer.ingress or ()) if balancer is not None else (),
-        created=_age_decoder.decode(data).metadata.creationTimestamp if has_class else None,
+        created=_age_decoder.decode(data).metadata.creationTimestamp if needs_age else None,
     )
 
 

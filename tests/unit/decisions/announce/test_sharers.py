@@ -1,0 +1,95 @@
+"""From where an address is announced if its Services have endpoints on different nodes."""
+
+from dataclasses import replace
+
+import pytest
+from tests.support.builders import make_key, make_pool, make_pools, make_service
+
+from ferrolb.decisions.announce import Advertise, Sharers, View, decide, decide_routes
+from ferrolb.decisions.config import BgpConfig
+from ferrolb.model import BgpAdvertisement, BgpPeer, Endpoints, Fitness, L2Advertisement, Node
+
+NODES = "1234"
+VIEW = View(
+    pools=make_pools(make_pool("p", "10.0.0.0/24", "fd00::/64")),
+    advertisements={"p": (L2Advertisement(name="all", nodes=frozenset(NODES)),)},
+    nodes={name: Node(name=name) for name in NODES},
+    members=frozenset("123"),
+    fitness=Fitness(elects_for_sharers=True),
+)
+BGP = BgpConfig(
+    peers=(BgpPeer(name="r", my_asn=1, peer_asn=1),), defaults=(BgpAdvertisement(name="all"),)
+)
+
+
+class Cluster:
+    """Services s0, s1, …, the oldest first, by the nodes of their Pods; "*" is policy Cluster."""
+
+    def __init__(self, *homes, statuses=("10.0.0.1",) * 3):
+        self.homes = {make_key(f"s{n}"): nodes for n, nodes in enumerate(homes)}
+        self.sharers = Sharers(
+            lambda key: Endpoints(
+                has_usable=bool(self.homes[key]), nodes=frozenset(self.homes[key])
+            )
+        )
+        self.services = [
+            make_service(f"s{n}", status=statuses[n], sharing="k", local=nodes != "*", age=-n)
+            for n, nodes in enumerate(homes)
+        ]
+        for service in self.services:
+            self.sharers.on_service(service.key, service)
+
+    def candidates(self, view=VIEW):
+        joints = (self.sharers.joint(service, view)[:2] for service in self.services)
+        return ["".join(sorted(decide(*joint, view, node="1").verdict.order)) for joint in joints]
+
+    def next_hops(self):
+        joints = (self.sharers.joint(service, VIEW, BGP)[:2] for service in self.services)
+        return [
+            "".join(
+                n for n in "123" if isinstance(decide_routes(*joint, VIEW, BGP, node=n), Advertise)
+            )
+            for joint in joints
+        ]
+
+
+@pytest.mark.parametrize(
+    ("homes", "nodes", "warned"),
+    [
+        (["12", "23"], ["2", "2"], []),
+        (["*", "3"], ["3", "3"], []),
+        (["*", "*"], ["123", "123"], []),
+        (["", "23"], ["", "23"], []),
+        (["2", "1"], ["2", "2"], ["s1"]),
+        (["14", "24"], ["1", "1"], ["s1"]),
+        (["1", "12", "3"], ["1", "1", "1"], ["s2"]),
+        (["*", "1", "2"], ["123"] * 3, ["s1", "s2"]),
+    ],
+)
+def test_the_nodes_that_suit_all_or_else_the_oldest(homes, nodes, warned):
+    cluster = Cluster(*homes)
+    assert cluster.candidates() == cluster.next_hops() == nodes
+    assert [
+        s.key.name for s in cluster.services if cluster.sharers.joint(s, VIEW).warning
+    ] == warned
+
+
+def test_beside_an_older_speaker_each_goes_by_its_own_endpoints():
+    assert Cluster("1", "2").candidates(replace(VIEW, fitness=Fitness())) == ["1", "2"]
+
+
+def test_a_dual_stack_service_ties_its_two_addresses_together():
+    cluster = Cluster("12", "123", "23", statuses=("10.0.0.1", "10.0.0.1,fd00::1", "fd00::1"))
+    assert cluster.candidates() == ["2"] * 3
+
+
+def test_a_change_of_one_has_the_other_decided_again():
+    cluster = Cluster("12", "2")
+    first, second = cluster.homes
+    assert cluster.candidates()[0] == "2"
+    cluster.homes[second] = "1"
+    assert first in cluster.sharers.on_endpoints(second)
+    assert cluster.candidates()[0] == "1"
+    assert first in cluster.sharers.on_service(second, None)
+    assert cluster.candidates()[0] == "12"
+    assert first in cluster.sharers.on_service(second, cluster.services[1])

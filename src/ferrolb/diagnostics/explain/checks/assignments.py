@@ -33,8 +33,14 @@ def address_changes(change: StatusChange) -> Finding:
 
 
 def _losses(decisions: Decisions) -> Iterator[Finding]:
-    if can_decide(decisions.snapshot):
-        yield from map(address_changes, losses_at_start(decisions))
+    installation = decisions.snapshot.installation
+    is_running = not installation.is_metallb and any(
+        pod.is_ready for pod in installation.controllers
+    )
+    for change in losses_at_start(decisions) if can_decide(decisions.snapshot) else ():
+        # a status that a running controller has not marked is reported as another load balancer's
+        if change.service.allocated_from or not is_running:
+            yield address_changes(change)
 
 
 def _forgotten_classes(decisions: Decisions) -> Iterator[Finding]:

@@ -30,7 +30,7 @@ with_kubernetes = FERROLB_KUBERNETES=$(1) FERROLB_ENVTEST_DIR=$(call programs_of
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
 
-.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-kubeadm test-kubeadm-long test-network-managers test-upgrades test-connections test-replies test-publish test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover profile image push publish release hooks schemas deploy docs site lock clean
+.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-kubeadm test-kubeadm-long test-network-managers test-upgrades test-connections test-replies test-publish test-assignments test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover profile image push publish release hooks schemas deploy docs site lock clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -144,6 +144,10 @@ test-observer: can-run-nodes envtest-build $(IMAGE) ## the observers beside Meta
 	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
 	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
+
+test-assignments: $(STAMP) ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300
+	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller of MetalLB}"
+	@$(IN_VENV) FERROLB_SEQUENCES=$(or $(SEQUENCES),300) $(BIN)/pytest -qs tests/interop/test_assignments.py $(ARGS)
 
 test-switch: can-run-nodes envtest-build $(IMAGE) ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
 	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"

@@ -9,7 +9,7 @@ from typing_extensions import override
 
 from ferrolb.decisions.assign.engine import Engine
 from ferrolb.decisions.assign.request import addresses_in
-from ferrolb.decisions.ipam import ForeignUse, UseKind
+from ferrolb.decisions.ipam import ForeignUse, UseKind, claim_of
 from ferrolb.model import NodeName
 
 if TYPE_CHECKING:
@@ -54,6 +54,13 @@ class Shadow(Engine):
     def other_uses(self, key: ServiceKey, ips: Iterable[IPAddress]) -> list[ForeignUse]:
         """Return the uses of these addresses other than by assignment, such as a Node's IP."""
         return [use for ip in ips for use in self._allocator.foreign(key, ip)]
+
+    def joins_only_on_request(self, service: Service, ips: Iterable[IPAddress]) -> bool:
+        """Return whether the Service may share one of these addresses, but has to request it."""
+        claim, allocator = claim_of(service), self._allocator
+        return any(
+            allocator.needs_request(claim, ip) and not allocator.conflict(claim, [ip]) for ip in ips
+        )
 
     def pop_former(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return and forget the addresses of a deleted Service of this name."""

@@ -73,7 +73,10 @@ class Claim:
 
 def claim_of(service: Service) -> Claim:
     """Extract the fields of a Service that the allocator needs."""
-    local = ",".join(f"{name}={value}" for name, value in service.selector)
+    backend = namespace = ""
+    if service.is_local:
+        backend = ",".join(f"{name}={value}" for name, value in service.selector)
+        namespace = service.key.namespace
     return Claim(
         key=service.key,
         labels=service.labels,
@@ -84,8 +87,8 @@ def claim_of(service: Service) -> Claim:
         terms=Terms(
             ports=service.ports,
             sharing=service.annotation(Annotation.ALLOW_SHARED_IP),
-            backend=local if service.is_local else "",
-            local_namespace=service.key.namespace if service.is_local else "",
+            backend=backend,
+            local_namespace=namespace,
             sharing_annotation=service.annotation_name(Annotation.ALLOW_SHARED_IP),
             is_being_deleted=service.is_being_deleted,
         ),

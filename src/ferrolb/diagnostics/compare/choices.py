@@ -128,6 +128,8 @@ class Choices:
         rule = find_rule(state, old, ours=ours, theirs=theirs)
         if uses := engine.other_uses(old.key, theirs.difference(ours.addresses)):
             rule = Rule.NODE_ADDRESS if uses[0].is_last_resort else Rule.IN_USE
+        elif engine.joins_only_on_request(old, theirs.difference(ours.addresses)):
+            rule = Rule.LOCAL_JOINS
         if rule is not None:
             return address_difference(ours, theirs, rule)
         if not self._can_reach(engine, state, old=old, new=new):

@@ -18,6 +18,7 @@ class Rule(Enum):
     IN_USE = _ADDRESSES, "an address is free when MetalLB has not assigned it"
     NODE_ADDRESS = _ADDRESSES, "a Node's own address is assigned like any other"
     RECREATED = _ADDRESSES, "a Service that is deleted and recreated gets the first free address"
+    LOCAL_JOINS = _ADDRESSES, "a `Local` Service joins any address with its key and selector"
     FOREIGN_STATUS = _ADDRESSES, "another load balancer's address is removed"
     SPECIAL_ADDRESS = _ADDRESSES, "every address of a pool is assigned"
     POOL_ORDER = _ADDRESSES, "pools of equal priority are tried in any order"

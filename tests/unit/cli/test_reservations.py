@@ -6,6 +6,7 @@ import pytest
 import yaml
 from click.testing import CliRunner
 from tests.fakes.memory_api import merge
+from tests.support.cluster import service
 from tests.support.pool_rules import loaded, pool_object
 from tests.support.saved import ask_saved
 from tests.unit.diagnostics.explain.test_checks import OURS, assigned, daemon, waiting
@@ -146,3 +147,66 @@ def test_a_leftover_is_named_with_its_cure(run, left, code, cure):
 def test_nothing_is_said_of_what_is_replaced_or_still_served(run, objects):
     codes = {one["code"] for one in json.loads(run(objects, "preflight", "-ojson")[1])["causes"]}
     assert codes <= {"otherLoadBalancer"}
+
+
+KEY = {**MARK, "metallb.io/allow-shared-ip": "7f3a"}
+
+
+def beside_db(ip, *, namespace="default", port=22, **spec):
+    made = db(KEY, ip=ip, ports=[{"port": port}], **spec)
+    return merge(made, {"metadata": {"name": "git", "namespace": namespace}})
+
+
+@pytest.mark.parametrize("words", [("preflight", "-owide"), ("reservations", "lan")])
+@pytest.mark.parametrize(("policy", "status"), [("Cluster", 0), ("Local", 1)])
+def test_the_checks_name_a_shared_address_that_would_be_lost(run, words, policy, status):
+    git = beside_db("10.0.0.9", externalTrafficPolicy=policy, selector={"app": "git"})
+    found, *texts = run([db(KEY), git], *words)
+    assert (found, "would lose" in "".join(texts)) == (status, bool(status))
+
+
+@pytest.mark.parametrize(
+    ("port", "why"), [(22, "request one on both"), (80, "both use port TCP/80")]
+)
+def test_explain_says_why_one_key_has_two_addresses(run, port, why):
+    objects = [db(KEY, ports=[{"port": 80}]), beside_db("10.0.0.10", port=port)]
+    text = run(objects, "explain", "default/db", "-owide")[1]
+    assert "default/git has the same sharing key" in text
+    assert why in text
+    assert "a Service gets the address that it has" in text
+
+
+@pytest.mark.parametrize("namespace", ["default", "shop"])
+def test_advice_has_only_the_own_namespaces_key(run, namespace):
+    typo = merge(waiting("typo"), {"spec": {"loadBalancerIP": "10.0.0.9"}})
+    text = run(
+        [typo, beside_db("10.0.0.9", namespace=namespace)], "explain", "default/typo", "-owide"
+    )[1]
+    assert ("7f3a" in text) == (namespace == "default")
+
+
+def test_explain_names_a_bad_line_and_a_near_miss(run):
+    objects = [lan("default/new = 10.0.0.x\ndefault/wbe = 10.0.0.12"), waiting("new")]
+    assert "line 1" in run(objects, "explain", "default/new", "-owide")[1]
+    assert "default/wbe" in run(objects, "explain", "default/web", "-owide")[1]
+
+
+@pytest.mark.parametrize(("ip", "is_told"), [("10.0.0.9", True), ("10.7.0.1", False)])
+def test_status_names_a_forgotten_class_with_a_pools_address(run, ip, is_told):
+    assert ("--lb-class" in run([db({}, ip=ip, loadBalancerClass="x")], "status")[1]) == is_told
+
+
+@pytest.mark.parametrize(
+    ("spec", "words"),
+    [
+        ({}, "the first available address"),
+        ({"loadBalancerClass": "x"}, "otherClass"),
+        ({"ports": [{"name": "a", "port": 1}, {"name": "a", "port": 2}]}, "a name of its own"),
+    ],
+)
+def test_what_plan_says_of_a_new_service(run, spec, words):
+    assert words in run([], "plan", "-f-", "-ojson", stdin=json.dumps(service("new", **spec)))[1]
+
+
+def test_the_patch_has_no_character_that_turns_the_text_round(run):
+    assert "\u202e" not in annotation(run([lan("# a\u202eb")], "reservations")[1])

@@ -28,6 +28,7 @@ _MAX_LISTED: Final = 8
 """The most pools, ranges of a pool, or holders of an address that one log record lists."""
 
 _MAX_TEXT: Final = 300
+_MAX_PORTS: Final = 64
 
 _LOSSES: Final = frozenset({"ClearAssignment", "AddressReplaced"})
 """Events that say why a Service has lost its address."""
@@ -174,6 +175,7 @@ def _describe(
         or any(ip.version == 6 for ip in before)  # a new prefix keeps the Service in its pool
         or any(pool.rules != NO_RULES for pool in pools.pools.values())
         or max(sizes) > _MAX_LISTED
+        or bool(holders and max(len(sharer.ports) for sharer in (service, *holders)) > _MAX_PORTS)
         or (reason is Reason.ADDRESS_IN_USE and not holders)
     )
     inputs = {
@@ -209,7 +211,7 @@ def _request(service: Service, *, has_terms: bool) -> dict[str, object]:
         prefersIpv6=service.ip_families[:1] == ("IPv6",),
         pool=_cut(requested.pool or ""),
         ips=[str(ip) for ip in requested.ips],
-        ports=has_terms and [(port.protocol, port.port) for port in terms.ports],
+        ports=has_terms and [(port.protocol, port.port) for port in terms.ports[:_MAX_PORTS]],
         sharing=has_terms and zlib.crc32(terms.sharing.encode()),
         backend=has_terms and zlib.crc32(terms.backend.encode()),
     )

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from ferrolb.controller.status_conflicts import StatusConflicts
-from ferrolb.decisions.assign import decide_condition
+from ferrolb.decisions.assign import MESSAGE_LIMIT_BYTES, decide_condition
 from ferrolb.model import ServiceKey
 from ferrolb.platform import clock
 from ferrolb.platform.kube import (
@@ -183,7 +183,7 @@ class ServiceReconciler:
                     "no address for service",
                     _event="allocationFailed",
                     service=str(outcome.key),
-                    error=outcome.verdict.text,
+                    error=outcome.verdict.text[:MESSAGE_LIMIT_BYTES],  # it quotes annotations
                 )
         lasting = self._engine.current_events(outcome.key)
         self._recorder.keep(outcome.key, subject, lasting, is_recorded=True)

@@ -41,6 +41,13 @@ still fit into a DNS answer of 512 bytes.
 """
 
 
+MAX_EXTERNAL_IPS: Final = 1024
+"""The most `spec.externalIPs` of a Service that are read.
+
+The API server accepts 100,000, and each pass over such a Service would delay all others by seconds.
+"""
+
+
 class Annotation(StrEnum):
     """Annotations read or written on a Service, without their prefix."""
 
@@ -112,6 +119,8 @@ class Service:
     """`spec.clusterIPs`, else `spec.clusterIP`; without "None" and empty texts."""
     external_ips: tuple[RequestedAddress, ...] = ()
     """`spec.externalIPs`: every node takes traffic for these, whatever assigns them."""
+    unread_external_ips: int = 0
+    """How many more it has, beyond `MAX_EXTERNAL_IPS`."""
     source_ranges: tuple[str, ...] = field(default=(), compare=False)
     """`spec.loadBalancerSourceRanges` as written. The service proxy enforces them, not FerroLB."""
     annotated_source_ranges: tuple[str, ...] = field(default=(), compare=False)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.assign.events import family_error
 from ferrolb.decisions.config import explain_address, plain
@@ -30,6 +30,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ferrolb.model import IPAddress, PoolSet, Service
+
+
+_MAX_ITEMS: Final = 4 * MAX_ADDRESS_COUNT
+"""Most items of a request that are parsed; one with more is invalid anyway."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -224,7 +228,7 @@ def _metallb_request(service: Service) -> AddressRequest:
         return AddressRequest(pool=pool, ips=(ip,))
     if not listed:
         return AddressRequest(pool=pool)
-    parsed = [parse_address(text.strip()) for text in listed.split(",")]
+    parsed = [parse_address(text.strip()) for text in listed.split(",", _MAX_ITEMS)]
     ips = tuple(ip for ip in parsed if not isinstance(ip, BadAddress))
     if len(ips) < len(parsed):
         name = Annotation.LOAD_BALANCER_IPS.stable
@@ -249,7 +253,9 @@ def explain_address_request(service: Service, error: str) -> str:
         cause = f"this field takes one address; request two with the annotation {name}"
     else:
         cause = explain_address(single)
-    parsed = {parse_address(text) for text in re.findall(r"[^\s,;]+", listed or single)}
+    parsed = {
+        parse_address(text) for text in re.findall(r"[^\s,;]+", listed or single)[:_MAX_ITEMS]
+    }
     if family_of(parsed) == Family.UNKNOWN != families_of(parsed):
         cause += f"; {ADDRESSES_ANNOTATION} requests several of one family"
     # a long value is shortened so that the event has room for the cause

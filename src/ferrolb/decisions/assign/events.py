@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.config import explain_name
 from ferrolb.decisions.ipam import UseKind
 from ferrolb.model import (
+    MAX_EXTERNAL_IPS,
     Annotation,
     BadAddress,
     EventNote,
@@ -171,6 +172,15 @@ def duplicate_address(holders: Mapping[IPAddress, Collection[ServiceKey]]) -> Ev
         "DuplicateAddress",
         f"{'; '.join(told)}. The two may not share it, so it is removed from this Service. The "
         "usual causes are a restored backup, and another program that writes the status",
+    )
+
+
+def too_many_external_ips() -> EventNote:
+    """Return the warning that only the beginning of `spec.externalIPs` is read."""
+    return _warn(
+        "TooManyExternalIPs",
+        f"only the first {MAX_EXTERNAL_IPS} of spec.externalIPs are read, so a pool may assign the "
+        "others to another Service: shorten the list",
     )
 
 

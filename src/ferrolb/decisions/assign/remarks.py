@@ -23,6 +23,8 @@ def remarks_on(
 ) -> Iterator[EventNote]:
     """Return warnings about what works as configured but is probably a mistake."""
     service = request.service
+    if situation.namespace and service.unread_external_ips:
+        yield events.too_many_external_ips()
     if not (situation.namespace and service.is_load_balancer and service.cluster_ips):
         return
     key = request.claim.key

@@ -184,7 +184,7 @@ class Allocator:
 
         Only new assignments are checked: a Service does not lose an address for this reason.
         """
-        ports = frozenset(claim.terms.ports)
+        ports = claim.terms.port_set
         for ip in ips:
             for use in self.rightful_uses(claim.key, ip):
                 if use.excludes(ports):

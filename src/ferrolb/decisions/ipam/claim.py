@@ -29,6 +29,11 @@ class Terms:
     """The annotation's name with the user's prefix; for messages only."""
     is_being_deleted: bool = False
     """Whether the Service is being deleted. It keeps its address; only error messages differ."""
+    port_set: frozenset[Port] = field(init=False, repr=False, compare=False)
+    """Built once and used for all of the Service's addresses: there can be 50,000 ports."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "port_set", frozenset(self.ports))
 
     @property
     def group(self) -> tuple[str, str]:
@@ -46,7 +51,7 @@ class Terms:
     def conflicts_with(self, other: Terms) -> bool:
         """Return whether two Services with these terms cannot have one address."""
         is_apart = not self.sharing or self.group != other.group
-        return is_apart or not set(self.ports).isdisjoint(other.ports)
+        return is_apart or not self.port_set.isdisjoint(other.port_set)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

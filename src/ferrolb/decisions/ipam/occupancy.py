@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -78,7 +78,7 @@ class _Holder:
     users: dict[ServiceKey, Terms] = field(default_factory=dict)
     provisional: frozenset[ServiceKey] = frozenset()
     leavers: set[ServiceKey] = field(default_factory=set)
-    ports: dict[Port, ServiceKey] = field(default_factory=dict)
+    ports: frozenset[Port] = frozenset()
     # of the latest user; all users agree on it, except while there is only one
     group: tuple[str, str] = ("", "")
     foreign: tuple[ForeignUse, ...] = ()
@@ -136,7 +136,7 @@ class _Holder:
             others = others.union(use.owner for use in self.foreign if not use.is_last_resort)
         return _Snapshot(
             self.group,
-            frozenset(self.ports),
+            self.ports,
             frozenset(self.users),
             frozenset(self.leavers),
             others,
@@ -227,15 +227,23 @@ class Occupancy:
                 self._pool_of(holder),
                 cause=_cause(claim, holder, others),
             )
-        for port in terms.ports:
-            if (other := holder.ports.get(port, key)) != key:
-                return refuse(
-                    Reason.PORT_IN_USE,
-                    f"port {port} is already in use on {quote(ip)}",
-                    self._pool_of(holder),
-                    cause=why_port_taken(other, holder.users[other]),
-                )
-        return None
+        rivals = [
+            other for other in others if not terms.port_set.isdisjoint(holder.users[other].port_set)
+        ]
+        if not rivals:
+            return None
+        taken = {
+            port: other
+            for other in rivals
+            for port in terms.port_set & holder.users[other].port_set
+        }
+        port = next(port for port in terms.ports if port in taken)
+        return refuse(
+            Reason.PORT_IN_USE,
+            f"port {port} is already in use on {quote(ip)}",
+            self._pool_of(holder),
+            cause=why_port_taken(taken[port], holder.users[taken[port]]),
+        )
 
     def why_only_on_request(self, claim: Claim, ip: IPAddress) -> str:
         """Return why the Service joins the address's holders only if it requests it, or ""."""
@@ -250,7 +258,7 @@ class Occupancy:
         holder = self._unindex(ip)
         holder.users[key] = terms
         holder.group = terms.group
-        holder.ports.update(dict.fromkeys(terms.ports, key))
+        holder.ports = holder.ports | terms.port_set if holder.ports else terms.port_set
         self._index(ip, holder)
 
     def add_provisional(self, key: ServiceKey, ip: IPAddress) -> None:
@@ -267,10 +275,10 @@ class Occupancy:
         holder = self._unindex(ip)
         holder.provisional -= {key}
         terms = holder.users.pop(key, None)
-        for port in () if terms is None else terms.ports:
-            holder.ports.pop(port, None)
         if not holder.users:
-            holder.group = ("", "")
+            holder.group, holder.ports = ("", ""), frozenset()
+        elif terms is not None:
+            holder.ports -= terms.port_set
         self._index(ip, holder)
 
     def mark_leaving(self, key: ServiceKey, ip: IPAddress) -> None:
@@ -312,11 +320,12 @@ class Occupancy:
         """
         before = self._foreign.pop(owner, ())
         # a use that goes on keeps the version at which it was first seen
-        kept = tuple(use for use in before if use in uses)
-        new = tuple(use for use in uses if use not in before)
+        known, wanted = set(before), dict.fromkeys(_with_ports_of(before, uses))
+        kept = tuple(use for use in before if use in wanted)
+        new = tuple(use for use in wanted if use not in known)
         if kept or new:
             self._foreign[owner] = (*kept, *new)
-        gone = tuple(use for use in before if use not in kept)
+        gone = tuple(use for use in before if use not in wanted)
         for use in gone:
             if use.ip in self._holders:
                 holder = self._unindex(use.ip)
@@ -385,9 +394,7 @@ class Occupancy:
         if ip not in self._before:
             self._before[ip] = holder.snapshot()
         if holder.place is not None and holder.is_joinable:
-            holder.place.space.withdraw(
-                holder.place.position, holder.automatic_group, frozenset(holder.ports)
-            )
+            holder.place.space.withdraw(holder.place.position, holder.automatic_group, holder.ports)
         return holder
 
     def _index(self, ip: IPAddress, holder: _Holder) -> None:
@@ -410,6 +417,19 @@ class Occupancy:
 
     def _pool_of(self, holder: _Holder) -> PoolName | None:
         return None if holder.place is None else holder.place.state.name
+
+
+def _with_ports_of(
+    before: Collection[ForeignUse], uses: Collection[ForeignUse]
+) -> Collection[ForeignUse]:
+    """Let an owner's uses share their set of ports with its earlier ones, if that is unchanged.
+
+    Otherwise, comparing the uses would compare all ports once for each address.
+    """
+    old, new = (next((use.ports for use in side if use.ports), None) for side in (before, uses))
+    if old is None or old != new:
+        return uses
+    return [replace(use, ports=old) if use.ports is new else use for use in uses]
 
 
 def _count(holder: _Holder, ip: IPAddress, change: int) -> None:
@@ -437,9 +457,7 @@ def _count(holder: _Holder, ip: IPAddress, change: int) -> None:
 
 def _offer(holder: _Holder) -> None:
     if holder.place is not None and holder.is_joinable:
-        holder.place.space.offer(
-            holder.place.position, holder.automatic_group, frozenset(holder.ports)
-        )
+        holder.place.space.offer(holder.place.position, holder.automatic_group, holder.ports)
 
 
 def _cause(claim: Claim, holder: _Holder, others: Collection[ServiceKey]) -> str:

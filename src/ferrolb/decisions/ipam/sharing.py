@@ -54,7 +54,7 @@ def why_not_unasked(claim: Claim, other: ServiceKey, others_terms: Terms) -> str
 
 def why_not_joined(claim: Claim, other: Claim) -> str:
     """Return which rule keeps a Service from another's address unless it asks; "" if none does."""
-    if common := set(claim.terms.ports).intersection(other.terms.ports):
+    if common := claim.terms.port_set & other.terms.port_set:
         return f"both use port {min(common)}"
     return why_apart(claim, other.key, other.terms) or why_not_unasked(
         claim, other.key, other.terms

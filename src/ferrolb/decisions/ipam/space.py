@@ -148,7 +148,7 @@ class AddressSpace:
 
     def _joinable(self, terms: Terms) -> Iterator[list[int]]:
         for ports, positions in self._shared.get(terms.automatic_group, {}).items():
-            if ports.isdisjoint(terms.ports):
+            if ports.isdisjoint(terms.port_set):
                 yield positions
 
     def take(self, position: int) -> None:

@@ -117,6 +117,15 @@ LINK_LOCAL = Entry(
     remedy="Use a pool that is not link-local.",
 )
 
+TOO_MANY_EXTERNAL_IPS = Entry(
+    "TooManyExternalIPs",
+    Severity.OK,
+    (Kind.SERVICE,),
+    "{message}",
+    meaning="Only the first 1,024 `externalIPs` of a Service are read.",
+    remedy="Shorten the list.",
+)
+
 STALE_ANNOTATION = Entry(
     "StaleAnnotation",
     Severity.OK,

@@ -7,6 +7,7 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.model import (
+    MAX_EXTERNAL_IPS,
     AddressCondition,
     Annotation,
     Ingress,
@@ -44,6 +45,7 @@ _ANNOTATION_FIELDS: Final = tuple(
 def service_from(obj: ServiceObject) -> Service:
     """Convert an API Service to a `model.Service`; invalid field values never raise."""
     meta, spec = obj.metadata, obj.spec or _NO_SPEC
+    external_ips = spec.externalIPs or ()
     return Service(
         key=ServiceKey(meta.namespace, meta.name),
         uid=meta.uid,
@@ -55,7 +57,8 @@ def service_from(obj: ServiceObject) -> Service:
         annotations=_annotations(meta.annotations),
         load_balancer_ip=spec.loadBalancerIP,
         cluster_ips=_cluster_ips(spec),
-        external_ips=_addresses(spec.externalIPs or ()),
+        external_ips=_addresses(external_ips[:MAX_EXTERNAL_IPS]),
+        unread_external_ips=max(len(external_ips) - MAX_EXTERNAL_IPS, 0),
         source_ranges=spec.loadBalancerSourceRanges or (),
         annotated_source_ranges=_annotated_source_ranges(meta.annotations),
         ip_families=spec.ipFamilies or (),

@@ -9,7 +9,7 @@ from tests.fakes.memory_api import merge
 from tests.support.cluster import service
 from tests.support.pool_rules import loaded, pool_object
 from tests.support.saved import ask_saved
-from tests.unit.diagnostics.explain.test_checks import OURS, assigned, daemon, waiting
+from tests.unit.diagnostics.explain.test_checks import BARE, OURS, assigned, daemon, waiting
 
 from ferrolb.cli.root import root
 
@@ -32,14 +32,14 @@ def run(tmp_path):
     """Return exit status, output and errors of a command; default/web has 10.0.0.8."""
     path = tmp_path / "all.json"
 
-    def run(objects, *words, stdin=None):
+    def run(objects, *words, stdin=None, cluster=OURS):
         def ask():
             result = CliRunner().invoke(
                 root, [*words, f"--from={path}"], input=stdin, catch_exceptions=False
             )
             return result.exit_code, result.stdout, result.stderr
 
-        return ask_saved(path, [*OURS, lan(), *objects], ask)
+        return ask_saved(path, [*cluster, lan(), *objects], ask)
 
     return run
 
@@ -159,9 +159,10 @@ def beside_db(ip, *, namespace="default", port=22, **spec):
 
 @pytest.mark.parametrize("words", [("preflight", "-owide"), ("reservations", "lan")])
 @pytest.mark.parametrize(("policy", "status"), [("Cluster", 0), ("Local", 1)])
-def test_the_checks_name_a_shared_address_that_would_be_lost(run, words, policy, status):
+@pytest.mark.parametrize("cluster", [OURS, BARE], ids=["installed", "before"])
+def test_the_checks_name_a_shared_address_that_would_be_lost(run, cluster, words, policy, status):
     git = beside_db("10.0.0.9", externalTrafficPolicy=policy, selector={"app": "git"})
-    found, *texts = run([db(KEY), git], *words)
+    found, *texts = run([db(KEY), git], *words, cluster=cluster)
     assert (found, "would lose" in "".join(texts)) == (status, bool(status))
 
 

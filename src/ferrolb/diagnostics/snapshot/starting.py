@@ -64,6 +64,7 @@ def losses_at_start(decisions: Decisions) -> list[StatusChange]:
             for service in snapshot.services.values()
             if any(decisions.view.index.pool_of([ip]) for ip in addresses_of(service))
         }
-        installation = replace(snapshot.installation, lb_class=",".join(sorted(classes)))
+        listed = "".join(f"{name}," for name in sorted(classes))  # a lone `none` would be a name
+        installation = replace(snapshot.installation, lb_class=listed)
         decisions = Decisions(replace(snapshot, installation=installation))
     return [change for change in changes_at_start(decisions) if change.lost]

@@ -16,7 +16,7 @@ from ferrolb.decisions.assign.condition import (
 from ferrolb.decisions.assign.engine import Engine
 from ferrolb.decisions.assign.events import MESSAGE_LIMIT_BYTES
 from ferrolb.decisions.assign.ignored import explain_other_class, meant_annotation
-from ferrolb.decisions.assign.near_misses import near_misses
+from ferrolb.decisions.assign.near_misses import find_near_misses
 from ferrolb.decisions.assign.outcome import Outcome
 from ferrolb.decisions.assign.shadow import Shadow
 from ferrolb.decisions.assign.urgency import Urgency
@@ -34,8 +34,8 @@ __all__ = [
     "address_request_of",
     "decide_condition",
     "explain_other_class",
+    "find_near_misses",
     "meant_annotation",
-    "near_misses",
     "reason_of",
     "refusal_text",
     "uses_of_node",

@@ -13,7 +13,7 @@ from ferrolb.decisions.assign.decision import Decision, Pass
 from ferrolb.decisions.assign.known import AS_MARKED, NOTHING_KNOWN, Known, known_after
 from ferrolb.decisions.assign.manifest import Manifest, manifest_of
 from ferrolb.decisions.assign.memory import Former, MissingPools, Unconfirmed, Written
-from ferrolb.decisions.assign.near_misses import near_misses
+from ferrolb.decisions.assign.near_misses import find_near_misses
 from ferrolb.decisions.assign.newcomers import Newcomers
 from ferrolb.decisions.assign.outcome import Outcome, differs, untouched
 from ferrolb.decisions.assign.precedence import Precedence
@@ -422,7 +422,7 @@ class Engine:
         """
         if self._pools is None or not self._pools.reserved:
             return self._allocator.breaches()
-        return *self._allocator.breaches(), *near_misses(self._pools, self._load_balancers)
+        return *self._allocator.breaches(), *find_near_misses(self._pools, self._load_balancers)
 
     def pools_touched(self) -> frozenset[PoolName]:
         """Return the pools, also deleted ones, whose counters may have changed since last asked."""

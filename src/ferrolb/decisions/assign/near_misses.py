@@ -17,7 +17,7 @@ _MIN_LETTERS: Final = 3
 """Shorter names all resemble each other."""
 
 
-def near_misses(pools: PoolSet, services: Collection[ServiceKey]) -> Iterator[Breach]:
+def find_near_misses(pools: PoolSet, services: Collection[ServiceKey]) -> Iterator[Breach]:
     """Yield each unused line that has the wrong namespace for a Service, or a typing error."""
     unused = {key for key in pools.reserved if key not in services}
     namespaces = {key.namespace for key in unused}

@@ -11,7 +11,7 @@ from ferrolb.decisions.assign import (
     POOL_REASONS,
     Outcome,
     address_request_of,
-    near_misses,
+    find_near_misses,
     reason_of,
     refusal_text,
 )
@@ -91,7 +91,7 @@ def needs_all_services(decisions: Decisions, service: Service) -> bool:
     if any(rules.max_per_namespace is not None or rules.announced_classes for rules in rules):
         return True
     requested = address_request_of(service, decisions.pools.pools)
-    is_nearly_named = any(near_misses(decisions.pools.pools, {service.key}))
+    is_nearly_named = any(find_near_misses(decisions.pools.pools, {service.key}))
     if requested.is_several or requested.reserved or is_nearly_named:
         return True
     if service.ingress or requested.ips:

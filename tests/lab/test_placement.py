@@ -71,6 +71,44 @@ def wait_apart(cluster, name, count):
     return places
 
 
+def test_a_shared_address_follows_the_endpoints_of_both_services(cluster):
+    ip = "10.99.0.99"
+    marks = {"metallb.io/allow-shared-ip": "k", "metallb.io/loadBalancerIPs": ip}
+    configure(cluster, "joint", f"{ip}/32")
+    cluster.apply(
+        service("joint-a", annotations=marks, selector={"app": "web"}),
+        service(
+            "joint-b",
+            annotations=marks,
+            selector={},
+            ports=[{"port": 81}],
+            externalTrafficPolicy="Local",
+        ),
+    )
+    for node in ("n1", "n2"):
+        cluster.apply(
+            {
+                "apiVersion": "discovery.k8s.io/v1",
+                "kind": "EndpointSlice",
+                "metadata": {
+                    "name": "joint-b",
+                    "labels": {"kubernetes.io/service-name": "joint-b"},
+                },
+                "addressType": "IPv4",
+                "endpoints": [{"addresses": ["10.244.9.9"], "nodeName": node}],
+            }
+        )
+        wait_until(
+            f"only {node} announces both",
+            lambda node=node: (
+                not measured(cluster, "joint", NODES - {node})
+                and all(measured(cluster, name, [node]) for name in ("joint-a", "joint-b"))
+            ),
+        )
+        assert cluster.wait_owner(ip) == node
+    cluster.kubectl("delete", "service", "joint-a", "joint-b")
+
+
 def test_three_addresses_of_each_family_are_on_three_nodes_and_only_a_dead_nodes_move(cluster):
     configure(cluster, "three", "192.168.100.1-192.168.100.3", "fd00:100::1-fd00:100::3")
     # with the policy Cluster, a third of all connections would end in the Pod on the dead node

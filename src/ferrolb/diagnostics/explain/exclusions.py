@@ -89,6 +89,16 @@ def no_local_endpoint(service: Service, entry: Entry = of_nodes.NO_LOCAL_ENDPOIN
     return entry(service=service.key, fix=fix)
 
 
+def endpoint_obstacle(decisions: Decisions, service: Service, node: NodeName) -> Finding:
+    """Return whose missing endpoint rules out a node: the Service's own, or a sharer's."""
+    snapshot = decisions.snapshot
+    own = snapshot.endpoints.get(service.key)
+    suits = not snapshot.services.get(service.key, service).is_local or (own and node in own.nodes)
+    return no_local_endpoint(
+        service, of_nodes.NO_ENDPOINT_OF_SHARER if suits else of_nodes.NO_LOCAL_ENDPOINT
+    )
+
+
 def no_endpoint(service: Service) -> Finding:
     """Return the finding that the Service has no ready endpoint."""
     selector = ",".join(f"{key}={value}" for key, value in service.selector)

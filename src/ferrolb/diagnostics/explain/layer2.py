@@ -182,7 +182,7 @@ class Layer2:
             return exclusions.not_selected(self._decisions, [verdict.node], ref)
         return exclusions.node_obstacle(
             self._decisions, verdict.node
-        ) or exclusions.no_local_endpoint(self._service)
+        ) or exclusions.endpoint_obstacle(self._decisions, self._service, verdict.node)
 
     def _problems(
         self, decision: Announce, leader: NodeName, nodes: tuple[NodeName, ...]

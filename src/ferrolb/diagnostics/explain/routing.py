@@ -213,8 +213,8 @@ class Routing:
             case WithholdReason.NODE_IN_MAINTENANCE:
                 found = of_nodes.IN_MAINTENANCE(node=node)
             case _:
-                found = exclusions.node_obstacle(decisions, node) or exclusions.no_local_endpoint(
-                    self._service
+                found = exclusions.node_obstacle(decisions, node) or exclusions.endpoint_obstacle(
+                    decisions, self._service, node
                 )
         return found
 

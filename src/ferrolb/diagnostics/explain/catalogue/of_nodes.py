@@ -63,6 +63,10 @@ NO_LOCAL_ENDPOINT = Entry(
     meaning="With `externalTrafficPolicy: Local`, only a node with a ready Pod announces.",
     remedy="Run Pods on nodes that may announce.",
 )
+NO_ENDPOINT_OF_SHARER = NO_LOCAL_ENDPOINT.variant(
+    "a Service that shares the address has no ready Pod there",
+    "run the Pods of all Services of the address on a node that may announce",
+)
 NO_LOCAL_ENDPOINTS = NO_LOCAL_ENDPOINT.variant(
     "its externalTrafficPolicy is Local, and it has no Pod on a node that may announce",
     *NO_LOCAL_ENDPOINT.do,

@@ -88,6 +88,8 @@ def _shared_without_key(services: Sequence[Service]) -> Iterator[tuple[IPAddress
 
 def _give_key(ip: IPAddress, group: Sequence[Service]) -> Finding:
     key = max(service.annotation(Annotation.ALLOW_SHARED_IP) for service in group) or str(ip)
+    if len({service.key.namespace for service in group}) > 1:
+        key = str(ip)  # one team's key would open its other addresses to the other team
     edits = (Edit(service).annotated(Annotation.ALLOW_SHARED_IP, key) for service in group)
     return of_cluster.SHARED_WITHOUT_KEY(
         service=[service.key for service in group],

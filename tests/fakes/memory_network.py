@@ -95,6 +95,7 @@ class Membership:
     def __init__(self, _settings, *, name, address, meta, **_):
         self.address, self.drivers = address, HOST.get()[0].gossip
         self.drops = {}
+        self.blocked_transports, self.check_ports = {}, lambda _peers: None
         self.own = Member(
             name=name, address=address, state=MemberState.ALIVE, incarnation=1, meta=meta
         )

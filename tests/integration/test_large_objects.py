@@ -1,10 +1,12 @@
 """No Service is so large that the controller neglects the others."""
 
+import json
 import os
 import time
 import urllib.request
 
 import pytest
+from tests.support.api_server import Kind, wanted_kind
 from tests.support.checking import ask
 from tests.support.cluster import free_port, pool, running_cluster, service
 from tests.support.large_services import large_services
@@ -14,6 +16,7 @@ IS_LONG = os.environ.get("FERROLB_TEST_PROFILE") == "long"
 
 @pytest.mark.alone
 @pytest.mark.skipif(not IS_LONG, reason="long; tests/unit has the decisions on these objects")
+@pytest.mark.skipif(wanted_kind() is Kind.DEV, reason="such objects stall the dev server itself")
 def test_a_new_service_gets_its_address_within_two_seconds(tmp_path):
     port, delays = free_port(), {}
     direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -22,7 +25,11 @@ def test_a_new_service_gets_its_address_within_two_seconds(tmp_path):
         controller = cluster.start_controller(f"--health-probe-port={port}")
         for large in large_services():
             name = f"after-{large['metadata']['name']}"
-            cluster.bulk([large, service(name)], connections=1)
+            body = json.dumps(large, separators=(",", ":"))
+            cluster.kubectl(
+                "create", "--raw=/api/v1/namespaces/default/services", "-f-", stdin=body
+            )
+            cluster.bulk([service(name)])
             began = time.monotonic()
             direct.open(f"http://127.0.0.1:{port}/healthz", timeout=5).close()
             cluster.wait_address(name)

@@ -56,6 +56,7 @@ FAILED = FailedInterface(
 )
 NO_NDP = replace(FAILED, networks=(ip_network("::/0"),), lacks_ndp=True)
 TICK_S = 0.1
+WATCH_TIMEOUT_S = 30.0
 
 
 @dataclass(frozen=True)
@@ -63,6 +64,8 @@ class Api:
     view: object
     endpoints: object
     parts: dict
+    groups: dict
+    """For each address, those that must be on its node, including itself."""
 
 
 class World(Fabric):
@@ -81,8 +84,6 @@ class World(Fabric):
         self.routed_pools = frozenset()
         self.status_notes = defaultdict(dict)
         """By Service and address, what the annotations of its ServiceL2Status say."""
-        self.offered_until = {}
-        """By address and node, until when its speaker has named a successor."""
         self.on_api_changed()
 
     def run(self, seconds):
@@ -156,7 +157,12 @@ class World(Fabric):
             for each in self.services
             for k, part in reversed(keyed_parts(each, view).items())
         }
-        self.api = Api(view, ends(*(node.name for node in every if not node.no_endpoint)), parts)
+        groups = {}
+        for ips in map(addresses_of, parts.values()):
+            group = frozenset(ips).union(*(groups.get(ip, ()) for ip in ips))
+            groups |= dict.fromkeys(sorted(group, key=int), group)
+        endpoints = ends(*(node.name for node in every if not node.no_endpoint))
+        self.api = Api(view, endpoints, parts, groups)
         for process in self.processes:
             self.after(self.random.uniform(0.001, 0.05), self.update_view, process)
 
@@ -200,14 +206,17 @@ class World(Fabric):
                 other.node is not node
                 and node.name in other.members
                 and self.connects(node, other.node)
-                and (says_goodbye or self.firewall.connects(other.node.name, node.name, "tcp"))
+                and (says_goodbye or self._has_lifeline(other.node, node))
             ):
-                other.deliver(other.machine.on_ended, node.name)
+                other.deliver(other.machine.on_ended, node.name, said_goodbye=says_goodbye)
                 other.unheard_since[node.name] = (self.now, 0.0)
                 other.members[node.name] = other.members[node.name]._replace(is_suspected=True)
                 if says_goodbye:
                     del other.members[node.name]
                 other.deliver(other.on_members)
+
+    def _has_lifeline(self, node, to):
+        return node.protocol and to.protocol and self.firewall.connects(node.name, to.name, "tcp")
 
     def connects(self, node, other):
         """Return whether memberlist's probes succeed: by UDP, by TCP, or through a third node."""
@@ -232,7 +241,14 @@ class World(Fabric):
         for process in self.processes:
             if process.api is None or process.api.endpoints is not self.api.endpoints:
                 self.update_view(process)
+            self._follow_watches(process)
         self.after(TICK_S, self._tick)
+
+    def _follow_watches(self, process):
+        if process.node.has_api:
+            process.api_heard_at = self.now
+        elif process.node.refused_api or self.now > process.api_heard_at + WATCH_TIMEOUT_S:
+            process.ask_api()
 
     def gossip(self):
         for process in self.processes:
@@ -253,7 +269,9 @@ class World(Fabric):
             if was_declared_dead is other and wait_s > 0:
                 process.rejoin_at[name] = (other, wait_s - TICK_S)
             else:
-                members[name] = Speaker(node.protocol, is_starting=other.is_starting)
+                members[name] = Speaker(
+                    node.protocol, is_starting=other.is_starting, has_api=other.has_api
+                )
                 process.failures[name] = _failures_of(node)
         elif name in members:
             new = (self.now, self.random.uniform(1.0, 2.5))

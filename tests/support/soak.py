@@ -11,8 +11,10 @@ from functools import partial
 from itertools import count
 
 from tests.support import ownership_pairs, vip_world
+from tests.support.ownership import planted, stored
 from tests.support.ownership.generator import story_at
-from tests.support.ownership.judge import faults_of
+from tests.support.ownership.judge import Trial, faults_of
+from tests.support.ownership.run import WARM_UP_S, total
 from tests.support.ownership.shrinker import shrink
 from tests.support.ownership.story import parse_story
 
@@ -22,15 +24,53 @@ def _say(*words, sep=" "):
     sys.stdout.flush()
 
 
+def _show(story):
+    trial = Trial(story)
+    for at, ip, old, new in trial.run.moves:
+        _say(f"{at - WARM_UP_S:7.3f} {ip}: {old} -> {new}")
+    _say(f"{story} => {stored.outcome(trial)}", *map(": ".join, trial.faults.items()), sep="\n")
+    return bool(trial.faults)
+
+
+def _shrunk(story, fault):
+    return f'{fault}: make soak STORY="{shrink(story, fault)}"'
+
+
 def _try_story(seed, report):
-    story, lines = story_at(seed), []
+    story = story_at(seed)
     if report:
-        report(story)
-    for fault in faults_of(story, report=report):
-        short = shrink(story, fault.invariant)
-        lines += (each for each in faults_of(short) if each.invariant == fault.invariant)
-        lines.append(f'  make soak STORY="{short}"')
-    return lines
+        _show(story)
+    return [_shrunk(story, fault) for fault in faults_of(story)]
+
+
+def _sum_harm(seeds, **sizes):
+    ours, plain, failed = [], [], Counter()
+    for seed in seeds:
+        trial = Trial(story_at(seed, **sizes))
+        ours.append(trial.harm)
+        plain.append(trial.plain.harm)
+        is_own = bool(trial.faults.keys() - trial.plain.faults.keys())
+        failed.update(ours=bool(trial.faults), plain=bool(trial.plain.faults), own=is_own)
+        if trial.faults:
+            _say(f"{seed}{'' if is_own else ', as the plain rule'}: {stored.outcome(trial)}")
+    _say(f"ours: {total(ours)}; {failed['ours']:d} fail, {failed['own']:d} unlike the plain rule")
+    _say(f"plain rule: {total(plain)}; {failed['plain']:d} fail")
+    return bool(failed["ours"])
+
+
+def _plant(faults):
+    found = 0
+    for name, fault in faults.items():
+        finding = planted.finding(fault)
+        found += bool(finding)
+        _say(f"{name}: {finding or 'NOT FOUND'}")
+    _say(f"found {found} of {len(faults)}")
+    return found < len(faults)
+
+
+def _record():
+    for name in ("generated", "exceptions"):
+        _say("{}\n  before: {}\n  now:    {}".format(name, *stored.record(name)))
 
 
 def _try_pair(program, seed, report):
@@ -46,7 +86,7 @@ PROGRAMS = {
 }
 
 
-def main():
+def _options():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=float, default=600.0)
     parser.add_argument("--program", choices=PROGRAMS, help="only this one")
@@ -54,15 +94,33 @@ def main():
     parser.add_argument("--seed", type=int, help="run only this one, and show its moves")
     parser.add_argument("--story", type=parse_story, help="instead, play this one")
     parser.add_argument("--speakers", type=int, help="instead, let nodes die among so many")
-    options = parser.parse_args()
+    parser.add_argument("--harm", type=int, help="instead, sum up the harm of so many stories")
+    parser.add_argument("--events", type=int, help="with --harm: each story has so many")
+    parser.add_argument("--nodes", type=int, help="with --harm: each story has so many")
+    parser.add_argument("--plant", action="store_true", help="instead, seek the planted faults")
+    parser.add_argument("--record", action="store_true", help="instead, store today's harm")
+    return parser.parse_args()
+
+
+def main():
+    options = _options()
     if options.story:
-        faults = faults_of(options.story, report=_say)
-        _say(*faults or ["no fault"], sep="\n")
-        return 1 if faults else 0
+        return _show(options.story)
+    if options.harm:
+        seeds = range(options.first, options.first + options.harm)
+        return _sum_harm(seeds, events=options.events, nodes=options.nodes)
+    if options.plant:
+        return _plant(planted.FAULTS) | _plant(planted.REMOVALS)
+    if options.record:
+        return _record()
     if options.speakers:
         times = ownership_pairs.failover_times(options.speakers, deaths=5)
         _say("seconds from each death to the next frame:", *(f"{took:.3f}" for took in times))
         return 0 if len(times) == 5 and max(times) <= 0.5 else 1
+    return _soak(options)
+
+
+def _soak(options):
     names = [options.program] if options.program else [*PROGRAMS]
     until, failed, done = time.monotonic() + options.seconds, Counter(), 0
     for seed in count(options.first) if options.seed is None else [options.seed]:

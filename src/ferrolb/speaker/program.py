@@ -268,6 +268,7 @@ class _Speaker:
             state_name=self._identity.name,
             metrics=shared.client_metrics,
             on_return=self._on_return,
+            on_error=self._speakers.failover.check_api,
         )
         watches.slices.subscribe(shared.endpoints.on_change)
         watches.services.subscribe(self._index_sharer)

@@ -93,7 +93,7 @@ class Watches(ConfigurationCaches):
     bgp_statuses: Cache[ServiceStatusObject] = field(default_factory=Cache)
     """This node's ServiceBGPStatus objects."""
 
-    def start(
+    def start(  # noqa: PLR0913 - one has a default
         self,
         group: asyncio.TaskGroup,
         client: ApiClient,
@@ -102,8 +102,12 @@ class Watches(ConfigurationCaches):
         state_name: str,
         metrics: ClientMetrics,
         on_return: Callable[[], None],
+        on_error: Callable[[], None] = lambda: None,
     ) -> None:
-        """Start all watches in `group`; `on_return` is called when the API server is back."""
+        """Start all watches in `group`.
+
+        `on_error` is called when the API server may be gone, and `on_return` when it is back.
+        """
         follower = Follower(
             client,
             group,
@@ -113,7 +117,7 @@ class Watches(ConfigurationCaches):
         )
         follow = follower.follow
         namespace = options.namespace
-        everywhere = ReflectorOptions()
+        everywhere = ReflectorOptions(on_error=on_error)
         own = ReflectorOptions(namespace=namespace)
         optional = ReflectorOptions(namespace=namespace, optional=True)
         of_frr = ReflectorOptions(

@@ -12,6 +12,8 @@ EFFECTS = {
     "pause": "paused",
     "no-gossip": "no_gossip",
     "no-api": "no_api",
+    "refused-api": "refused_api",
+    "no-kubelet": "no_kubelet",
     "silence": "cut",
     "deaf": "deaf",
     "off": "down",
@@ -36,6 +38,10 @@ def begin(world, step, seconds):
         case "annotate":
             world.setup = replace(world.setup, annotation=step.words[0])
             world.on_api_changed()
+        case "release":  # a speaker is replaced by one with this protocol
+            node = world.nodes[step.words[0]]
+            world.restart_speaker(node, 1.5)
+            node.protocol = int(step.words[1])
         case "no-gateway":
             world.no_gateway.add(fault := object())
             world.after(seconds, world.no_gateway.remove, fault)
@@ -64,6 +70,9 @@ def _strike(world, node, kind, seconds):
             world.restart_speaker(node, min(seconds, 2 * SHUTDOWN_S))
             if seconds > SHUTDOWN_S:
                 world.after(SHUTDOWN_S, world.strike, node, "down", seconds - SHUTDOWN_S)
+        case "killall":  # as k3s-killall.sh does it: the host stays up
+            for effect in ("no_kubelet", "stopped", "no_rules"):
+                world.strike(node, effect, seconds)
         case _:
             world.strike(node, EFFECTS[kind], seconds)
 
@@ -84,4 +93,5 @@ def _write_service(world, name, *ips):
         for key, own in written.items()
         if own
     ]
+    world.statuses = {ip: node for ip, node in world.statuses.items() if str(ip) in every}
     world.on_api_changed()

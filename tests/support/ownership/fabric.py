@@ -119,9 +119,13 @@ class Fabric:
             if action in {"accept", "delay"}:
                 self.after(DELAY_S if action == "delay" else WAY_S, call, *args)
 
-    def send(self, node, to, data):
+    def send(self, node, to, data, *, is_tcp=False):
         if process := to.process:
-            self.datagram(node, to, process.deliver, process.machine.on_datagram, data)
+            arrival = (process.deliver, process.machine.on_datagram, data)
+            if not is_tcp:
+                self.datagram(node, to, *arrival)
+            elif self.is_listening(node, to, "tcp"):
+                self.after(3 * WAY_S, *arrival)
 
     def echo(self, asker, echo):
         node = self.nodes[echo.node]

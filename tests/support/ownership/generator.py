@@ -17,6 +17,9 @@ from tests.support.ownership.story import Step, Story
 from ferrolb.decisions.election import elect
 
 MOST_EVENTS = 5
+LASTING = 0.15
+"""The share of faults that stay for good, although their kind usually passes."""
+
 FLAP_S = (0.1, 0.2, 0.5)
 NEAR_S = (-0.2, 0.0, 0.0, 0.02, 0.1, 0.2, 0.29, 0.36, 0.9, 1.6, 2.9, 6.0)
 
@@ -27,6 +30,8 @@ KINDS = {
     "pause": (3, (0.5, 1.5, 3)),
     "no-gossip": (2, (0.5, 2, 5)),
     "no-api": (2, (1, 4, 8)),
+    "refused-api": (1, (1, 4, 8)),
+    "killall": (1, (12, inf)),
     "silence": (3, (0.1, 0.25, 1, 3, 12)),
     "deaf": (1, (0.25, 3, 12)),
     "off": (4, (4, 8, inf)),
@@ -57,23 +62,23 @@ GOSSIP_FILTERS = (
 )
 
 
-def story_at(seed):
-    return _Author(seed).story()
+def story_at(seed, *, events=None, nodes=None):
+    """Return the story of a seed; with so many events and nodes, if those are given."""
+    return _Author(seed, nodes).story(events)
 
 
 class _Author:
-    def __init__(self, seed):
+    def __init__(self, seed, nodes):
         self.random = random = Random(seed)
         self.numbers = random.sample(range(1, 250), 40)
         self.services, self.steps = {}, []
-        self.names = [
-            f"n{n}" for n in random.sample(range(1, 10), random.choice((2, 2, 3, 3, 3, 4, 5)))
-        ]
+        nodes = nodes or random.choice((2, 2, 3, 3, 3, 4, 5))
+        self.names = [f"n{n}" for n in random.sample(range(1, max(10, nodes + 1)), nodes)]
 
     def chance(self, share):
         return self.random.random() < share
 
-    def story(self):
+    def story(self, events):
         random, steps = self.random, self.steps
         steps += (Step("service", self.new_service()) for _ in range(random.choice((1, 1, 2, 3))))
         self.names = elect(ip_address(self.services["a"][0]), self.names, scores={})
@@ -82,12 +87,14 @@ class _Author:
         steps += (Step(k) for k, share in (("clients", 0.7), ("arping", 0.2)) if self.chance(share))
         while self.chance(0.3):
             steps.append(self.filter(HOST_FIREWALLS, -inf, inf))
+        if self.chance(0.1):
+            steps.append(self.filter(GOSSIP_FILTERS, -inf, inf))
         if self.chance(0.15):
             kind = random.choice(("no-ndp", "maintenance", "no-endpoint"))
             steps.append(Step(kind, (self.node(),), seconds=random.choice((2, inf))))
-        steps += islice(self.events(), random.choice((2, 3, 4, MOST_EVENTS, MOST_EVENTS)))
+        steps += islice(self.events(), events or random.choice((1, 2, 3, 4, MOST_EVENTS)))
         setup = self.setup()
-        if self.chance(0.08):  # a congested network widens every race
+        if self.chance(0.08) and not events:  # a congested network widens every race
             steps.append(Step("delay", ("udp", "all", "all"), 0.0, 8))
         return Story(setup, tuple(sorted(steps, key=lambda step: step.at)))
 
@@ -128,7 +135,8 @@ class _Author:
         return (self.random.choice([name for name in ANNOTATIONS if name != "address-count"]),)
 
     def event(self, kind, at):
-        seconds = self.random.choice(KINDS[kind][1])
+        lasts = kind != "loss" and self.chance(LASTING)
+        seconds = inf if lasts else self.random.choice(KINDS[kind][1])
         match kind:
             case "filter" if self.chance(0.6):
                 return self.filter(GOSSIP_FILTERS, at, seconds)
@@ -143,7 +151,8 @@ class _Author:
             case "loss":
                 words = ("0.2",)
             case _:
-                is_everywhere = self.chance({"no-api": 0.5, "restart": 0.15}.get(kind, 0))
+                shares = {"no-api": 0.4, "refused-api": 0.4, "restart": 0.15}
+                is_everywhere = self.chance(shares.get(kind, 0))
                 words = ("all" if is_everywhere else self.node(),)
         return Step(kind, words, at, seconds)
 

@@ -72,9 +72,14 @@ class Node:
     """Its port sends, but receives nothing."""
     no_ndp: set = field(default_factory=set)
     no_kubelet: set = field(default_factory=set)
+    no_rules: set = field(default_factory=set)
+    """Its service proxy's rules are gone."""
     no_carrier: set = field(default_factory=set)
     no_gossip: set = field(default_factory=set)
     no_api: set = field(default_factory=set)
+    """Its packets to the API server are lost, which watches notice late."""
+    refused_api: set = field(default_factory=set)
+    """The API server refuses it, which ends its watches at once."""
     paused: set = field(default_factory=set)
     stopped: set = field(default_factory=set)
     no_endpoint: set = field(default_factory=set)
@@ -97,4 +102,4 @@ class Node:
 
     @property
     def has_api(self):
-        return self.is_in_cluster and not self.no_api
+        return self.is_in_cluster and not (self.no_api or self.refused_api)

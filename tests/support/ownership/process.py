@@ -38,9 +38,9 @@ from ferrolb.protocols.arp_ndp import (
 )
 from ferrolb.speaker.interfaces.handover import HANDOVER_S
 from ferrolb.speaker.layer2.fitness import TOGETHER_S
-from ferrolb.speaker.members.api_check import ANSWER_S, PAUSE_S
+from ferrolb.speaker.members.api_check import ANSWER_S, PAUSE_S, REST_S
 from ferrolb.speaker.members.membership import JOIN_PATIENCE_S
-from ferrolb.speaker.members.node_checks import CHECK_S
+from ferrolb.speaker.members.node_checks import CHECK_S, KUBELETS_S
 
 PASS_S = 0.0005
 
@@ -58,7 +58,7 @@ class Process:
         self.machine = Ownership(
             node.name,
             failover_s=setup.failover_s,
-            grace_s=setup.grace_s,
+            grace_s=setup.grace_s if node.protocol else 0.0,
             budget=budget,
             chance=world.random.random,
             node_at=lambda mac: world.by_mac[mac].name if mac in world.by_mac else None,
@@ -68,15 +68,26 @@ class Process:
         self.members, self.unheard_since, self.rejoin_at = {}, {}, {}
         self.failures = {}
         """The failed interfaces that each speaker has last reported in the gossip."""
-        self.api = None
+        self.api, self.api_heard_at = None, world.now
         self.ready_at = world.now + proxy_s
         self.makes_passes = self.has_decided = self.is_leaving = False
-        self.is_starting = True
+        self.is_starting = self.has_api = True
         self.queue, self.rechecks, self.backlog = {}, {}, []
         self.decisions = {}
         self.timer_at = inf
         self.has_pass = self.is_api_asked = False
         self.tasks = {}
+
+    @property
+    def is_working(self):
+        return self.has_decided and not (self.node.paused or self.is_leaving)
+
+    @property
+    def answers_for(self):
+        """The addresses for which a request would now get this node's own MAC address."""
+        is_silent = self.node.paused or not self.node.is_reachable or self.announcer._muted
+        held = {} if is_silent else self.announcer.addresses
+        return {ip: held[ip] for ip in held if ip.version == 4} if self.node.no_ndp else held
 
     def deliver(self, call, *args, **words):
         """Call a method with the time, when this process runs."""
@@ -118,10 +129,10 @@ class Process:
         else:
             self.world.at(now + wait_s, self.deliver, self._step, task)
 
-    def _until(self, condition, limit_s=inf):
+    def _until(self, condition, limit_s=inf, step_s=0.01):
         until = self.world.now + limit_s
         while not condition() and self.world.now < until:
-            yield 0.01
+            yield step_s
 
     def start(self):
         world, machine = self.world, self.machine
@@ -141,6 +152,7 @@ class Process:
                 case _:
                     assert_never(step)
         self.has_decided = True
+        self.spawn(self._follow_kubelets)
 
     def _recall_owners(self):
         world = self.world
@@ -170,39 +182,61 @@ class Process:
     def leave(self):
         self.is_leaving = True
         self.machine.on_leaving()
-        if self.node.no_kubelet:
-            self.machine.on_kubelet_stopped()
-            self.act()
+        self.machine.set_kubelet(has_stopped=bool(self.node.no_kubelet))
+        self.act()
         self.world.tell_of_end(self.node, says_goodbye=True)
         yield from self._until(lambda: not self.announcer.addresses, HANDOVER_S)
         self.world.after(0.0, self.world.end_program, self)
 
+    def ask_api(self):
+        self.is_api_asked = True
+        self.spawn(self._check_api)
+
     def _check_api(self):
         while self.is_api_asked:
             self.is_api_asked = False
-            yield from self._until(lambda: self.node.has_api, ANSWER_S)
-            while not self.node.has_api:
-                self.machine.set_api(is_reachable=False)
+            while not (yield from self._reaches_api()):
+                self._set_api(has_api=False)
                 yield PAUSE_S
-                yield from self._until(lambda: self.node.has_api, ANSWER_S)
-            yield PAUSE_S
-            self.machine.set_api(is_reachable=True)
+            yield 0.005 if self.has_api else PAUSE_S
+            self._set_api(has_api=True)
+            yield REST_S
+
+    def _reaches_api(self):
+        yield from self._until(lambda: self.node.has_api or self.node.refused_api, ANSWER_S, 0.1)
+        return self.node.has_api
+
+    def _set_api(self, *, has_api):
+        self.has_api = has_api
+        self.world.after(WAY_S, self.world.gossip)
+        self.machine.set_api(is_reachable=has_api, now=self.world.now)
 
     def _check_nodes(self):
         while absent := self.machine.absent_owners():
-            for name, has_ended in sorted(absent.items()):
+            for name, was_ended in sorted(absent.items()):
                 node = self.world.nodes[name]
-                if not has_ended:
-                    if self.world.is_listening(self.node, node, "tcp") is not False:
-                        continue
+                has_ended = was_ended or self.world.is_listening(self.node, node, "tcp") is False
+                if has_ended and not was_ended:
                     self.machine.on_ended(name, now=self.world.now)
                 if self.is_present(name):
                     continue
-                if node.is_cordoned:
+                if has_ended and node.is_cordoned:
                     self.machine.on_going_down(name, "its Node is cordoned")
-                elif (is_open := self.world.is_listening(self.node, node, "kubelet")) is not None:
-                    self.machine.on_kubelet(name, is_open=is_open)
+                else:
+                    self._check_kubelet(name)
             yield CHECK_S
+
+    def _follow_kubelets(self):
+        while True:
+            self.machine.set_kubelet(has_stopped=bool(self.node.no_kubelet))
+            for name in self.machine.kubelets_to_check():
+                self._check_kubelet(name)
+            yield KUBELETS_S
+
+    def _check_kubelet(self, name):
+        is_open = self.world.is_listening(self.node, self.world.nodes[name], "kubelet")
+        if is_open is not None:
+            self.machine.on_kubelet(name, is_open=is_open, now=self.world.now)
 
     def is_present(self, name):
         return name in self.members and not self.members[name].is_suspected
@@ -214,8 +248,8 @@ class Process:
         if world.actions is not None:
             world.actions.append(action)
         match action:
-            case Send(to, data):
-                world.send(node, world.nodes[to], data)
+            case Send(to, data, is_tcp):
+                world.send(node, world.nodes[to], data, is_tcp=is_tcp)
             case Decide(keys):
                 self.queue |= dict.fromkeys(self.decisions if keys is None else keys)
             case Withdraw(key):
@@ -234,8 +268,7 @@ class Process:
                 for ip in addresses:
                     announcer.insist(ip, now=now)
             case CheckApi():
-                self.is_api_asked = True
-                self.spawn(self._check_api)
+                self.ask_api()
             case ReadMarks() | NodeSilent():
                 pass  # no mark is long here, and nothing is logged
             case _:
@@ -289,9 +322,6 @@ class Process:
 
     def _follow(self, key, decision, now):
         before, self.decisions[key] = self.decisions.get(key), decision
-        for each, until in ((before, now), (decision, inf)):
-            for ip in each.addresses if isinstance(each, Announce) and each.successor else ():
-                self.world.offered_until[ip, self.node.name] = until
         if not isinstance(decision, Announce):
             self.announcer.withdraw(key, now=now)
             if (stand_in := self.machine.stand_in(key)) and stand_in.is_reporting:

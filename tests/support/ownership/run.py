@@ -1,21 +1,24 @@
-"""Plays a story, and notes what clients see. Times count from the story's `at 0`."""
+"""Plays a story, and measures what its clients suffer. Times count from the story's `at 0`.
 
-from collections import defaultdict
+It looks only at the world: the nodes' faults, the Services, and who answers on the wire.
+"""
+
+from collections import Counter, defaultdict
 from ipaddress import ip_address
 from itertools import count
-from math import inf
 from typing import NamedTuple
 
 from tests.support.ownership.events import begin
 from tests.support.ownership_world import World
 
-from ferrolb.decisions.announce import addresses_of
-
 WARM_UP_S = 7.0
 """Speakers start, siblings part, and the first announcements end."""
 
+SAMPLE_S = 0.05
+
 ASK_S = 0.47
-"""Between two new `clients` of an address. Each repeats its request every second until served."""
+PATIENCE_S = 12
+"""Between two new `clients` of an address, and how long each repeats its request every second."""
 
 ARPING_S = 2.1
 """Between two requests of `arping`, which asks again although it has an answer."""
@@ -23,121 +26,134 @@ ARPING_S = 2.1
 CLIENTS = {4: ip_address("10.20.64.0"), 6: ip_address("fe80::1:0")}
 
 
-class Move(NamedTuple):
+class Harm(NamedTuple):
+    """Each figure is that of the worst address. It is *unserved* only if some node could serve."""
+
+    cached: float = 0
+    """Seconds unserved for a client that follows gratuitous frames, and never asks."""
+    new: float = 0
+    """Seconds in which the first request of a new client leaves it unserved."""
+    wait: float = 0
+    """The longest that such a client has repeated its request, in seconds."""
+    twice: float = 0
+    """Seconds in which requests get two different MAC addresses."""
+    moves: int = 0
+    """Moves from a node that delivers, and is neither in maintenance nor shutting down."""
+
+    def __str__(self):
+        return " ".join(f"{k}={v:g}" for k, v in self._asdict().items() if v) or "none"
+
+
+def total(harms):
+    return Harm(*(round(sum(column), 2) for column in zip(*harms, strict=True)))
+
+
+class Sighting(NamedTuple):
     at: float
     ip: object
-    old: str | None
-    new: str
-    offered_until: float
-    """Until when the former node's speaker had named a successor."""
-
-
-class Asked(NamedTuple):
-    at: float
-    ip: object
-    first_at: float
-    """Since when this client has been asking in vain, although some node could serve."""
-    answers: set
-    senders: list
-
-
-class Layout(NamedTuple):
-    """The Services from some time on."""
-
-    at: float
-    groups: dict
-    """For each address, those that must be on its node, including itself."""
-    siblings: dict
-    """For each address, the others of its family in its Services."""
+    what: str
 
 
 class Run(World):
     def __init__(self, story):
         super().__init__(story.setup)
         self.story = story
-        self.changes, self.asked, self.layouts = [], [], [Layout(-inf, {}, {})]
-        self._clients = count(1)
+        self.sightings = []
+        """Each moment at which an address was unserved, answered twice, or moving."""
+        self.most_answers = 0
+        """The most answers that one request has got."""
+        self.named = set()
+        """The nodes whose MAC address any answer has had."""
+        self._figures = defaultdict(Counter)
+        self._clients, self._askers = count(1), set()
+        for step in story.steps:
+            self.at(max(WARM_UP_S + step.at, 0.0), self._begin, step)
+        self.at(WARM_UP_S + SAMPLE_S / 2, self._sample)
 
     @property
     def time(self):
         return self.now - WARM_UP_S
 
     @property
-    def groups(self):
-        return self.layouts[-1].groups
+    def harm(self):
+        return Harm(**{k: round(max(v.values()), 2) for k, v in self._figures.items()})
 
-    def play(self):
-        """Run until the last step has begun or ended."""
-        steps = self.story.steps
-        for step in steps:
-            self.at(max(WARM_UP_S + step.at, 0.0), self._begin, step)
-        self.start(apart_s=self.random.uniform(0.01, 0.1))
-        edges = [edge for step in steps for edge in (step.at, step.end) if edge < inf]
-        self.run(max((0.0, *edges)) - self.time)
+    def play(self, *, until):
+        if not self.now:
+            self.start(apart_s=self.random.uniform(0.01, 0.1))
+        self.run(until - self.time)
 
-    def layout_at(self, at):
-        return next(each for each in reversed(self.layouts) if each.at <= at)
+    def let_ask(self, kind):
+        """Let `clients` or `arping` ask for each address from now on."""
+        if kind not in self._askers:
+            self._askers.add(kind)
+            self._ask_all(kind)
 
-    def is_able(self, node, ip):
-        """Return whether a node could deliver the traffic of an address and its group."""
-        if self.setup.is_local:
-            has_endpoint = not node.no_endpoint
-        else:
-            has_endpoint = not all(each.no_endpoint for each in self.nodes.values())
-        lacks_ndp = node.no_ndp and any(each.version == 6 for each in self.groups[ip])
-        return node.is_reachable and has_endpoint and not lacks_ndp
+    def delivers(self, name, ip):
+        """Return whether packets for an address that are sent to this node reach a Pod."""
+        node = self.nodes[name]
+        hosts = [node] if self.setup.is_local else self.nodes.values()
+        is_broken = node.no_rules or (node.no_ndp and ip.version == 6)
+        return node.is_reachable and not is_broken and not all(each.no_endpoint for each in hosts)
 
-    def ask_once(self):
-        """Let a new client ask for each address."""
-        for ip in self.groups:
-            self.request(ip, CLIENTS[ip.version] + next(self._clients))
+    def able(self, ip):
+        """Return the nodes that could serve an address: they deliver, and their speaker knows."""
+        return [
+            each.node
+            for each in self.processes
+            if each.is_working
+            and all(self.delivers(each.node.name, other) for other in self.api.groups[ip])
+            and ip in each.api.groups
+            and (each.node.name in each.api.endpoints.nodes or not self.setup.is_local)
+        ]
 
     def _begin(self, step):
         begin(self, step, step.end - self.time)
-        if step.kind == "service":
-            self._note_layout()
-        elif step.kind in {"clients", "arping"}:
-            self.at(WARM_UP_S - 1 - self.random.random(), self._ask_all, step.kind)
+        if step.kind in {"clients", "arping"}:
+            self.at(WARM_UP_S - 1 - self.random.random(), self.let_ask, step.kind)
 
-    def _note_layout(self):
-        groups, siblings = {}, defaultdict(set)
-        for ips in map(addresses_of, self.api.parts.values()):
-            group = frozenset(ips).union(*(groups.get(ip, ()) for ip in ips))
-            groups |= dict.fromkeys(sorted(group, key=int), group)
-        for ips in map(addresses_of, self.services):
-            for ip in ips:
-                siblings[ip] |= {each for each in ips if each.version == ip.version} - {ip}
-        for ip in self.groups.keys() - groups.keys():
-            self.statuses.pop(ip, None)
-        self.layouts.append(Layout(self.time, groups, siblings))
+    def _count(self, ip, what, figure, amount):
+        if self.time >= 0:
+            self._figures[figure][ip] += amount
+            self.sightings.append(Sighting(self.time, ip, what))
+
+    def _sample(self):
+        answering = [each.answers_for for each in self.processes]
+        for ip in self.api.groups:
+            if ip in self.cache and not self.delivers(self.cache[ip], ip) and self.able(ip):
+                self._count(ip, "unserved", "cached", SAMPLE_S)
+            if sum(ip in addresses for addresses in answering if addresses) > 1:
+                self._count(ip, "answered twice", "twice", SAMPLE_S)
+        self.after(SAMPLE_S, self._sample)
 
     def _learn(self, ip, node):
-        if (old := self.cache.get(ip)) != node.name:
-            until = self.offered_until.get((ip, old), -inf) - WARM_UP_S
-            self.changes.append(Move(self.time, ip, old, node.name, until))
+        if (old := self.nodes.get(self.cache.get(ip), node)) is not node and ip in self.api.groups:
+            is_living = self.delivers(old.name, ip) and not (old.maintenance or old.no_kubelet)
+            self._count(ip, "moving", "moves", int(is_living))
         super()._learn(ip, node)
 
     def _ask_all(self, kind):
-        for ip in self.groups:
+        for ip in self.api.groups:
             number = next(self._clients) if kind == "clients" else 0
-            self._ask(ip, CLIENTS[ip.version] + number, self.time)
+            self._ask(ip, CLIENTS[ip.version] + number, waited_s=0)
         self.after(ASK_S if kind == "clients" else ARPING_S, self._ask_all, kind)
 
-    def _ask(self, ip, client, first_at):
-        if ip not in self.groups:
+    def _ask(self, ip, client, *, waited_s):
+        good = {name for name in self.nodes if self.delivers(name, ip)}
+        counts = bool(self.able(ip)) and not self.loss  # a lost request is no speaker's fault
+        self.after(1.0, self._look, self.request(ip, client), good, counts, waited_s)
+
+    def _look(self, request, good, counts, waited_s):
+        """A client may take any of its answers, so each must be good."""
+        ip, client, answers = request.ip, request.client, request.answers
+        self.most_answers = max(self.most_answers, len(request.senders))
+        self.named |= answers
+        if len(answers) > 1 >= len(answers.intersection(request.senders)) and not waited_s:
+            self._count(ip, "answered twice", "twice", ASK_S)  # no sample shows a stand-in
+        if client in CLIENTS.values() or ip not in self.api.groups or (answers and answers <= good):
             return
-        if not any(_is_working(each) and self.is_able(each.node, ip) for each in self.processes):
-            first_at = self.time + 1
-        request = self.request(ip, client)
-        self.asked.append(Asked(self.time, ip, first_at, request.answers, request.senders))
-        if client != CLIENTS[ip.version]:
-            reachable = {name for name, node in self.nodes.items() if node.is_reachable}
-            self.after(1.0, self._repeat, request, reachable, first_at)
-
-    def _repeat(self, request, reachable, first_at):
-        if reachable.isdisjoint(request.answers):
-            self._ask(request.ip, request.client, first_at)
-
-
-def _is_working(process):
-    return process.has_decided and not (process.node.paused or process.is_leaving)
+        if counts:
+            self._count(ip, "unserved", "new", 0 if waited_s else ASK_S)
+            self._figures["wait"][ip] = max(self._figures["wait"][ip], waited_s + 1)
+        if not answers and counts and waited_s < PATIENCE_S:
+            self._ask(ip, client, waited_s=waited_s + 1)

@@ -7,14 +7,14 @@ from tests.support.ownership.judge import faults_of
 from tests.support.ownership.story import PLAIN
 
 
-def shrink(story, invariant):
-    """Return a story that breaks the same invariant, and that no single cut makes simpler."""
+def shrink(story, fault):
+    """Return a story that has the same fault, and that no single cut makes simpler."""
     tried, before = {story}, None
 
     def fails(other):
         is_new = other not in tried
         tried.add(other)
-        return is_new and any(fault.invariant == invariant for fault in faults_of(other))
+        return is_new and fault in faults_of(other)
 
     while story != before:
         before = story

@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import replace
 from ipaddress import ip_address
+from math import inf
 from typing import cast
 
 import pytest
@@ -154,18 +155,20 @@ def test_withdrawn_service_names_no_successor(speaker):
 
 
 def lose(speaker, **changes):
-    """Have another node elected; return when the next pass is due."""
+    """Have another node elected; return the seconds until the next pass."""
     successor = NodeName("n2")
     nodes = {NODE: Node(name=NODE, **changes), successor: Node(name=successor)}
     both = view(nodes=frozenset({NODE, successor}), preferred={successor: 1})
     speaker.passes.set_view(replace(both, nodes=nodes))
-    return speaker.run()
+    speaker.run()
+    due = speaker.machine._pending.next_deadline()
+    return None if due == inf else due - speaker.now
 
 
 @pytest.mark.rule("C-22")
 def test_a_lost_address_is_answered_for_until_its_new_owner_speaks(speaker):
     speaker.run()
-    assert lose(speaker) == RequeueAfter(YIELD_S)
+    assert lose(speaker) == YIELD_S
     assert (speaker.announcer.addresses, list(speaker.passes.kept())) == ({IP: 1}, [])
     speaker.hear_claim()
     assert (speaker.announcer.addresses, speaker.passes.announced) == ({}, {})
@@ -228,7 +231,7 @@ def test_a_node_that_lost_its_interfaces_waits_for_nobody(speaker):
 
 def test_a_node_that_may_not_announce_any_more_does_not_wait_long(speaker):
     speaker.run()
-    assert lose(speaker, labels={EXCLUDE_LABEL: ""}) == RequeueAfter(FORBIDDEN_S)
+    assert lose(speaker, labels={EXCLUDE_LABEL: ""}) == FORBIDDEN_S
 
 
 @pytest.mark.rule("R-33")

@@ -60,6 +60,7 @@ class Send:
 
     node: NodeName
     data: bytes
+    is_tcp: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -65,6 +65,8 @@ class Announcement:
     has_candidates: bool = False
     able_since: float = inf
     """Since when this node has been eligible and fit. The failback delay starts then."""
+    vacant_since: float = inf
+    """Since when the address has needed another node. The `turns` count from then."""
 
     # What has been observed, in whichever state
     unchecked: set[IPAddress] = field(default_factory=set)

@@ -41,6 +41,7 @@ from ferrolb.decisions.failover.steps import (
     take,
 )
 from ferrolb.decisions.failover.takeovers import Finding
+from ferrolb.decisions.failover.turns import await_api, await_turn, line_of
 from ferrolb.decisions.failover.watch import Health
 from ferrolb.protocols.records import Ask
 
@@ -59,6 +60,9 @@ SUCCESSORS: Final = 3
 They also ping each other, so the takeover works even if two nodes die at once.
 """
 
+CONSENT_S: Final = 0.5
+"""How long an owner that cannot keep an address has to hand it over. Then it is taken."""
+
 
 class _Step(NamedTuple):
     """The next state, and the election without the owner if it has led to that state."""
@@ -75,6 +79,10 @@ def as_successor(
     verdict = ctx.evidence.verdict(owner, now=ev.now)
     if ev.now < verdict.grace_end and verdict.kernel is not Health.SILENT:
         announcement.stand_in = _stand_in(ctx, ev, record, election, verdict)
+    if _is_overdue(ctx, ev, election, verdict):
+        reason = f"{verdict.reason or f'{owner} does not consent'}, and may not keep the address"
+        is_eligible = owner in election.verdict.order
+        verdict = replace(verdict, grace_end=-inf, has_veto=is_eligible, reason=reason)
     if verdict.is_working:
         state, succession = _beside_working_owner(ctx, ev, record, election), None
     else:
@@ -96,14 +104,43 @@ def as_successor(
     return election.withhold(ctx.node)
 
 
+def _is_overdue(ctx: Context, ev: Evaluation, election: Judgement, verdict: Verdict) -> bool:
+    """Return whether the owner cannot keep the address, and its consent is no longer awaited.
+
+    Only a current view counts, or two nodes could keep taking the address from each other.
+    """
+    owner, ranking = verdict.node, election.verdict
+    if is_able(owner, ranking) or ctx.node not in ranking.order or not ctx.has_api:
+        return False
+    if verdict.has_ended:
+        return True
+    since = ev.note_vacancy()
+    if not ev.wait_until(since + CONSENT_S):
+        return False
+    is_unheard = ctx.replica.channel.is_unacknowledged(owner, since=ev.now - CONSENT_S / 2)
+    is_lost = verdict.is_absent or is_unheard or owner not in ranking.order
+    return is_lost and await_api(ctx, ev, since=since)
+
+
 def _beside_working_owner(
     ctx: Context, ev: Evaluation, record: Record, election: Judgement
 ) -> State:
-    keeper = record.node if is_able(record.node, election.verdict) else None
-    if next_node(ctx, ev, election, keeper=keeper) != ctx.node or not may_acquire(ctx, ev):
-        return Standby()
-    due = ev.announcement.able_since + failback_s(election.verdict) if keeper else ev.now
-    return _ask(ctx, ev, record) if ev.wait_until(due) else Standby()
+    """Ask for an address that the owner cannot keep, does not know, or should give back."""
+    owner, ranking = record.node, election.verdict
+    keeper = owner if is_able(owner, ranking) else None
+    first = next_node(ctx, ev, election, keeper=keeper)
+    able = (node for node in ranking.order if node != owner and node not in ranking.unfit)
+    lacks_api = owner in ctx.evidence.without_api
+    if keeper is None:
+        is_due = await_turn(ctx, ev, line_of(first, able))
+    elif not ctx.has_api:
+        is_due = False
+    elif ctx.groups.is_incomplete(ev.group):
+        is_due = await_turn(ctx, ev, [*able] if lacks_api else [owner, *able])
+    else:
+        due = ev.announcement.able_since + failback_s(ranking)
+        is_due = first == ctx.node and not lacks_api and ev.wait_until(due)
+    return _ask(ctx, ev, record) if is_due and may_acquire(ctx, ev) else Standby()
 
 
 def _ask(ctx: Context, ev: Evaluation, record: Record) -> Asking | Owning:
@@ -115,7 +152,8 @@ def _ask(ctx: Context, ev: Evaluation, record: Record) -> Asking | Owning:
     if ev.now >= state.asked_at + ASK_S:
         if state.asked_at > -inf:
             ctx.pending.add(CheckApi())
-        ask, state = Ask(record.ip, record.term, ctx.has_api), Asking(record, ev.now)
+        state = Asking(record, ev.now)
+        ask = Ask(record.ip, record.term, ctx.has_api, ev.group.checksum)
         ctx.replica.channel.send(record.node, (ask,), now=ev.now)
     ev.wait_until(state.asked_at + ASK_S)
     return state
@@ -126,9 +164,7 @@ def _beside_failing_owner(
 ) -> _Step:
     """Watch an owner whose speaker is absent or whose kernel is in doubt, and be ready for it."""
     owner, can_keep = record.node, is_able(record.node, election.verdict)
-    # A view without the API may be old, and the owner would have handed the address over.
-    is_unable = not can_keep and ctx.has_api and ev.wait_until(verdict.surely_absent_at)
-    is_due = is_unable or ev.now >= verdict.grace_end or verdict.kernel is not Health.ANSWERING
+    is_due = ev.now >= verdict.grace_end or verdict.kernel is not Health.ANSWERING
     succession, first, line = _succession(ctx, ev, owner, election, is_due=is_due)
     if ctx.node not in line:
         return _Step(Standby())
@@ -136,13 +172,15 @@ def _beside_failing_owner(
     verdict = _watch(ctx, ev, verdict, segments)
     if verdict.kernel is not Health.ANSWERING:
         ev.dependencies += map(EchoTarget, line[: line.index(ctx.node)])
-    if first != ctx.node or not may_acquire(ctx, ev):
-        return _Step(Standby())
-    if is_unable:
-        reason = f"{verdict.reason}, and its node may not keep the address"
-        verdict = replace(verdict, grace_end=-inf, reason=reason)
-    state: State = _ask(ctx, ev, record) if not can_keep and verdict.is_member else Standby()
     is_failing = ev.now >= verdict.grace_end or verdict.health >= Health.FAILING
+    # A speaker that is only unheard may be answering the first successor's probes.
+    is_gone = verdict.has_ended or not verdict.has_veto or verdict.health >= Health.FAILING
+    is_next = await_turn(ctx, ev, line) if first and is_failing and is_gone else first == ctx.node
+    if not (is_next and may_acquire(ctx, ev)):
+        return _Step(Standby())
+    # The owner's consent would pass over the veto of a node that has announced already.
+    may_ask = not can_keep and verdict.is_member and ev.announcement.contradiction is None
+    state: State = _ask(ctx, ev, record) if may_ask else Standby()
     if is_failing and not isinstance(state, Owning):
         rule = interfaces_of(succession.advertisements, ctx.node)
         checked = _take_over(ctx, ev, verdict, rule, segments)
@@ -159,7 +197,7 @@ def _watch(
     owner = verdict.node
     ev.dependencies.append(EchoTarget(owner))
     if not verdict.is_absent:  # its speaker reports an interface that fails
-        return ctx.evidence.verdict(owner, now=ev.now)
+        return ctx.evidence.with_health(verdict, (), now=ev.now)
     if verdict.speaker is Presence.UNHEARD:
         ev.dependencies.append(SpeakerPing(owner))
     # An echo that is lost on this node's own interface says nothing about the owner's.
@@ -168,7 +206,7 @@ def _watch(
     served = (port.address_beside(ip) for _, port in segments for ip in ips)
     targets = [EchoTarget(owner, ip) for ip in served if ip is not None]
     ev.dependencies += targets
-    return ctx.evidence.verdict(owner, targets, now=ev.now)
+    return ctx.evidence.with_health(verdict, targets, now=ev.now)
 
 
 def _take_over(
@@ -267,7 +305,7 @@ def _vetoes(
     vetoes = [(own.name, other.mac) for own, other in segments]
     if not vetoes and (claim := ctx.claims.get(verdict.node)):
         vetoes = [(claim.interface, claim.mac)]
-    if verdict.speaker is Presence.LEAVING:
+    if verdict.speaker is Presence.LEAVING or not verdict.has_veto:
         vetoes = []
     if claim := ev.announcement.contradiction:  # a successor that the gossip does not reach
         vetoes.append((claim.interface, claim.mac))

@@ -88,9 +88,10 @@ class Cluster:
 
         `owner`, the node that has the address now, is ranked even if its speaker is absent. During
         the grace period for a speaker's restart, it is not demoted as a node that is still
-        starting, because it has been forwarding traffic all along.
+        starting, because it has been forwarding traffic all along. Other speakers rank last
+        if they lack the API server, since they may not know the Service.
         """
-        speakers = self._speakers
+        speakers, without_api = self._speakers, self._speakers.without_api - {owner}
         if ev.view is not self._view or len(self._views) > MAX_VIEWS:
             self._view, self._views = ev.view, {}
         if owner in speakers.running and not self._is_returning(owner):
@@ -110,9 +111,10 @@ class Cluster:
                     knows_failback=True,
                 ),
             )
-        return judge(
+        election = judge(
             ev.service, ev.endpoints, self._views[key], now=ev.now, group=ev.election_group
         )
+        return _demoted(election, without_api) if without_api else election
 
     def node_at(self, mac: MacAddress) -> NodeName | None:
         """Return the node that has a MAC address, if that is known."""
@@ -172,6 +174,17 @@ class Cluster:
 
     def _is_returning(self, node: NodeName | None) -> bool:
         return node is not None and node in self._facts and self._facts[node].is_returning
+
+
+def _demoted(election: Judgement, nodes: frozenset[NodeName]) -> Judgement:
+    """Put these nodes behind the others that are fit."""
+    ranking, placing = election.verdict, election.verdict.placing
+    ahead = [node for node in ranking.order if node not in nodes and node not in ranking.unfit]
+    if not ahead:
+        return election
+    order = tuple(dict.fromkeys((*ahead, *sorted(ranking.order, key=ranking.unfit.__contains__))))
+    placing = placing and replace(placing, able=frozenset(ahead))
+    return replace(election, verdict=replace(ranking, order=order, placing=placing))
 
 
 def _segments(port: Port, ports: Sequence[Port]) -> frozenset[IPNetwork | str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from math import inf
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -36,6 +37,7 @@ class Context:
     first_use: FirstUse
     pending: Pending
     has_api: bool = True
+    api_answered_at: float = -inf
     is_plain: bool = False
     has_reported: bool = False
     """Whether the elections know if this node is ready."""
@@ -44,5 +46,11 @@ class Context:
     is_leaving: bool = False
     muted: frozenset[str] = frozenset()
     """The interfaces that must send no ARP or NDP replies or announcements after losing carrier."""
+    took_at: dict[NodeName, float] = field(default_factory=dict)
+    """When each member has last taken an address."""
+    open_ports: set[NodeName] = field(default_factory=set)
+    """The nodes whose `GossipPort` has accepted."""
+    was_alone: bool = False
+    """Whether the gossip has lost all other speakers, and none has sent its records since."""
     claims: dict[NodeName, Claim] = field(default_factory=dict)
     """Where owners were last heard that have published no interfaces, being outside the gossip."""

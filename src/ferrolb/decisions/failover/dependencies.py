@@ -32,6 +32,13 @@ class SpeakerPing:
 
 
 @dataclass(frozen=True, slots=True)
+class GossipPort:
+    """One connection to a node's gossip port, which its kernel accepts also for a hung speaker."""
+
+    node: NodeName
+
+
+@dataclass(frozen=True, slots=True)
 class EchoTarget:
     """A node to monitor by ICMP echoes, at `address` or else at its gossip or Node address."""
 
@@ -65,7 +72,14 @@ class Started:
     """A Service's wait until this speaker has seen every Service, and may take addresses."""
 
 
-Dependency: TypeAlias = Started | Owner | SpeakerPing | EchoTarget | ProbeTarget | Takeover
+@dataclass(frozen=True, slots=True)
+class ApiAnswer:
+    """A Service's wait for the API server's answer, which shows that its view is current."""
+
+
+Dependency: TypeAlias = (
+    Started | ApiAnswer | Owner | SpeakerPing | GossipPort | EchoTarget | ProbeTarget | Takeover
+)
 
 
 class Dependencies:

@@ -30,6 +30,12 @@ class Evaluation:
     dependencies: list[Dependency] = field(default_factory=list)
     recheck_at: float | None = None
     foreign_hosts: dict[IPAddress, ForeignHost] = field(default_factory=dict)
+    vacant_since: float = inf
+
+    def note_vacancy(self) -> float:
+        """Note that the address needs another node; return since when it has without a break."""
+        self.vacant_since = min(self.announcement.vacant_since, self.now)
+        return self.vacant_since
 
     def wait_until(self, at: float) -> bool:
         """Have the Service evaluated again at this time; return True if the wait is over."""

@@ -6,7 +6,7 @@ A "no" counts only while no other source says "yes" to the same question:
 |---|---|---|
 | Is its kernel reachable? | ICMP echoes are lost | its gossip port answers, or a peer reaches it |
 | Does its speaker run? | the gossip suspects it | a datagram arrives from it |
-| Is it staying up? | its kubelet's port refuses | that port did so all through this absence |
+| Is it staying up? | its kubelet's port refuses | that port did so before its speaker ended |
 
 `watch` gathers the first, and `speakers` the others. Whether this node is itself connected is the
 question of `takeovers`.
@@ -54,8 +54,8 @@ class Verdict:
     health: Health = Health.ANSWERING
     """The worse of `kernel` and the node's health on the segments that were asked about."""
     grace_end: float = inf
-    surely_absent_at: float = inf
-    """From when the speaker's silence cannot be a fault of this node's own gossip."""
+    has_veto: bool = True
+    """Whether its speaker can stop a takeover by answering a probe."""
     reason: str = ""
 
     @property
@@ -64,9 +64,14 @@ class Verdict:
         return self.speaker is not Presence.RUNNING
 
     @property
+    def has_ended(self) -> bool:
+        """Whether the node's speaker is known to have exited."""
+        return self.speaker in (Presence.LEAVING, Presence.ENDED)
+
+    @property
     def is_working(self) -> bool:
         """Whether nothing speaks against the node or its speaker."""
-        return not self.is_absent and self.health is Health.ANSWERING
+        return not self.is_absent and self.health is Health.ANSWERING and self.grace_end == inf
 
 
 class Evidence:
@@ -81,6 +86,11 @@ class Evidence:
     def present(self) -> Set[NodeName]:
         """The nodes whose speaker is in the gossip, and is not suspected."""
         return self._speakers.present
+
+    @property
+    def without_api(self) -> Set[NodeName]:
+        """The nodes whose speaker says that it lacks the API server."""
+        return self._speakers.without_api
 
     @property
     def silent(self) -> Set[NodeName]:
@@ -133,9 +143,15 @@ class Evidence:
             kernel=kernel,
             health=health,
             grace_end=grace_end,
-            surely_absent_at=speakers.surely_absent_at(node, now=now),
             reason=reason,
         )
+
+    def with_health(
+        self, verdict: Verdict, segments: Iterable[EchoTarget], *, now: float
+    ) -> Verdict:
+        """Judge a node again, unless it has lost its addresses whatever its health is."""
+        is_final = verdict.grace_end == -inf
+        return verdict if is_final else self.verdict(verdict.node, segments, now=now)
 
     def _presence(self, node: NodeName, now: float) -> Presence:
         if self._speakers.is_leaving(node, now=now):

@@ -11,6 +11,7 @@ that address alone forms the group.
 
 from __future__ import annotations
 
+import zlib
 from dataclasses import dataclass
 from math import inf
 from typing import TYPE_CHECKING, Final
@@ -39,6 +40,8 @@ class AddressGroup:
 
     addresses: tuple[IPAddress, ...]
     announcements: list[Announcement]
+    checksum: int
+    """Of the addresses, in any order. It differs while only some speakers have seen an edit."""
     record: Record | None = None
     is_aligned: bool = False
     """Whether every address is known to have a copy of `record`."""
@@ -142,8 +145,13 @@ class Groups:
         """Return the addresses of a split group that another node has taken."""
         if group.split_since == inf or (record := group.record) is None:
             return set()
-        own = filter(None, (self._best((ip,)) for ip in group.addresses))
+        own = filter(None, map(self._replica.records.get, group.addresses - self._void.keys()))
         return {each.ip for each in own if each.node != record.node and each.term > record.term}
+
+    def is_incomplete(self, group: AddressGroup) -> bool:
+        """Return whether the owner of a group has yet to take one of its addresses."""
+        records = self._replica.records
+        return any(ip not in records or ip in self._void for ip in group.addresses)
 
     def merge(self, record: Record, *, now: float) -> None:
         """Follow a record that this speaker has inferred, without sending it to others."""
@@ -186,7 +194,8 @@ class Groups:
 
     def _best(self, addresses: Iterable[IPAddress]) -> Record | None:
         records = self._replica.records
-        found = [records[ip] for ip in addresses if ip in records and ip not in self._void]
+        known = [records[ip] for ip in addresses if ip in records]
+        found = [record for record in known if record.ip not in self._void] or known
         return min(dict.fromkeys(found), key=self._replica.precedence, default=None)
 
     def _index(self, announcement: Announcement, addresses: tuple[IPAddress, ...]) -> None:
@@ -240,7 +249,8 @@ class Groups:
             return None
         first = min((each.ip for each in announcements), key=lambda ip: (ip.version, int(ip)))
         addresses = tuple({first: None} | found)
-        return AddressGroup(addresses, [*announcements], self._best(addresses))
+        checksum = zlib.crc32(b"".join(sorted(ip.packed for ip in addresses)))
+        return AddressGroup(addresses, [*announcements], checksum, self._best(addresses))
 
     def _linked_by(self, ip: IPAddress) -> Iterator[Announcement]:
         return (each for each in self.having(ip) if ip in self._links(each))

@@ -27,6 +27,7 @@ from ferrolb.protocols.records import (
     Reached,
     Record,
     Silent,
+    Stopped,
     Withdrawn,
 )
 
@@ -155,8 +156,13 @@ class Inbox:
             announcement.contradiction = None if claim.node == record.node else claim
         if isinstance(state, Elected):
             self._pending.add(CheckApi())
-        elif not isinstance(state, Owning) or state.rival or claim.node in self._speakers.present:
+        elif not isinstance(state, Owning) or state.rival:
             return
+        elif record is not None:
+            channel = self._ctx.replica.channel
+            if claim.node == state.deaf and channel.is_unacknowledged(claim.node, since=claim.at):
+                self._pending.add(AnnounceAgain(announcement.addresses))
+            channel.send(claim.node, (record,), now=claim.at)
         announcement.enter(replace(state, rival=claim))
         self._pending.decide_again((announcement.key,))
 
@@ -172,23 +178,26 @@ class Inbox:
                 self._on_entry(sender, entry, now)
         return sender
 
-    def _on_entry(self, sender: NodeName, entry: Entry | FactsChanged, now: float) -> None:
+    def _on_entry(self, sender: NodeName, entry: Entry | FactsChanged, now: float) -> None:  # noqa: C901, PLR0912 - a case for each entry
         ctx = self._ctx
         match entry:
-            case Record(ip):
+            case Record(ip, node=node):
+                if node == sender and node in self._speakers.members:
+                    ctx.took_at[node] = now
                 self._groups.on_record(ip, now=now)
             case FactsChanged(is_mark_alone=is_mark_alone):
                 self._pending.add(ReadMarks())
                 ctx.cluster.on_macs_changed()
                 if not is_mark_alone:
                     self.on_cluster_changed()
-            case Complete() if ctx.links.is_catching_up:
-                ctx.links.on_caught_up()
-                self._pending.must_review = True
+            case Complete():
+                self._on_complete()
             case Silent(node) if node != ctx.node:
                 self._watch.on_report(node, by=sender, now=now)
             case Reached(node):
                 self._watch.on_reached(node, by=sender, now=now)
+            case Stopped(node) if self._speakers.on_kubelet_stopped(node, now=now):
+                self._pending.decide_again(self._dependencies.users(Owner(node)))
             case Ask():
                 self._on_ask(HandoverRequest(sender, entry, now))
             case Consent():
@@ -197,7 +206,20 @@ class Inbox:
                 answering = (each for each in self._groups.following(ip) if each.answering)
                 self._pending.add(*(AnnounceAgain(each.addresses) for each in answering))
             case _:
-                pass  # a ping, a report about this node, or the end of a routine exchange
+                pass  # a ping, or a report that changes nothing
+
+    def _on_complete(self) -> None:
+        """End the waits for another speaker's records."""
+        ctx = self._ctx
+        if ctx.links.is_catching_up:
+            ctx.links.on_caught_up()
+            self._pending.must_review = True
+        if ctx.was_alone and not ctx.is_plain:
+            # Another node may have announced meanwhile, and have ended before it could say so.
+            announcements = self._groups.announcements.values()
+            owned = (each for each in announcements if isinstance(each.state, Owning))
+            self._pending.add(*(AnnounceAgain(each.addresses) for each in owned))
+        ctx.was_alone = False
 
     def _on_ask(self, request: HandoverRequest) -> None:
         (sender, ask, now), replica = request, self._ctx.replica

@@ -11,12 +11,13 @@ depends on hearing one: switches may hide any of them.
 - the owner has consented. It does so only if its own view of the cluster agrees, so two nodes with
   different views cannot keep taking the address from each other;
 - no speaker has reached the owner's kernel for the failover time;
-- the owner's speaker is absent, and its node shuts down or cannot serve any more;
+- its node shuts down or cannot serve any more, and its speaker is absent or has not consented in
+  time. A successor believes that of a running speaker only if the API server answers it;
 - the owner's speaker has been absent for longer than a restart may take (the *restart grace*).
 
-In the last three cases the owner's speaker can stop the takeover by answering a probe. Also, some
-other host (a *witness*) must answer, to show that this node is not the one that is cut off
-(`takeovers`). So a pause, a restart or a fault of the gossip moves nothing, alone or together.
+In the last three cases an eligible owner's speaker can stop the takeover by answering a probe.
+Also, some other host (a *witness*) must answer, to show that this node is not the one that is cut
+off (`takeovers`). So a pause, a restart or a fault of the gossip moves nothing, alone or together.
 
 **2. Speakers that reach each other announce one MAC address.** A node announces only while the
 record names it, and all copies of a record converge. A new owner, and the nodes that ping the
@@ -30,6 +31,7 @@ node takes over a dead owner's address.
 Two stand-ins answer while the owner's speaker is absent; they also answer a repeated request if
 that speaker ignores a ping. If a client keeps asking despite their answers, the grace ends early.
 Two nodes ping each owner. When it is failing, its next three successors ping it and each other.
+If the node that should take an address does not, the next one does (`turns`).
 
 Limits: a successor that knows no gateway and no third node needs no witness. It announces but
 writes no record, and stops when the owner answers. Speakers that the gossip does not connect end a
@@ -56,7 +58,7 @@ from ferrolb.decisions.announce import (
     decide,
     unfit_reason,
 )
-from ferrolb.decisions.election import RECORD_PER_ADDRESS, RECORDS, OldestProtocol
+from ferrolb.decisions.election import DETOURS, RECORD_PER_ADDRESS, RECORDS, OldestProtocol
 from ferrolb.decisions.failover.actions import (
     Mute,
     NodeSilent,
@@ -65,11 +67,13 @@ from ferrolb.decisions.failover.actions import (
     Withdraw,
 )
 from ferrolb.decisions.failover.announcement import Announcement
-from ferrolb.decisions.failover.cluster import Cluster, rank
+from ferrolb.decisions.failover.cluster import NEIGHBOURS, Cluster, rank
 from ferrolb.decisions.failover.context import Context
 from ferrolb.decisions.failover.dependencies import (
+    ApiAnswer,
     Dependencies,
     EchoTarget,
+    GossipPort,
     Owner,
     ProbeTarget,
     SpeakerPing,
@@ -100,13 +104,13 @@ from ferrolb.decisions.failover.states import (
 )
 from ferrolb.decisions.failover.takeovers import Takeovers
 from ferrolb.decisions.failover.watch import Health, Watch
-from ferrolb.model.deadlines import earliest
 from ferrolb.protocols.records import (
     Facts,
     Reached,
     Record,
     Replica,
     Silent,
+    Stopped,
     Withdrawn,
     fits,
 )
@@ -125,12 +129,6 @@ if TYPE_CHECKING:
 
 RECORDS_S: Final = 10.0
 """Longest time that a starting speaker waits to learn from the others who owns each address."""
-
-STALL_S: Final = 1.0
-"""A speaker that has been paused for so long asks for the records, which it may have missed.
-
-The answers arrive before the checks of a takeover end.
-"""
 
 _SETTLED: Final = (Standby, StandingIn, Probing, Owning, Elected)
 """The states that are normal, or that a speaker reports in another way."""
@@ -266,8 +264,8 @@ class Ownership:
         """Return the nodes that own addresses although their speaker is absent.
 
         A node maps to True if its speaker is known to have exited. The caller should then call
-        `on_going_down` or `on_kubelet`. For False, it should call `on_ended` if it finds that the
-        speaker has exited by now.
+        `on_going_down` at any sign of a shutdown. For False, it should call `on_ended` if it finds
+        that the speaker has exited by now. For both, it should call `on_kubelet`.
         """
         speakers = self._speakers
         return {
@@ -276,6 +274,10 @@ class Ownership:
             if (name == self._node or EchoTarget(name) in self._watch)
             and self._now < speakers.grace_end(name, now=self._now)
         }
+
+    def kubelets_to_check(self) -> list[NodeName]:
+        """Return the nodes for `on_kubelet`: those that this one monitors, or would as owners."""
+        return self._speakers.before(NEIGHBOURS) if self._owners else []
 
     def nodes_without_echo(self) -> list[NodeName]:
         """Return the monitored nodes that live, but keep missing ICMP echoes."""
@@ -365,9 +367,7 @@ class Ownership:
             ev.dependencies = [Owner(self._node)]
             self._pending.on_decided(key)
         self._apply(ev, decision if isinstance(decision, Announce) else None)
-        if ev.recheck_at is None:
-            return decision
-        return replace(decision, recheck_at=earliest(decision.recheck_at, ev.recheck_at))
+        return decision
 
     def _apply(self, ev: Evaluation, answering: Announce | None) -> None:
         announcement, key, record = ev.announcement, ev.announcement.key, ev.group.record
@@ -379,8 +379,9 @@ class Ownership:
         self._inherited.discard(announcement.ip)
         if has_answered and not answering and record and record.node != self._node:
             self._replica.channel.send(record.node, (Withdrawn(record.ip),), now=ev.now)
-        announcement.answering = answering
+        announcement.answering, announcement.vacant_since = answering, ev.vacant_since
         self._dependencies.set(key, ev.dependencies)
+        self._pending.set_deadline(key, ev.recheck_at)
         is_probing = any(isinstance(each, ProbeTarget | Takeover) for each in ev.dependencies)
         self._count_arp(key, announcement.addresses if answering or is_probing else ())
 
@@ -432,14 +433,16 @@ class Ownership:
         """
         self._ctx.is_leaving = True
 
-    def on_kubelet_stopped(self) -> None:
-        """Tell the others that this node shuts down, so that its leaving speaker gets no grace."""
-        self._is_shutting_down = self._pending.must_review = True
+    def set_kubelet(self, *, has_stopped: bool) -> None:
+        """Tell the others whether this node's kubelet has stopped. Then its end gets no grace."""
+        self._pending.must_review |= has_stopped != self._is_shutting_down
+        self._is_shutting_down = has_stopped
 
-    def set_api(self, *, is_reachable: bool) -> None:
-        """Record whether the API server is reachable, and so whether cached objects are current."""
+    def set_api(self, *, is_reachable: bool, now: float = -inf) -> None:
+        """Record whether the API server answers, and so whether cached objects are current."""
         self._pending.must_decide_all |= is_reachable != self._ctx.has_api
-        self._ctx.has_api = is_reachable
+        self._pending.decide_again(self._dependencies.users(ApiAnswer()))
+        self._ctx.has_api, self._ctx.api_answered_at = is_reachable, now if is_reachable else -inf
 
     # Events of this node and of the gossip
 
@@ -468,15 +471,23 @@ class Ownership:
         for name in members:
             replica.use(name)
         speakers.on_members(members, owners=self._owners, now=now)
+        self._ctx.was_alone |= len(members) == 1 and bool(speakers.unheard(now=now))
         self._oldest.on_members((member.protocol for member in members.values()), now=now)
         others = [name for name, member in members.items() if member.protocol >= RECORDS]
         others = sorted(name for name in others if name != self._node)
         self._peers = sorted(others, key=lambda name: name not in speakers.running) or self._peers
         replica.on_members(others, started=speakers.running, now=now)
+        reached = (name for name in others if name in speakers.present)
+        replica.channel.detours.set_members(
+            name for name in reached if members[name].protocol >= DETOURS
+        )
+        self._ctx.took_at = {name: at for name, at in self._ctx.took_at.items() if name in members}
         self._inbox.on_cluster_changed()
 
-    def on_ended(self, node: NodeName, *, now: float) -> None:
+    def on_ended(self, node: NodeName, *, said_goodbye: bool = False, now: float) -> None:
         """Record that a node's speaker has exited: it left the gossip, or its sockets closed."""
+        if said_goodbye:
+            self._speakers.on_goodbye(node)
         self._speakers.on_ended(node, now=now)
         self._pending.decide_again(self._dependencies.users(Owner(node)))
 
@@ -485,9 +496,11 @@ class Ownership:
         if self._speakers.end_grace(node, reason):
             self._pending.decide_again(self._dependencies.users(Owner(node)))
 
-    def on_kubelet(self, node: NodeName, *, is_open: bool) -> None:
-        """Record whether the kubelet of a node whose speaker has exited accepts a connection."""
-        if self._speakers.on_kubelet(node, is_open=is_open):
+    def on_kubelet(self, node: NodeName, *, is_open: bool, now: float) -> None:
+        """Record whether another node's kubelet accepts a connection."""
+        if self._speakers.on_kubelet(node, is_open=is_open, now=now):
+            if node in self._watched:  # a successor may not have seen the port open
+                self._replica.tell_all((Stopped(node),), now=now)
             self._pending.decide_again(self._dependencies.users(Owner(node)))
 
     def on_echo_reply(
@@ -506,6 +519,9 @@ class Ownership:
 
         Where a speaker listens, a refusal is a firewall's, which may go on after the node's death.
         """
+        if is_open and (waiting := self._dependencies.users(GossipPort(node))):
+            self._pending.decide_again(() if node in self._ctx.open_ports else waiting)
+            self._ctx.open_ports.add(node)
         if is_open or address is not None or node not in self._speakers.present:
             self.on_echo_reply(node, address, is_echo=False, now=now)
 
@@ -520,14 +536,18 @@ class Ownership:
 
         If `has_news` is true afterwards, call `take_actions`.
         """
-        if now > self._watch.next_deadline() + STALL_S:
-            self._replica.catch_up(self._peers, now=now)
-            self._pending.has_datagrams = True
         return self._watch.echoes_to_send(now=now)
 
     def next_deadline(self) -> float:
         """Return when the next failover timer expires, so that `take_actions` must be called."""
-        timed = (self._replica, self._speakers, self._prober, self._plan, self._inbox)
+        timed = (
+            self._replica,
+            self._speakers,
+            self._prober,
+            self._plan,
+            self._inbox,
+            self._pending,
+        )
         own = min(inf if self.has_records else self._records_deadline(), self._review_deadline())
         return min(own, *(component.next_deadline() for component in timed))
 
@@ -556,7 +576,7 @@ class Ownership:
         for ip in self._plan.take_changes(now=now):
             self._pending.decide_again(each.key for each in self._groups.following(ip))
         self._pending.add(*starmap(Send, replica.channel.datagrams_to_send(now=now)))
-        return self._pending.take()
+        return self._pending.take(now=now)
 
     def _share_watch(self, now: float) -> set[NodeName]:
         """Tell other speakers which owners this one misses or reaches; return those with news."""
@@ -571,6 +591,8 @@ class Ownership:
             is_doubted = watch.health(EchoTarget(name)) is not Health.ANSWERING
             self._speakers.on_doubted(name, is_doubted=is_doubted, now=now)
             channel.retract(Reached(name) if is_doubted else Silent(name))
+            if not is_doubted:
+                channel.hasten(name, now=now)
         for name in watch.take_reports(now=now):
             if name in self._watched:
                 self._replica.tell_all((Silent(name),), now=now)
@@ -645,6 +667,7 @@ class Ownership:
             if announcement.addresses and set(announcement.addresses).isdisjoint(addresses):
                 self._dependencies.set(key, ())
                 self._count_arp(key, ())
+                self._pending.set_deadline(key, None)
                 self._groups.put(announcement, (), now=self._now)
                 announcement = Announcement(key)
             announcement.unchecked = unchecked
@@ -663,7 +686,7 @@ class Ownership:
         if self._ctx.is_leaving and group.split_since < inf:  # it will see no Service change
             self._groups.follow_best(group)
         record, stand_in = group.record, announcement.stand_in
-        announcement.contradiction = None
+        announcement.contradiction, announcement.vacant_since = None, inf
         self._pending.decide_again((announcement.key,))
         if record is None or (stand_in and stand_in.owner != record.node):
             announcement.stand_in = None
@@ -692,11 +715,13 @@ class Ownership:
                 self._pending.must_review = True
             case SpeakerPing(node):
                 self._replica.catch_up([node], now=self._now)
+            case GossipPort(node):
+                self._watch.ask_once(node, now=self._now)
             case EchoTarget():
                 self._watch.begin(dependency, now=self._now)
             case ProbeTarget():
                 self._prober.begin(dependency, now=self._now)
-            case Takeover() | Started():
+            case Takeover() | Started() | ApiAnswer():
                 pass  # only a wait: the checks have begun with the decision
             case _:
                 assert_never(dependency)
@@ -709,8 +734,10 @@ class Ownership:
                 if node != self._node and node not in self._speakers.members:
                     self._replica.release(node, now=self._now)
                     self._ctx.claims.pop(node, None)
-            case SpeakerPing() | Started():
+            case SpeakerPing() | Started() | ApiAnswer():
                 pass  # nothing to stop: the channel gives up by itself
+            case GossipPort(node):
+                self._ctx.open_ports.discard(node)
             case EchoTarget():
                 self._watch.end(dependency)
             case ProbeTarget():

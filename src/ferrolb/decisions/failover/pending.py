@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from math import inf
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.failover.actions import Decide
+from ferrolb.model.deadlines import DueQueue
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -22,6 +24,7 @@ class Pending:
     def __init__(self) -> None:
         self._actions: list[Action] = []
         self._undecided: dict[ServiceKey, None] = {}
+        self._deadlines: DueQueue[ServiceKey] = DueQueue()
         self.must_decide_all = False
         self.has_datagrams = False
         self.must_review = True
@@ -43,8 +46,22 @@ class Pending:
         """Take a Service out of the queue, because its decision is current."""
         self._undecided.pop(key, None)
 
-    def take(self) -> list[Action]:
+    def set_deadline(self, key: ServiceKey, at: float | None) -> None:
+        """Have a Service decided again at this time, instead of the one before; None: never."""
+        if at is None:
+            self._deadlines.discard(key)
+        else:
+            self._deadlines.set(key, at)
+
+    def next_deadline(self) -> float:
+        """Return when the next Service's wait ends."""
+        due = self._deadlines.next_due()
+        return inf if due is None else due
+
+    def take(self, *, now: float) -> list[Action]:
         """Return the actions in their order, and forget them."""
+        while (due := self._deadlines.pop(now)) is not None:
+            self._undecided[due[0]] = None
         if self._undecided:
             self.add(Decide(tuple(self._undecided)))
         if self.must_decide_all:

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import Announce, Withhold, is_shared
-from ferrolb.decisions.failover.actions import AnnounceAgain
-from ferrolb.decisions.failover.as_successor import as_successor
+from ferrolb.decisions.failover.actions import AnnounceAgain, CheckApi
+from ferrolb.decisions.failover.as_successor import SUCCESSORS, as_successor
 from ferrolb.decisions.failover.cluster import rank
 from ferrolb.decisions.failover.dependencies import Owner, ProbeTarget
 from ferrolb.decisions.failover.groups import SPLIT_S
@@ -29,18 +29,24 @@ from ferrolb.decisions.failover.steps import (
     stand_by,
     take,
 )
+from ferrolb.decisions.failover.turns import TURN_S, await_api, await_turn, line_of
 
 if TYPE_CHECKING:
     from ferrolb.decisions.announce import Judgement
     from ferrolb.decisions.failover.context import Context
     from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.states import HandoverRequest
+    from ferrolb.model import NodeName
     from ferrolb.protocols.records import Record
+
+ROUNDS: Final = 3
+"""A rival that would give way has done so after this many rounds of a dispute."""
 
 
 def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     """Find the next state of an address while all speakers keep records."""
-    if ev.wait_until(ev.group.split_since + SPLIT_S):
+    split_until = ev.group.split_since + SPLIT_S
+    if ev.wait_until(split_until) and await_api(ctx, ev, since=split_until):
         ctx.groups.follow_best(ev.group)
     announcement, record = ev.announcement, ev.group.record
     election = ctx.cluster.elect(ev, owner=None if record is None else record.node)
@@ -86,14 +92,16 @@ def _without_moved(
 
 
 def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announce | Withhold:
-    if next_node(ctx, ev, election, keeper=None) != ctx.node:
-        return stand_by(ctx, ev, election)
+    first = next_node(ctx, ev, election, keeper=None)
     # A starting speaker need not see the other Services first, if they cannot change this result.
     is_independent = election.verdict.placing is None and not is_shared(ev.service)
-    if ctx.is_leaving or not ((ctx.has_reported and is_independent) or may_acquire(ctx, ev)):
+    is_early = first == ctx.node and is_independent and ctx.has_reported and not ctx.is_leaving
+    line = line_of(first, election.verdict.order if ctx.has_api else ())
+    if not ((is_early or may_acquire(ctx, ev)) and await_turn(ctx, ev, line, extra_s=TURN_S)):
         return stand_by(ctx, ev, election)
     decision = announce(ctx, ev, election, Owning("it was elected, and no node had the address"))
-    if isinstance(decision, Announce):
+    # If the probes take long, the record tells the next node that this one has acted.
+    if isinstance(decision, Announce) or (ctx.has_api and ev.wait_until(ev.vacant_since + TURN_S)):
         take(ctx, ev, election)
     return decision
 
@@ -106,13 +114,15 @@ def _as_owner(
     better = next_node(ctx, ev, election, keeper=ctx.node if can_keep else None)
 
     def agrees(request: HandoverRequest) -> bool:
-        if request.node == better or not can_keep:
+        is_same_group = request.ask.group in (0, ev.group.checksum)
+        if (request.node == better and is_same_group) or not can_keep:
             return True
         knows_more = request.ask.has_api and not ctx.has_api
         return knows_more and not ev.wait_until(request.at + 2 * ASK_S)
 
     request = consent(ctx, ev, agrees)
     if ctx.node not in ranking.order:
+        _give_away(ctx, ev, record, line_of(better, ranking.order[:SUCCESSORS]))
         return leave(ctx, ev, election, request)
     owning = _dispute(ctx, ev, record, state) if isinstance(state, Owning) else Owning()
     if owning is None:
@@ -132,26 +142,41 @@ def _as_owner(
     )
 
 
-def _dispute(ctx: Context, ev: Evaluation, record: Record, state: Owning) -> Owning | None:
-    """Settle with a node outside the gossip that announces too; return None if that node wins.
+def _give_away(ctx: Context, ev: Evaluation, record: Record, line: list[NodeName]) -> None:
+    """Name the next owner if no node asks in its turn: without the API server, none knows to."""
+    is_unclaimed = line and ev.announcement.contradiction is None
+    is_due = is_unclaimed and await_turn(ctx, ev, [*line, ctx.node])
+    if is_due and await_api(ctx, ev, since=ev.vacant_since):
+        ctx.groups.write(ev.group, line[0], record.withheld, now=ev.now)
 
-    If it still answers probes after `DISPUTE_S`, the node with the lower hash wins.
-    """
-    rival = state.rival
-    if rival is None or rival.node in ctx.evidence.present:
-        return Owning(state.reason)
-    if not ev.wait_until(rival.at + DISPUTE_S):
+
+def _dispute(ctx: Context, ev: Evaluation, record: Record, state: Owning) -> Owning | None:
+    """Settle with a node that announces too, and gets no record; return None if that node wins."""
+    if (rival := state.rival) is None or not ev.wait_until(rival.at + DISPUTE_S):
         return state
+    is_stuck = ctx.replica.channel.is_unacknowledged(rival.node, since=ev.now - DISPUTE_S / 2)
+    if rival.node in ctx.evidence.present and not is_stuck:
+        return Owning(state.reason)
     target = ProbeTarget(rival.interface, rival.mac, rival.at)
     result = ctx.prober[target]
     if result.is_pending:
         ev.dependencies.append(target)
         return state
-    if result.answer and rank(rival.node, ev.group.ip) < rank(ctx.node, ev.group.ip):
+    if result.answer and _gives_way(ctx, ev, rival.node, state.rounds):
         ctx.claims[rival.node] = rival
         ctx.groups.write(ev.group, rival.node, record.withheld, now=ev.now)
         ev.announcement.enter(Standby())
         return None
     ctx.pending.add(AnnounceAgain(ev.announcement.addresses))
     ev.wait_until(ev.now + DISPUTE_S)
-    return Owning(state.reason, rival._replace(at=ev.now) if result.answer else None)
+    if not result.answer:
+        return Owning(state.reason, deaf=rival.node)
+    ctx.pending.add(CheckApi())
+    return Owning(state.reason, rival._replace(at=ev.now), state.rounds + 1)
+
+
+def _gives_way(ctx: Context, ev: Evaluation, rival: NodeName, rounds: int) -> bool:
+    """Return whether this node loses a dispute. The lower hash wins, unless its view is old."""
+    if rank(ctx.node, ev.group.ip) < rank(rival, ev.group.ip):
+        return not ctx.has_api and rounds >= ROUNDS
+    return not ctx.has_api or rival in ctx.cluster.elect(ev, owner=rival).verdict.order

@@ -9,6 +9,7 @@ from functools import lru_cache
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.decisions.election import API_REPORTS
 from ferrolb.model.deadlines import DueQueue
 
 if TYPE_CHECKING:
@@ -28,8 +29,11 @@ PAUSE_S: Final = 4.0
 Lost packets and short pauses cause suspicions, which are refuted by then.
 """
 
-SUSPICIONS_S: Final = 2.0
-"""Seconds within which this speaker suspects all others if its own gossip traffic is cut off."""
+KUBELET_S: Final = 5.0
+"""A kubelet's refusal counts if its port was open at most so long before its speaker's absence.
+
+A kubelet that has stopped earlier is reported by the speaker beside it.
+"""
 
 LEAVING_S: Final = 1.5
 """Seconds after leaving the gossip in which a speaker may still answer ARP and NDP for handover."""
@@ -42,6 +46,7 @@ class Speaker(NamedTuple):
     is_suspected: bool = False
     is_starting: bool = False
     """Whether the speaker has yet to evaluate its Services, or awaits its Node or service proxy."""
+    has_api: bool = True
 
 
 @dataclass(slots=True)
@@ -51,8 +56,6 @@ class _Absence:
     """From when the grace counts: the speaker may have run until then, or was out of reach."""
     ended_at: float | None
     """When the absent speaker's process was seen to have ended; None while it may only hang."""
-    had_kubelet: bool = False
-    """Whether this speaker has found the kubelet's port open during this absence."""
     why_no_grace: str = ""
 
 
@@ -71,9 +74,10 @@ class Speakers:
         """The speakers in the gossip that are not suspected of having failed."""
         self.running: frozenset[NodeName] = frozenset()
         """The unsuspected members that have finished starting. All other speakers are *absent*."""
-        self._ended_at: dict[
-            NodeName, float
-        ] = {}  # of those that the gossip still lists as running
+        self.without_api: frozenset[NodeName] = frozenset()
+        """The members that lack the API server; none unless all members elect by that."""
+        self._ended_at: dict[NodeName, float] = {}  # of those that the gossip lists as running
+        self._kubelet_open_at: dict[NodeName, float] = {}
         self._ring: list[NodeName] = []
         self._absences: dict[NodeName, _Absence] = {}
         self._doubted: set[NodeName] = set()
@@ -92,6 +96,10 @@ class Speakers:
             name for name, member in members.items() if not member.is_suspected
         )
         self.running = frozenset(name for name in self.present if not members[name].is_starting)
+        counts = all(member.protocol >= API_REPORTS for member in members.values())
+        self.without_api = frozenset(
+            name for name, member in members.items() if counts and not member.has_api
+        )
         self._ring = sorted(self.running - {self._node}, key=_position)
         self._ended_at = {name: at for name, at in self._ended_at.items() if now < at + LEAVING_S}
         for name in were_running - self.running:
@@ -105,6 +113,7 @@ class Speakers:
             is_gone = name not in members and name not in owners and not now < until < inf
             if name in self.running or is_gone:
                 del self._absences[name]
+                self._kubelet_open_at.pop(name, None)
                 self._grace_ends.discard(name)
             elif until > now:
                 self._grace_ends.set(name, until)
@@ -117,6 +126,10 @@ class Speakers:
         absence = self._absences.setdefault(name, _Absence(now, now, None))
         if absence.ended_at is None:
             absence.ended_at = now
+
+    def on_goodbye(self, name: NodeName) -> None:
+        """Record that a speaker ends in order. Had its kubelet stopped, it would have said so."""
+        self._kubelet_open_at.pop(name, None)
 
     def on_heard(self, name: NodeName, *, now: float) -> None:
         """Note a datagram from an absent speaker. It does not hang, so its silence begins anew."""
@@ -136,15 +149,20 @@ class Speakers:
             self._doubted.remove(name)
             self.on_heard(name, now=now)
 
-    def on_kubelet(self, name: NodeName, *, is_open: bool) -> bool:
-        """Note whether an absent speaker's kubelet accepts; return whether that ends its grace.
+    def on_kubelet(self, name: NodeName, *, is_open: bool, now: float) -> bool:
+        """Note whether a node's kubelet accepts; return whether that ends its speaker's grace.
 
         A firewall refuses connections too, so only a port that was open a moment ago counts.
         """
-        if (absence := self._absences.get(name)) is None:
-            return False
-        was_open, absence.had_kubelet = absence.had_kubelet, is_open
+        if is_open and (name in self.members or name in self._absences):
+            self._kubelet_open_at[name] = now
+        was_open = self._kubelet_open_at.get(name, -inf) + KUBELET_S >= self.absent_since(name)
         return was_open and not is_open and self.end_grace(name, "its kubelet has stopped")
+
+    def on_kubelet_stopped(self, name: NodeName, *, now: float) -> bool:
+        """Take another speaker's word that a kubelet's port has closed, as `on_kubelet` does."""
+        self.on_kubelet(name, is_open=True, now=now)
+        return self.on_kubelet(name, is_open=False, now=now)
 
     def why_no_grace(self, name: NodeName) -> str:
         """Return why an absent speaker's grace was cut short; empty if it was not."""
@@ -183,19 +201,6 @@ class Speakers:
         is_absent = name in self._absences and name not in self.running
         return self._absences[name].since if is_absent else inf
 
-    def surely_absent_at(self, name: NodeName, *, now: float) -> float:
-        """Return from what time to believe that a speaker is really absent.
-
-        This speaker may be the one that is cut off. So unless the other is known to have exited,
-        the time is `SUSPICIONS_S` later, or infinity if several speakers are silent and none is
-        heard.
-        """
-        absence = self._absences[name]
-        if absence.ended_at is not None:
-            return absence.since
-        hears_nobody = self.present <= {self._node} and self.unheard(now=now) - {name}
-        return inf if hears_nobody else absence.since + SUSPICIONS_S
-
     def unheard(self, *, now: float) -> set[NodeName]:
         """Return the absent speakers that keep their addresses and are not known to have exited."""
         names = (name for name, absence in self._absences.items() if absence.ended_at is None)
@@ -214,6 +219,11 @@ class Speakers:
         """Return whether a speaker left so recently that it may still answer ARP and NDP."""
         ended_at = self._absences[name].ended_at if name in self._absences else None
         return ended_at is not None and now < ended_at + LEAVING_S
+
+    def before(self, count: int) -> list[NodeName]:
+        """Return so many running speakers that precede this one in the ring of `after`."""
+        own = bisect_right(self._ring, _position(self._node), key=_position)
+        return [self._ring[own - step - 1] for step in range(min(count, len(self._ring)))]
 
     def after(self, name: NodeName) -> Iterator[NodeName]:
         """Yield the running speakers between node `name` and this node, in hash ring order.

@@ -86,7 +86,11 @@ class Owning:
 
     reason: str = "the speakers' record names it"
     rival: Claim | None = None
-    """A node outside the gossip that announces the address too."""
+    """Another node that announces the address too."""
+    rounds: int = 0
+    """How often the rival has answered a probe since."""
+    deaf: NodeName | None = None
+    """The last rival, if it has answered no probe. Its next frame is corrected at once."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -105,6 +105,7 @@ class Watch:
         self._reports: DueQueue[NodeName] = DueQueue()  # those of others, until they expire
         # by node, the speakers that have reported it, and whether each has been contradicted
         self._reporters: dict[NodeName, dict[NodeName, bool]] = {}
+        self._single: DueQueue[NodeName] = DueQueue()
         self.contradictions: list[tuple[NodeName, NodeName]] = []
         """Pairs of a speaker to tell, and the node that answers here; the caller empties it."""
         self.silent: set[NodeName] = set()
@@ -131,6 +132,10 @@ class Watch:
         self._set_health(target, Health.ANSWERING)
         del self._watched[target]
         self._due.discard(target)
+
+    def ask_once(self, node: NodeName, *, now: float) -> None:
+        """Ask a node at the gossip's port, whether or not it is monitored."""
+        self._single.set(node, now)
 
     def health(self, target: EchoTarget) -> Health:
         """Return a node's health, judged by its replies to this speaker's ICMP echoes.
@@ -234,7 +239,7 @@ class Watch:
 
     def next_deadline(self) -> float:
         """Return when the next ICMP echo is due, or a report of a silent node expires."""
-        due = earliest(self._due.next_due(), self._reports.next_due())
+        due = earliest(self._due.next_due(), self._reports.next_due(), self._single.next_due())
         return inf if due is None else due
 
     def echoes_to_send(self, *, now: float) -> list[Echo]:
@@ -242,6 +247,8 @@ class Watch:
         while (expired := self._reports.pop(now)) is not None:
             self._end_report(EchoTarget(expired[0]))
         echoes = []
+        while (single := self._single.pop(now)) is not None:
+            echoes.append(Echo(single[0], None, tests_gossip_port=True))
         if len(self._watched) > 1 and self.next_deadline() <= now:
             self._join_beat(now)
         while (popped := self._due.pop(now)) is not None:

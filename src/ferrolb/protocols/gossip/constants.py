@@ -139,6 +139,10 @@ The largest message has eight; the rest is room for later protocol versions.
 VALUE_DEPTH_MAX: Final = 4
 """Deepest nesting of a msgpack value in an unknown field, which is skipped."""
 
+USER_STREAMS_MAX: Final = 128
+USER_STREAM_S: Final = 1.0
+"""How many TCP connections for user messages may be opening at once, and for how long."""
+
 USER_MESSAGE_MAX_BYTES: Final = 65_536
 """The size limit for application data (a memberlist "user message") received over TCP."""
 

@@ -276,6 +276,10 @@ class Membership:
         self._context.outbox.send_uncompressed(to, message)
         return True
 
+    def send_user_by_tcp(self, to: SocketAddress, data: bytes, *, now: float) -> None:
+        """Send bytes through a connection of their own. Like a datagram, they may get lost."""
+        self._streams.send_user(to, data, now=now)
+
     def on_datagram(self, data: bytes, source: SocketAddress, *, now: float) -> list[Event]:
         """Process a received datagram, even a malformed one, and return the events."""
         content = self._decrypted(data)

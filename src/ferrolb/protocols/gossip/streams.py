@@ -16,6 +16,8 @@ from ferrolb.protocols.gossip.constants import (
     JOIN_CONCURRENCY,
     MEMBERS_MAX,
     STREAM_BUFFERS_MAX_BYTES,
+    USER_STREAM_S,
+    USER_STREAMS_MAX,
     DropReason,
 )
 from ferrolb.protocols.gossip.framing import frame, reason_of
@@ -56,6 +58,7 @@ class _Purpose(Enum):
     JOIN = auto()
     SYNC = auto()
     PING = auto()
+    USER = auto()
 
 
 @dataclass(slots=True, kw_only=True)
@@ -161,6 +164,12 @@ class Streams:
         stream = self._open(_Purpose.PING, peer, ping, deadline=deadline)
         stream.sequence = ping.sequence
 
+    def send_user(self, peer: SocketAddress, data: bytes, *, now: float) -> None:
+        """Send a user message, unless too many are under way."""
+        sending = sum(stream.purpose is _Purpose.USER for stream in self._streams.values())
+        if sending < USER_STREAMS_MAX:
+            self._open(_Purpose.USER, peer, User(data=data), deadline=now + USER_STREAM_S)
+
     def has_acked(self, sequence: int) -> bool:
         """Return whether the TCP ping with this number was acknowledged; then forget all acks."""
         acked = sequence in self._acked
@@ -183,12 +192,13 @@ class Streams:
         return self._register(stream)
 
     def on_opened(self, stream_id: StreamId, *, now: float) -> None:
-        """Send the ping or member list for which an outgoing TCP connection was opened."""
+        """Send the message for which an outgoing TCP connection was opened."""
         stream = self._streams.get(stream_id)
         if stream is None or stream.purpose is _Purpose.SERVE:
             return
         if stream.request is not None:
-            self.write_message(stream_id, stream.request)
+            content = encode_stream_message(stream.request)
+            self._write(stream_id, content, close=stream.purpose is _Purpose.USER)
         else:
             is_join = stream.purpose is _Purpose.JOIN
             self._turns.begin(self._send_state(stream_id, is_join=is_join, close=False), now=now)
@@ -218,7 +228,7 @@ class Streams:
     def on_timeout(self, stream_id: StreamId, *, now: float) -> None:
         """Close a gossip TCP connection whose time limit has passed; a join that used it fails."""
         stream = self._streams[stream_id]
-        if stream.purpose is not _Purpose.PING:
+        if stream.purpose not in (_Purpose.PING, _Purpose.USER):
             self._drop(DropReason.STREAM_TIMEOUT)
         self._close(stream_id)
         self._fail_join(stream, JoinFailure.TIMEOUT, now=now)

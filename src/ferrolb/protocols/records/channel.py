@@ -11,6 +11,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.model.deadlines import DueQueue
+from ferrolb.protocols.records.detours import Detours, Packet
 from ferrolb.protocols.records.entries import (
     Ask,
     Complete,
@@ -21,7 +22,9 @@ from ferrolb.protocols.records.entries import (
     Reached,
     Record,
     Silent,
+    Stopped,
     Withdrawn,
+    decode_message,
     encode_message,
 )
 
@@ -38,6 +41,10 @@ RETRY_MAX_S: Final = 0.2
 This limits how long a node that becomes reachable again keeps answering for an address that another
 node has taken over.
 """
+
+DETOUR_S: Final = 0.25
+DETOUR_PAUSE_S: Final = 0.9
+"""When the repetitions of a datagram also take the `detours`: first, and then again."""
 
 GIVE_UP_S: Final = 60.0
 """Seconds without an acknowledgement after which the messages for a speaker are dropped.
@@ -61,6 +68,7 @@ class _Peer:
     sequence: int = 0
     sent_at: float = 0.0
     pause_s: float = RETRY_S
+    detour_at: float = 0.0
 
 
 class Channel:
@@ -79,7 +87,8 @@ class Channel:
         self._sequence = first_sequence
         self._peers: dict[NodeName, _Peer] = {}  # each is in _due
         self._due: DueQueue[NodeName] = DueQueue()
-        self._acknowledgements: list[tuple[NodeName, bytes]] = []
+        self._at_once: list[Packet] = []  # acknowledgements, and what passes through
+        self.detours: Final = Detours(node)
         self._rests_until = float("-inf")
 
     def send(self, to: NodeName, entries: Iterable[Entry], *, now: float) -> None:
@@ -99,22 +108,42 @@ class Channel:
             peer.waiting.pop(_subject(entry), None)
             peer.in_flight = [sent for sent in peer.in_flight if sent != entry]
 
-    def on_message(self, message: Message, *, now: float) -> None:
-        """Acknowledge another speaker's datagram, or record its acknowledgement of ours."""
+    def hasten(self, name: NodeName, *, now: float) -> None:
+        """Repeat a datagram at once, because its node is back after a while."""
+        if (peer := self._peers.get(name)) is not None and peer.pause_s == RETRY_MAX_S:
+            peer.pause_s = RETRY_S
+            self._due.set(name, now)
+
+    def is_unacknowledged(self, name: NodeName, *, since: float) -> bool:
+        """Return whether a datagram to a speaker has been in flight since that time."""
+        peer = self._peers.get(name)
+        return peer is not None and bool(peer.in_flight) and peer.sent_at <= since
+
+    def on_datagram(self, data: bytes, *, now: float) -> Message | None:
+        """Acknowledge a datagram, or note an acknowledgement; None if it is for another node.
+
+        Raises:
+            WireError: it is malformed.
+        """
+        if (datagram := self.detours.unwrap(data)) is None:
+            self._at_once += filter(None, [self.detours.onward(data)])
+            return None
+        message = decode_message(datagram)
         sender, peer = message.sender, self._peers.get(message.sender)
         if message.entries is not None:
-            data, _ = encode_message(self._node, message.sequence, ())
-            self._acknowledgements.append((sender, data))
-            if peer is not None and peer.pause_s == RETRY_MAX_S:  # it is back, and may be waiting
-                peer.pause_s = RETRY_S
-                self._due.set(sender, now)
+            self.detours.follow(sender, data)
+            answer, _ = encode_message(self._node, message.sequence, ())
+            self._at_once += self.detours.remembered(sender, answer) or [Packet(sender, answer)]
+            self.hasten(sender, now=now)
         elif peer is not None and peer.in_flight and peer.sequence == message.sequence:
+            self.detours.follow(sender, data)
             peer.in_flight = []
             self._due.set(sender, now)
+        return message
 
-    def datagrams_to_send(self, *, now: float) -> list[tuple[NodeName, bytes]]:
+    def datagrams_to_send(self, *, now: float) -> list[Packet]:
         """Return the due new, repeated and acknowledging datagrams, each with its target node."""
-        found, self._acknowledgements = self._acknowledgements, []
+        found, self._at_once = self._at_once, []
         while now >= self._rests_until and (popped := self._due.pop(now)) is not None:
             name, peer = popped[0], self._peers[popped[0]]
             if peer.in_flight:
@@ -124,7 +153,12 @@ class Channel:
             if not peer.in_flight or now - peer.sent_at > GIVE_UP_S:
                 del self._peers[name]
                 continue
-            found.append((name, data))
+            found.append(Packet(name, data))
+            if now == peer.sent_at:
+                found += self.detours.remembered(name, data)
+            elif now >= peer.detour_at:
+                found += self.detours.try_next(name, data)
+                peer.detour_at = now + DETOUR_PAUSE_S
             self._due.set(name, now + peer.pause_s)
             peer.pause_s = min(2 * peer.pause_s, RETRY_MAX_S)
             if len(found) >= DATAGRAMS_PER_TICK:
@@ -133,7 +167,7 @@ class Channel:
 
     def next_deadline(self) -> float | None:
         """Return when the next datagram is due; None if nothing waits."""
-        if self._acknowledgements:
+        if self._at_once:
             return 0.0
         due = self._due.next_due()
         return None if due is None else max(due, self._rests_until)
@@ -142,7 +176,7 @@ class Channel:
         peer.sequence = self._sequence = (self._sequence + 1) % 2**32
         data, count = encode_message(self._node, peer.sequence, peer.waiting.values())
         peer.in_flight = [peer.waiting.pop(subject) for subject in [*islice(peer.waiting, count)]]
-        peer.sent_at, peer.pause_s = now, RETRY_S
+        peer.sent_at, peer.pause_s, peer.detour_at = now, RETRY_S, now + DETOUR_S
         return data
 
 
@@ -152,7 +186,7 @@ def _subject(entry: Entry) -> Hashable:
             return type(entry), ip
         case FactsPart(node, _, index):
             return FactsPart, node, index
-        case Silent() | Reached() | Ping() | Complete():
+        case Silent() | Reached() | Stopped() | Ping() | Complete():
             return entry
         case Digest():
             return Digest

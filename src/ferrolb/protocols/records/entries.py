@@ -91,6 +91,8 @@ class Ask:
     term: int
     has_api: bool
     """Whether the sender can reach the API server, so that its cached objects are current."""
+    group: int = 0
+    """A checksum of the addresses that the sender would take along; 0 from older speakers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,6 +128,13 @@ class Reached:
 
 
 @dataclass(frozen=True, slots=True)
+class Stopped:
+    """Tells another speaker that a node's kubelet has stopped along with its speaker."""
+
+    node: NodeName
+
+
+@dataclass(frozen=True, slots=True)
 class Ping:
     """Only asks for an acknowledgement, which also speakers send that do not know this kind."""
 
@@ -148,7 +157,17 @@ class Complete:
 
 
 Entry: TypeAlias = (
-    Record | FactsPart | Ask | Consent | Withdrawn | Silent | Reached | Ping | Digest | Complete
+    Record
+    | FactsPart
+    | Ask
+    | Consent
+    | Withdrawn
+    | Silent
+    | Reached
+    | Stopped
+    | Ping
+    | Digest
+    | Complete
 )
 
 
@@ -169,6 +188,11 @@ def _read_record(reader: Reader) -> Record:
     return Record(ip, term, node, withheld, None if key == ip else key, is_pinned)
 
 
+def _read_ask(reader: Reader) -> Ask:
+    ip, term, has_api = read_address(reader), reader.u64(), bool(reader.u8())
+    return Ask(ip, term, has_api, reader.u32() if reader.remaining else 0)
+
+
 def _read_node(reader: Reader) -> NodeName:
     name = read_name(reader)
     if not name or not name.isprintable():
@@ -187,7 +211,7 @@ def _read_part(reader: Reader) -> FactsPart:
 _READERS: Final[dict[int, Callable[[Reader], Entry]]] = {
     1: _read_record,
     2: _read_part,
-    3: lambda reader: Ask(read_address(reader), reader.u64(), bool(reader.u8())),
+    3: _read_ask,
     4: lambda reader: Consent(read_address(reader), reader.u64()),
     5: lambda reader: Withdrawn(read_address(reader)),
     6: lambda reader: Silent(_read_node(reader)),
@@ -195,6 +219,7 @@ _READERS: Final[dict[int, Callable[[Reader], Entry]]] = {
     8: lambda _: Complete(),
     9: lambda reader: Reached(_read_node(reader)),
     10: lambda _: Ping(),
+    11: lambda reader: Stopped(_read_node(reader)),
 }
 
 _KINDS: Final = {
@@ -208,6 +233,7 @@ _KINDS: Final = {
     Complete: 8,
     Reached: 9,
     Ping: 10,
+    Stopped: 11,
 }
 
 
@@ -243,16 +269,17 @@ def _write_fields(entry: Entry, writer: Writer) -> None:
             writer.put(bytes((index, count)))
             with writer.prefixed(2):
                 writer.put(data)
-        case Ask(ip, term, has_api):
+        case Ask(ip, term, has_api, group):
             write_address(ip, writer)
             writer.u64(term)
             writer.u8(has_api)
+            writer.u32(group)
         case Consent(ip, term):
             write_address(ip, writer)
             writer.u64(term)
         case Withdrawn(ip):
             write_address(ip, writer)
-        case Silent(node) | Reached(node):
+        case Silent(node) | Reached(node) | Stopped(node):
             write_name(node, writer)
         case Digest(sums, wants_digest):
             for checksum in sums:

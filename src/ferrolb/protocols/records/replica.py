@@ -25,7 +25,6 @@ from ferrolb.protocols.records.entries import (
     Digest,
     FactsPart,
     Record,
-    decode_message,
     encode_entry,
 )
 from ferrolb.protocols.records.facts import Facts, decode_facts, encode_facts
@@ -251,11 +250,12 @@ class Replica:
         Ownership records that are already known or superseded are left out.
         """
         try:
-            message = decode_message(data)
+            message = self.channel.on_datagram(data, now=now)
         except WireError:
             self.refused += 1
             return None, []
-        self.channel.on_message(message, now=now)
+        if message is None:
+            return None, []
         sender, news = message.sender, list["Entry | FactsChanged"]()
         for entry in message.entries or ():
             match entry:

@@ -106,8 +106,10 @@ class FitnessReporter:
         """Gossip this node's readiness and failed interfaces, if they have changed."""
         report = self._reporter.report(None if self._view is None else self._view.index)
         if (members := self._speakers.members) is not None:
-            protocol = members.report.protocol
-            report = replace(report, protocol=protocol, has_kubelet=self._has_kubelet)
+            protocol, has_api = members.report.protocol, members.report.has_api
+            report = replace(
+                report, protocol=protocol, has_api=has_api, has_kubelet=self._has_kubelet
+            )
         before, self._failed = self._failed, report.failed
         self._speakers.publish_report(report)
         for name in sorted({card.name for card in self._failed} - {card.name for card in before}):

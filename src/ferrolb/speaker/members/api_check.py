@@ -1,6 +1,6 @@
 """Checks whether this speaker can reach the API server, and so has current cluster data.
 
-The check is needed when speakers disagree on which node should announce an address.
+The check is needed when a watch fails, or speakers disagree on which node should have an address.
 """
 
 from __future__ import annotations
@@ -26,6 +26,9 @@ PAUSE_S: Final = 6.0
 
 Watches reconnect within 5 s, so they have resumed when the server is reported as reachable.
 """
+
+REST_S: Final = 1.0
+"""The least time between two tests of a reachable API server."""
 
 
 class _Result(Protocol):
@@ -53,8 +56,9 @@ class ApiCheck:
                 self._result(is_reachable=False)
                 while not await self._is_reachable(after_s=PAUSE_S):
                     pass
-            await asyncio.sleep(PAUSE_S)
+                await asyncio.sleep(PAUSE_S)
             self._result(is_reachable=True)
+            await asyncio.sleep(REST_S)
 
     async def _is_reachable(self, *, after_s: float = 0.0) -> bool:
         await asyncio.sleep(after_s)

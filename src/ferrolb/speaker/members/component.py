@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import HEAD_START_S, Outages, is_recovery, service_key
@@ -82,6 +83,7 @@ class OtherSpeakers:
             status_changed=status_changed,
             withheld=withheld,
             silent=self._on_silent,
+            api_checked=lambda has_api: self._publish_api(has_api=has_api),
             claimed=lambda ip: self._outages.on_answer(ip, now=shared.now()),
         )
         self.failover: Final = Failover(shared, interfaces, self.members, callbacks)
@@ -110,7 +112,7 @@ class OtherSpeakers:
             heard=self._on_heard,
             crashed=self._on_crashed,
             suspected=self._on_suspected,
-            left=self._on_ended,
+            left=self._on_left,
             received=self._on_datagram,
             described=self._on_described,
             whole_mark=self._whole_mark,
@@ -177,6 +179,10 @@ class OtherSpeakers:
         delay_s = HEAD_START_S if is_recovery(members.report, report) else 0
         members.publish_report(report)
         asyncio.get_running_loop().call_later(delay_s, self.follow_members)
+
+    def _publish_api(self, *, has_api: bool) -> None:
+        if self.members is not None:
+            self.publish_report(replace(self.members.report, has_api=has_api))
 
     def publish_sessions(self, sessions: frozenset[str]) -> None:
         """Report this node's working BGP sessions to the other speakers."""
@@ -300,10 +306,10 @@ class OtherSpeakers:
     def _on_crashed(self, name: NodeName) -> None:
         self._crashes.on_crash()
         self._shared.decision_logger.on_crashed(name)
-        self._on_ended(name)
-
-    def _on_ended(self, name: NodeName) -> None:
         self._machine.on_ended(name, now=self._shared.now())
+
+    def _on_left(self, name: NodeName) -> None:
+        self._machine.on_ended(name, said_goodbye=True, now=self._shared.now())
 
     def _on_heard(self, name: NodeName) -> None:
         self._machine.on_echo_reply(name, None, is_echo=False, now=self._shared.now())

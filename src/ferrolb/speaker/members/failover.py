@@ -56,6 +56,8 @@ class FailoverCallbacks:
     """Called when the set of addresses withheld because outside hosts use them has changed."""
     silent: Callable[[NodeName, float], None]
     """Called with a node that counts as dead, and the time at which it stopped answering."""
+    api_checked: Callable[[bool], None]
+    """Called with whether the API server has answered a test."""
     claimed: Callable[[IPAddress], None]
     """Called with an address that another host has claimed by an unrequested ARP or NDP frame."""
 
@@ -100,6 +102,7 @@ class Failover:
         """
         self._checks = NodeChecks(shared, members, self.machine, act=self.act) if members else None
         self._api = ApiCheck(shared.client, self._on_api)
+        self.check_api: Final = self._api.ask
         self._timer = Timer(self.act)
         self._placements: dict[ServiceKey, tuple[IPAddress | None, bool]] = {}
         self._is_scheduled = False
@@ -225,9 +228,9 @@ class Failover:
     def _carry_out(self, action: Action) -> None:  # noqa: C901, PLR0912 - a case for each action
         announcer, frames = self._interfaces.announcer, self._interfaces.frames
         match action:
-            case Send(node, data):
+            case Send(node, data, is_tcp):
                 if self._members is not None:
-                    self._members.send(node, data)
+                    self._members.send(node, data, is_tcp=is_tcp)
             case ReadMarks():
                 if self._members is not None:
                     self._members.on_whole_marks()
@@ -257,7 +260,8 @@ class Failover:
                 assert_never(action)
 
     def _on_api(self, *, is_reachable: bool) -> None:
-        self.machine.set_api(is_reachable=is_reachable)
+        self._on.api_checked(is_reachable)
+        self.machine.set_api(is_reachable=is_reachable, now=now())
         self.act()
 
     def _follow_placement(self, key: ServiceKey) -> None:

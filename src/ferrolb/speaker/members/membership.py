@@ -296,12 +296,12 @@ class Members:
     def publish_report(self, report: Report) -> None:
         """Gossip this node's health report.
 
-        It is sent at once if readiness or failed interfaces have changed, since that can move
-        addresses between nodes.
+        It is sent at once if readiness, failed interfaces or access to the API server have changed,
+        since elections depend on them.
         """
         before, self.report = self.report, report
         moves = (before.is_starting, before.failed) != (report.is_starting, report.failed)
-        self._describe(is_urgent=moves)
+        self._describe(is_urgent=moves or before.has_api != report.has_api)
 
     @property
     def all_know_draining(self) -> bool:
@@ -384,6 +384,7 @@ class Members:
                 protocol=report.protocol if report and self.is_fast else 0,
                 is_suspected=member.state is MemberState.SUSPECT,
                 is_starting=report is not None and report.is_starting,
+                has_api=report is None or report.has_api,
             )
             for member, report in reports
         }
@@ -432,11 +433,15 @@ class Members:
         self._membership.ping(name, now=asyncio.get_running_loop().time())
         self._driver.wake()
 
-    def send(self, name: NodeName, data: bytes) -> None:
-        """Send a datagram to a current or former gossip member; drop it if `name` is unknown."""
-        if (address := self.address_of(name)) is not None:
+    def send(self, name: NodeName, data: bytes, *, is_tcp: bool = False) -> None:
+        """Send a message to a current or former gossip member; drop it if `name` is unknown."""
+        if (address := self.address_of(name)) is None:
+            return
+        if is_tcp:
+            self._membership.send_user_by_tcp(address, data, now=asyncio.get_running_loop().time())
+        else:
             self._membership.send_user(address, data)
-            self._driver.wake()
+        self._driver.wake()
 
     def speaker_at(self, ips: Collection[IPAddress]) -> NodeName | None:
         """Return the node whose speaker has one of these IP addresses; None if there is none.

@@ -22,6 +22,9 @@ if TYPE_CHECKING:
 CHECK_S: Final = 0.4
 """Seconds between two checks whether the node of an absent speaker is shutting down."""
 
+KUBELETS_S: Final = 2.0
+"""Seconds between two connections to this node's kubelet, and to those of two other nodes."""
+
 
 class NodeChecks:
     """Pings other nodes for failover, and checks if those without a speaker are shutting down.
@@ -52,21 +55,38 @@ class NodeChecks:
         self._is_touched.set()
 
     async def run(self) -> None:
-        """Check the nodes of absent speakers for signs of a shutdown, until cancelled."""
+        """Check nodes for signs of a shutdown, until cancelled."""
         try:
-            while await self._is_touched.wait():
-                while absent := self._machine.absent_owners():
-                    checks = (self._check(name, has_ended=absent[name]) for name in absent)
-                    await asyncio.gather(*checks, asyncio.sleep(CHECK_S))
-                self._is_touched.clear()
+            async with asyncio.TaskGroup() as group:
+                group.create_task(self._follow_absent(), name="absent owners")
+                group.create_task(self._follow_kubelets(), name="kubelets")
         finally:
             self._echoes.close()
+
+    async def _follow_absent(self) -> None:
+        while await self._is_touched.wait():
+            while absent := self._machine.absent_owners():
+                checks = (self._check(name, has_ended=absent[name]) for name in absent)
+                await asyncio.gather(*checks, asyncio.sleep(CHECK_S))
+            self._is_touched.clear()
+
+    async def _follow_kubelets(self) -> None:
+        """Learn which ports are open before a speaker is killed, so that a refusal counts then."""
+        while True:
+            checks = map(self._check_kubelet, self._machine.kubelets_to_check())
+            await asyncio.gather(*checks, self.check_own_kubelet(), asyncio.sleep(KUBELETS_S))
 
     async def check_own_kubelet(self) -> None:
         """Report if this node's kubelet has stopped. Others could not tell that from a firewall."""
         ip = self._address_of(self._node) if self._members.report.has_kubelet else None
-        if ip is not None and await is_listening(ip, KUBELET_PORT) is False:
-            self._machine.on_kubelet_stopped()
+        if ip is not None and (is_open := await is_listening(ip, KUBELET_PORT)) is not None:
+            self._machine.set_kubelet(has_stopped=not is_open)
+            self._act()
+
+    async def _check_kubelet(self, name: NodeName) -> None:
+        ip = self._address_of(name)
+        if ip is not None and (is_open := await is_listening(ip, KUBELET_PORT)) is not None:
+            self._machine.on_kubelet(name, is_open=is_open, now=now())
             self._act()
 
     def _address_of(self, name: NodeName) -> IPAddress | None:
@@ -80,17 +100,14 @@ class NodeChecks:
 
     async def _check(self, name: NodeName, *, has_ended: bool) -> None:
         ip = self._address_of(name)
-        if not has_ended:
-            if ip is None or await is_listening(ip, self._members.port) is not False:
-                return
+        if not has_ended and ip and await is_listening(ip, self._members.port) is False:
             self._machine.on_ended(name, now=now())
-        if sign := self._sign_of_shutdown(name):
+            has_ended = True
+        if has_ended and (sign := self._sign_of_shutdown(name)):
             get_logger().info("a node gets no restart grace", node=name, reason=sign)
             self._machine.on_going_down(name, sign)
-        elif ip and not self._members.is_present(name):
-            is_open = await is_listening(ip, KUBELET_PORT)
-            if is_open is not None:
-                self._machine.on_kubelet(name, is_open=is_open)
+        elif not self._members.is_present(name):
+            await self._check_kubelet(name)
         self._act()
 
     def _sign_of_shutdown(self, name: NodeName) -> str:

@@ -22,6 +22,7 @@ from ferrolb.protocols.records import (
     Record,
     Replica,
     Silent,
+    Stopped,
     Withdrawn,
     decode_facts,
     decode_message,
@@ -43,11 +44,12 @@ ENTRIES = st.one_of(
         st.none() | IPS,
         st.booleans(),
     ).filter(lambda record: record.elected_as != record.ip),
-    st.builds(Ask, IPS, TERMS, st.booleans()),
+    st.builds(Ask, IPS, TERMS, st.booleans(), st.integers(0, 2**32 - 1)),
     st.builds(Consent, IPS, TERMS),
     st.builds(Withdrawn, IPS),
     st.builds(Silent, NAMES),
     st.builds(Reached, NAMES),
+    st.builds(Stopped, NAMES),
     st.builds(Ping),
 )
 
@@ -91,7 +93,7 @@ class Speakers:
             self.now += 0.01
             for replica in self.by_name.values():
                 replica.on_deadline(now=self.now)
-                for to, data in replica.channel.datagrams_to_send(now=self.now):
+                for to, data, _ in replica.channel.datagrams_to_send(now=self.now):
                     self.sent.append(data)
                     copies = (self.random.random() >= self.loss) + (
                         self.random.random() < self.loss
@@ -215,8 +217,8 @@ def test_a_peer_that_is_heard_again_gets_what_waits_for_it_at_once():
     channel = Channel("n1", first_sequence=0)
     channel.send("n2", [Withdrawn(IP)], now=0.0)
     while (now := channel.next_deadline()) < 5:
-        ((_, unacknowledged),) = channel.datagrams_to_send(now=now)
+        (unacknowledged,) = channel.datagrams_to_send(now=now)
     now -= 0.1
     assert channel.datagrams_to_send(now=now) == []
-    channel.on_message(decode_message(encode_message("n2", 7, [Ping()])[0]), now=now)
-    assert ("n2", unacknowledged) in channel.datagrams_to_send(now=now)
+    channel.on_datagram(encode_message("n2", 7, [Ping()])[0], now=now)
+    assert unacknowledged in channel.datagrams_to_send(now=now)

@@ -101,6 +101,8 @@ class ReflectorOptions:
     It decides whether a 404 counts as an empty list, and when deleted objects leave the cache: they
     may be retained if they vanished along with their CRD.
     """
+    on_error: Callable[[], None] = lambda: None
+    """Called when a list or watch has failed, so that the cache may be getting old."""
     checks_first: bool = False
     """Whether to list again at once after a lost connection, instead of resuming the watch first.
 
@@ -466,6 +468,7 @@ class Reflector(Generic[T]):
             case _:
                 self._state.on_refused(now=now)
         self._log_error(error)
+        self._options.on_error()
         if isinstance(error, (UnreachableError, ServerError)):
             self._enter(Following.UNANSWERED)
         elif self._following is not Following.UNANSWERED:  # an outage ends with a good answer

@@ -1,0 +1,66 @@
+"""The deadlines for an address that is *vacant*: it has no owner, or one that cannot keep it.
+
+The node that should take it may be paused, or may not know, because it has lost the API server. So
+the nodes behind it get their *turns*, one after the other.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.failover.actions import CheckApi
+from ferrolb.decisions.failover.dependencies import ApiAnswer, GossipPort
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from ferrolb.decisions.failover.context import Context
+    from ferrolb.decisions.failover.evaluation import Evaluation
+    from ferrolb.model import NodeName
+
+TURN_S: Final = 2.0
+"""How long each node in line has to take a vacant address, before the next one does."""
+
+LONG_TURN_S: Final = 10.0
+"""A turn lasts up to so much longer if its node is probably acting.
+
+That is so while it takes other addresses, of which it may have thousands. It is also so if its
+gossip port does not answer: a speaker that is cut off takes the address, and cannot say so.
+"""
+
+FRESH_S: Final = 1.0
+"""An answer of the API server vouches for this speaker's view for so long."""
+
+
+def line_of(first: NodeName | None, others: Iterable[NodeName]) -> list[NodeName]:
+    """Return the nodes in the order of their turns; none until the plan has named the first."""
+    return [*dict.fromkeys((first, *others))] if first else []
+
+
+def await_turn(
+    ctx: Context, ev: Evaluation, line: Sequence[NodeName], *, extra_s: float = 0.0
+) -> bool:
+    """Return whether the nodes before this one have had their time, the first `extra_s` more."""
+    if ctx.node not in line:
+        return False
+    since, ahead = ev.note_vacancy(), line[: line.index(ctx.node)]
+    if not ahead:
+        return True
+    turns_s = len(ahead) * TURN_S
+    if ev.wait_until(since + turns_s + LONG_TURN_S):
+        return True
+    began = max(since + extra_s, *(ctx.took_at.get(name, -inf) for name in ahead))
+    if not ev.wait_until(began + turns_s):
+        return False
+    ev.dependencies += map(GossipPort, ahead)
+    return ctx.open_ports.issuperset(ahead)
+
+
+def await_api(ctx: Context, ev: Evaluation, *, since: float) -> bool:
+    """Return whether this speaker's view is known to have been current at that time, or later."""
+    is_current = ctx.api_answered_at + FRESH_S >= since
+    if ctx.has_api and not is_current:
+        ctx.pending.add(CheckApi())
+        ev.dependencies.append(ApiAnswer())
+    return ctx.has_api and is_current

@@ -1,0 +1,88 @@
+"""Other ways to a speaker that acknowledges no datagram: TCP, and a third speaker.
+
+The gossip keeps a member that it reaches in either way. So the messages take the same ways, or
+speakers would wait for a member that cannot hear them.
+
+A datagram on a detour follows the bytes `FD` and the ids of two nodes: the one that it goes *via*,
+and its target. If the two are the same, it travels by TCP.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from functools import lru_cache
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ferrolb.model import NodeName
+
+_MAGIC: Final = b"FD"
+_VIA: Final = slice(2, 10)
+_TARGET: Final = slice(10, 18)
+
+
+class Packet(NamedTuple):
+    """Bytes for another node's speaker."""
+
+    node: NodeName
+    data: bytes
+    is_tcp: bool = False
+
+
+class Detours:
+    """Wraps and unwraps datagrams, and remembers the way by which each speaker was last heard."""
+
+    def __init__(self, node: NodeName) -> None:
+        self._node = node
+        self._members: dict[bytes, NodeName] = {}
+        self._via: dict[NodeName, NodeName] = {}
+        self._tries: dict[NodeName, int] = {}
+
+    def set_members(self, names: Iterable[NodeName]) -> None:
+        """Set the other speakers that know detours, and that the gossip does not suspect."""
+        self._members = {_id(name): name for name in names}
+        known = {*self._members.values()}
+        self._via = {name: via for name, via in self._via.items() if {name, via} <= known}
+        self._tries = {name: tries for name, tries in self._tries.items() if name in known}
+
+    def remembered(self, to: NodeName, data: bytes) -> list[Packet]:
+        """Return a copy of a datagram for the detour that has last worked, if one was needed."""
+        return [_wrap(to, self._via[to], data)] if to in self._via else []
+
+    def try_next(self, to: NodeName, data: bytes) -> list[Packet]:
+        """Return copies of a datagram for TCP, and for the next of the third speakers."""
+        if _id(to) not in self._members:
+            return []
+        thirds = [name for name in self._members.values() if name != to]
+        tries = self._tries[to] = self._tries.get(to, int.from_bytes(_id(self._node))) + 1
+        ways = (to, thirds[tries % len(thirds)]) if thirds else (to,)
+        return [_wrap(to, via, data) for via in ways]
+
+    def onward(self, data: bytes) -> Packet | None:
+        """Return the packet to pass on, if these bytes go via this node to another member."""
+        is_via_here = data.startswith(_MAGIC) and data[_VIA] == _id(self._node)
+        target = self._members.get(data[_TARGET]) if is_via_here else None
+        return None if target is None else Packet(target, data)
+
+    def unwrap(self, data: bytes) -> bytes | None:
+        """Return the datagram in these bytes; None if it is for another node."""
+        if not data.startswith(_MAGIC):
+            return data
+        return data[_TARGET.stop :] if data[_TARGET] == _id(self._node) else None
+
+    def follow(self, sender: NodeName, data: bytes) -> None:
+        """Remember the way by which these bytes have come from a speaker."""
+        self._via.pop(sender, None)
+        if data.startswith(_MAGIC) and _id(sender) in self._members:
+            self._via[sender] = self._members.get(data[_VIA], sender)
+
+
+def _wrap(to: NodeName, via: NodeName, data: bytes) -> Packet:
+    return Packet(via, _MAGIC + _id(via) + _id(to) + data, is_tcp=via == to)
+
+
+@lru_cache(maxsize=8192)  # more than a speaker knows members
+def _id(name: NodeName) -> bytes:
+    return hashlib.sha256(name.encode()).digest()[:8]

@@ -1,0 +1,103 @@
+"""Faults to plant in the product, to see that the stored stories find them. Each is a patch."""
+
+from functools import partial
+from unittest.mock import patch
+
+from tests.support.ownership.stored import read
+
+from ferrolb.decisions.failover import Ownership, as_successor, rules, turns
+from ferrolb.decisions.failover.dependencies import EchoTarget
+from ferrolb.decisions.failover.groups import Groups
+from ferrolb.decisions.failover.inbox import Inbox
+from ferrolb.decisions.failover.states import Owning
+from ferrolb.decisions.failover.watch import Watch
+from ferrolb.protocols.records import Channel, Consent, Replica, Withdrawn
+from ferrolb.protocols.records.detours import Detours
+
+
+def _around(owner, name, wrapper):
+    """Let `wrapper` run instead of a function; its first argument is the real one."""
+    real = getattr(owner, name)
+    return patch.object(owner, name, lambda *args, **words: wrapper(real, *args, **words))
+
+
+def _argument(owner, method, name, change):
+    def call(real, *args, **words):
+        return real(*args, **words | {name: change(words.get(name))})
+
+    return _around(owner, method, call)
+
+
+_setting = partial(_argument, Ownership, "__init__")
+
+
+def _ignoring(owner, name, kind):
+    return _around(owner, name, lambda real, *args: kind in map(type, args) or real(*args))
+
+
+def _own_mac(real, inbox, interface, ip):
+    owner, mac = real(inbox, interface, ip)
+    return owner, mac and inbox._ctx.links.ports[interface].mac
+
+
+def _all_first(real, ctx, *args, **words):
+    succession, first, line = real(ctx, *args, **words)
+    return succession, first and ctx.node, sorted(line, key=lambda name: name != ctx.node)
+
+
+def _first_request_lost(real, ctx, ev, record):
+    is_first = not isinstance(ev.announcement.state, as_successor.Asking)
+    with _around(Channel, "send", lambda send, *args, **words: is_first or send(*args, **words)):
+        return real(ctx, ev, record)
+
+
+def _only_owner_watched(real, ctx, ev, record, *args):
+    step = real(ctx, ev, record, *args)
+    ahead = ctx.cluster.elect(ev, without={record.node}).verdict.order[:1]
+    ev.dependencies = [each for each in ev.dependencies if each not in map(EchoTarget, ahead)]
+    return step
+
+
+FAULTS = {
+    "the owner consents to anyone": _around(rules, "consent", lambda real, *args: real(*args[:2])),
+    "a successor takes without consent": _around(as_successor, "_ask", lambda *_: Owning()),
+    "all successors take": _around(as_successor, "_succession", _all_first),
+    "a stand-in gives its own MAC address": _around(Inbox, "_stand_in", _own_mac),
+    "--failover-time is ignored": _setting("failover_s", lambda _: 0.3),
+    "a grace of 10 s": _setting("grace_s", lambda seconds: min(seconds, 10.0)),
+    "failover 0.3 s late": _setting("failover_s", lambda seconds: seconds + 0.3),
+    "no announcement after withdrawn": _ignoring(Inbox, "_on_entry", Withdrawn),
+    "each handover 1 s late": _around(as_successor, "_ask", _first_request_lost),
+    "a dead successor is not watched": _around(
+        as_successor, "_beside_failing_owner", _only_owner_watched
+    ),
+    "the failback delay is ignored": _around(as_successor, "failback_s", lambda _, __: 0.0),
+    "the grace never ends": _setting("grace_s", lambda seconds: seconds and 1e6),
+    "an absent owner keeps the address without an endpoint": _around(
+        as_successor, "_is_overdue", lambda real, *args: not args[-1].is_absent and real(*args)
+    ),
+    "a consent is not retracted": _ignoring(Channel, "retract", Consent),
+}
+
+
+REMOVALS = {
+    "no report of a silence is believed": _around(Watch, "_believe", lambda *_: None),
+    "echoes are not counted again after a witness": _around(
+        Watch, "recount", lambda *_, **__: None
+    ),
+    "no term is skipped": _argument(Groups, "write", "skips", lambda _: 0),
+    "no record is relayed": _argument(Replica, "__init__", "relays_to", lambda _: lambda _: False),
+    "a split group follows at once": _around(Groups, "_splits", lambda *_: False),
+    "no detours": _around(Detours, "try_next", lambda *_: []),
+    "no turns": patch.object(turns, "TURN_S", 1e6),
+}
+"""Mechanisms that few stories need. One whose removal no story notices should go."""
+
+
+def finding(fault):
+    """Return the first story that fails with this patch, and how; None if all pass."""
+    with fault:
+        for stored in (*read("promised"), *read("found")):
+            if breaches := stored.breaches():
+                return f"{stored.title} {breaches}"
+    return None

@@ -66,6 +66,15 @@ class Api:
     parts: dict
     groups: dict
     """For each address, those that must be on its node, including itself."""
+    sharers: object = None
+    """If Services have endpoints of their own, the `Sharers` that knows them."""
+
+    def inputs_of(self, part):
+        """Return the Service, endpoints and view by which a speaker decides a part."""
+        if part is None or self.sharers is None:
+            return part, self.endpoints, self.view
+        view = replace(self.view, fitness=replace(self.view.fitness, elects_for_sharers=True))
+        return *self.sharers.joint(part, view)[:2], self.view
 
 
 class World(Fabric):

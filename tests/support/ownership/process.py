@@ -312,7 +312,7 @@ class Process:
         for key in () if self.is_leaving else keys:
             part = self.api.parts.get(key)
             self.announcer.reach.watch(key, () if part is None else addresses_of(part))
-            decision = self.machine.decide(key, part, self.api.endpoints, self.api.view, now=now)
+            decision = self.machine.decide(key, *self.api.inputs_of(part), now=now)
             self._follow(key, decision, now)
             self.rechecks.pop(key, None)
             if decision.recheck_at is not None:

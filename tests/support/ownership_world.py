@@ -176,7 +176,7 @@ class World(Fabric):
             self.after(self.random.uniform(0.001, 0.05), self.update_view, process)
 
     def update_view(self, process):
-        if process.node.has_api:
+        if process.node.has_api and not process.node.stale:
             process.deliver(process.on_api, self.api)
 
     # Speakers and the gossip

@@ -13,6 +13,7 @@ EFFECTS = {
     "no-gossip": "no_gossip",
     "no-api": "no_api",
     "refused-api": "refused_api",
+    "stale": "stale",
     "no-kubelet": "no_kubelet",
     "silence": "cut",
     "deaf": "deaf",

@@ -80,6 +80,8 @@ class Node:
     """Its packets to the API server are lost, which watches notice late."""
     refused_api: set = field(default_factory=set)
     """The API server refuses it, which ends its watches at once."""
+    stale: set = field(default_factory=set)
+    """Its watches bring nothing, although the API server answers."""
     paused: set = field(default_factory=set)
     stopped: set = field(default_factory=set)
     no_endpoint: set = field(default_factory=set)

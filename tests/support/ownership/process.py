@@ -38,7 +38,7 @@ from ferrolb.protocols.arp_ndp import (
 )
 from ferrolb.speaker.interfaces.handover import HANDOVER_S
 from ferrolb.speaker.layer2.fitness import TOGETHER_S
-from ferrolb.speaker.members.api_check import ANSWER_S, PAUSE_S, REST_S
+from ferrolb.speaker.members.api_check import ANSWER_S, PAUSE_S, REST_S, RESUME_S
 from ferrolb.speaker.members.membership import JOIN_PATIENCE_S
 from ferrolb.speaker.members.node_checks import CHECK_S, KUBELETS_S
 
@@ -198,7 +198,7 @@ class Process:
             while not (yield from self._reaches_api()):
                 self._set_api(has_api=False)
                 yield PAUSE_S
-            yield 0.005 if self.has_api else PAUSE_S
+            yield 0.005 if self.has_api else RESUME_S
             self._set_api(has_api=True)
             yield REST_S
 

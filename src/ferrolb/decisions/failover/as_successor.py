@@ -107,10 +107,14 @@ def as_successor(
 def _is_overdue(ctx: Context, ev: Evaluation, election: Judgement, verdict: Verdict) -> bool:
     """Return whether the owner cannot keep the address, and its consent is no longer awaited.
 
-    Only a current view counts, or two nodes could keep taking the address from each other.
+    Only a current view counts, or two nodes could keep taking the address from each other. For
+    the same reason, an owner that has overruled this node's refusal is not overruled in turn.
     """
-    owner, ranking = verdict.node, election.verdict
-    if is_able(owner, ranking) or ctx.node not in ranking.order or not ctx.has_api:
+    owner, ranking, refused = verdict.node, election.verdict, ev.announcement.requests
+    if is_able(owner, ranking):
+        refused.pop(owner, None)
+        return False
+    if ctx.node not in ranking.order or not ctx.has_api:
         return False
     if verdict.has_ended:
         return True
@@ -118,7 +122,7 @@ def _is_overdue(ctx: Context, ev: Evaluation, election: Judgement, verdict: Verd
     if not ev.wait_until(since + CONSENT_S):
         return False
     is_unheard = ctx.replica.channel.is_unacknowledged(owner, since=ev.now - CONSENT_S / 2)
-    is_lost = verdict.is_absent or is_unheard or owner not in ranking.order
+    is_lost = verdict.is_absent or is_unheard or not (owner in ranking.order or owner in refused)
     return is_lost and await_api(ctx, ev, since=since)
 
 

@@ -21,8 +21,11 @@ ANSWER_S: Final = 3.0
 Watches are too slow for this test: they need half a minute to notice a silent server.
 """
 
-PAUSE_S: Final = 6.0
-"""Seconds between two tests of an unreachable API server, and the delay in reporting success.
+PAUSE_S: Final = 2.0
+"""Seconds between two tests of an unreachable API server."""
+
+RESUME_S: Final = 6.0
+"""The delay in reporting that the API server is back.
 
 Watches reconnect within 5 s, so they have resumed when the server is reported as reachable.
 """
@@ -56,7 +59,7 @@ class ApiCheck:
                 self._result(is_reachable=False)
                 while not await self._is_reachable(after_s=PAUSE_S):
                     pass
-                await asyncio.sleep(PAUSE_S)
+                await asyncio.sleep(RESUME_S)
             self._result(is_reachable=True)
             await asyncio.sleep(REST_S)
 

@@ -98,6 +98,7 @@ class Layer2:
         facts = self._decisions.facts.get(node)
         causes = list(segment.questions(facts, self._ips)) if facts else []
         successors = [successor for successor in decision.verdict.order if successor != node]
+        successors.sort(key=lambda successor: successor in self._decisions.gaps.without_api)
         following = name_some(successors) or "no other node"
         if successors[1:] and decision.verdict.placing:
             following = "the node with the fewest addresses"

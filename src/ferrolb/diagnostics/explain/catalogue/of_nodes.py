@@ -141,7 +141,7 @@ SPEAKER_LACKS_API = Entry(
     (Kind.NODE,),
     "the speaker on {node:some} cannot reach the API server, so it follows no change",
     (
-        "read the speaker's log, and check its credentials and the node's way to the API server",
+        "read its log, and check its credentials and the way from its node to the API server",
         "do not restart it while that way is broken: it needs the API server to start",
     ),
     meaning=(

@@ -124,6 +124,7 @@ class Watches(ConfigurationCaches):
             namespace=options.frr_namespace or namespace,
             field_selector=f"metadata.name=metallb-{options.node_name}",
             optional=True,
+            on_error=on_error,  # without frr-k8s it is polled, so it fails before a silent watch
         )
         follow(
             SERVICES,

@@ -321,6 +321,15 @@ async def test_silent_watch_after_trouble_is_resumed_then_listed_again(api):
     assert kinds == ["list", "watch", "watch", "watch", "list"]
 
 
+async def test_a_cut_watch_is_reported_before_any_request_fails(api):
+    errors = []
+    async with reflecting(api, replace(OPTIONS, on_error=lambda: errors.append("cut"))):
+        await api.until(lambda: api.open)
+        api.cut_watches()
+        await api.until(lambda: len(api.of_kind("watch")) == 2)
+    assert errors == ["cut"]
+
+
 async def test_quiet_resource_is_not_listed_again(api):
     """API servers send no bookmarks of a resource that has not changed since they started."""
     api.put("a")

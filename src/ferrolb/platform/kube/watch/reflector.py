@@ -448,6 +448,7 @@ class Reflector(Generic[T]):
         else:
             self._state.on_unreachable(now=clock.now())
         self._log.debug("watch lost", error=error.message, reason=error.reason)
+        self._options.on_error()  # if packets are lost, that request takes long to fail
 
     def _on_error(self, error: ApiError) -> None:
         now = clock.now()

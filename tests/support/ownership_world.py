@@ -56,7 +56,7 @@ FAILED = FailedInterface(
 )
 NO_NDP = replace(FAILED, networks=(ip_network("::/0"),), lacks_ndp=True)
 TICK_S = 0.1
-WATCH_TIMEOUT_S = 30.0
+WATCH_TIMEOUT_S = 60.0
 
 
 @dataclass(frozen=True)

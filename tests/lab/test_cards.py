@@ -167,6 +167,8 @@ def test_an_address_leaves_the_gossips_card_although_another_card_hears_the_next
         run(cluster, "sw", "ip link del q-n2")
     cluster.wait_members()
     served_by(cluster, "n1", *ADDRESSES)
+    # Its old status may still be there, while it suspects the speaker that has the address.
+    wait_until("n1 announces again", lambda: 'service="default/named"' in cluster.metrics("n1"))
 
 
 def test_the_status_stays_although_the_old_node_never_hears_the_new_one(cluster):

@@ -3,7 +3,6 @@
 import re
 from typing import Final
 
-from pygments.lexers.special import TextLexer
 from sphinx.application import Sphinx
 
 project = html_title = "FerroLB"
@@ -36,6 +35,5 @@ def _add_navigation(_app: Sphinx, name: str, source: list[str]) -> None:
 
 
 def setup(app: Sphinx) -> None:
-    """Register the navigation, and show diagrams as their text: drawing them needs the network."""
+    """Register the navigation."""
     app.connect("source-read", _add_navigation)
-    app.add_lexer("mermaid", TextLexer)

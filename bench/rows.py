@@ -68,7 +68,7 @@ SECTIONS: Final = {
                 "throughput lost, from the Pod",
                 "%",
                 max_value=3,
-                reason="Each packet passes a further nftables chain. This has not been profiled.",
+                reason="Each packet passes one more nftables chain. This has not been profiled.",
             ),
             Row(
                 "connect_share",
@@ -101,8 +101,8 @@ SECTIONS: Final = {
                 "time_ratio",
                 "all get their addresses, times as long as without",
                 max_value=1.1,
-                reason="In a profile, reading the reservations took 2 % of the controller's time. "
-                "The turns differ by more than that.",
+                reason="Reading the reservations takes 2 % of the controller's time, which is less "
+                "than the variation between runs.",
             ),
             Row("cpu_ratio", "CPU for that, times as much"),
         ],
@@ -115,9 +115,8 @@ SECTIONS: Final = {
                 "a standby's takeover",
                 "s",
                 max_value=1,
-                reason="The successor must list all Services again, because its watch may be "
-                "behind the last leader's writes. In a profile with 4,000 Services that "
-                "took over half of its CPU time, and queueing their passes a tenth.",
+                reason="The successor must list all Services again, because its watch may be behind"
+                " the last leader's writes.",
             ),
             Row("cpu_s", "CPU for that", "s"),
         ],
@@ -130,10 +129,8 @@ SECTIONS: Final = {
                 "longest wait for ARP while Services arrive",
                 "ms",
                 max_ratio=0.8,
-                reason="Questions are answered between any two steps of the speaker's tasks. "
-                "In a profile at this size, the longest step took 14 ms of CPU time, and garbage "
-                "collections up to 13 ms. Steps lasted up to 58 ms, because the speaker "
-                "had to wait for a core.",
+                reason="A reply waits for the speaker's current task or a garbage collection, and "
+                "above all for a free core.",
             ),
             Row("control_ms", "control: longest delay of an idle process", "ms", is_control=True),
             Row("rss_mb", "memory", "MB"),
@@ -143,18 +140,16 @@ SECTIONS: Final = {
                 "CPU for moving them",
                 "s",
                 max_ratio=0.8,
-                reason="In a profile at this size, the API took 35 % of the new owner's CPU time: "
-                "four writes for each address, with their watch events. Passes over "
-                "Services took 23 %, and no other task more than 3 %.",
+                reason="The largest cost is the API: four writes for each address, with their watch"
+                " events.",
             ),
             Row(
                 "start_s",
                 "all speakers start, until the last address",
                 "s",
                 max_ratio=0.8,
-                reason="In a profile of a speaker's first 11 s at this size, on the dev server, "
-                "passes took 26 % of its CPU time, loading Python code 21 %, API writes 16 %, "
-                "frames 9 % and records 6 %. It makes 1.1 to 1.5 passes for each Service.",
+                reason="Most CPU time goes to processing Services, loading Python code, and API "
+                "writes.",
             ),
             Row("start_cpu_s", "CPU for that", "s"),
             Row("start_writes", "writes for that"),
@@ -170,10 +165,8 @@ SECTIONS: Final = {
                 "a new Service until its route, p99",
                 "ms",
                 max_ratio=1,
-                reason="In a profile with 300 Services, no step of speaker or controller took "
-                "over 3 ms. A Service costs each of them 6 ms of CPU time, mostly for "
-                "API requests and watch events; the slowest samples also wait for the "
-                "API server or a core.",
+                reason="Most CPU time goes to API requests and watch events. The slowest samples "
+                "also wait for the API server or a core.",
             ),
             Row("start_s", "a speaker starts, until the last route", "s"),
         ],
@@ -186,9 +179,7 @@ SECTIONS: Final = {
                 "CPU for 8 sessions",
                 "%",
                 max_value=1.5,
-                reason="The sessions share their wake-ups, but each packet costs a system call. "
-                "In a profile, receiving took 48 % of the CPU time, and sending with its "
-                "timers 45 %.",
+                reason="The sessions share their wake-ups, but each packet costs a system call.",
             ),
             Row("private_mb", "private memory of the BFD process", "MB"),
             Row("frr_ms", "a node dies, until FRR uses the others", "ms"),
@@ -218,11 +209,8 @@ SECTIONS: Final = {
                 "API traffic after an outage",
                 "kB",
                 max_ratio=2,
-                reason="The speaker [lists everything again](api-client.md#when-the-api-is-away). "
-                "In a profile of its responses, the compressed lists of EndpointSlices were 67 % "
-                "of the traffic, those of Nodes 24 %, and all other lists 4 %. "
-                "No response tells whether the server was restored from a "
-                "backup, and after a restore a resumed watch can miss changes for good.",
+                reason="The speaker [lists everything again](api-client.md#when-the-api-is-away), "
+                "in case etcd was restored. Most of the traffic is EndpointSlices.",
             ),
             Row("outage_cpu_s", "CPU for that", "s"),
         ],

@@ -65,6 +65,9 @@ _KINDS_FIRST: Final = (
 )
 """What people write, in the order in which they need it."""
 
+_MIN_SHARED_FLAGS: Final = 3
+"""So many flags of an earlier command become a link to it. Fewer are quicker to read in place."""
+
 
 def _prose(text: str) -> str:
     """Return plain text as one line of Markdown."""
@@ -127,27 +130,45 @@ def _type(field: dict[str, Any]) -> str:
 def commands() -> Iterator[str]:
     """Yield the parts of the page of commands."""
     yield _COMMANDS
-    for part in _commands_of(click.Context(root, info_name="ferrolb")):
-        yield part.replace(f"ferrolb:{__version__}", "ferrolb:VERSION")  # a release changes no page
+    described: dict[tuple[str, str], str] = {}
+    for context in _commands_of(click.Context(root, info_name="ferrolb")):
+        for part in _command(context, described):
+            # A release changes no page.
+            yield part.replace(f"ferrolb:{__version__}", "ferrolb:VERSION")
 
 
-def _commands_of(parent: click.Context) -> Iterator[str]:
+def _commands_of(parent: click.Context) -> Iterator[click.Context]:
     for name in parent.command.list_commands(parent):
         command = parent.command.get_command(parent, name)
         context = click.Context(command, parent=parent, info_name=name)
         is_group = isinstance(command, click.Group)
         if not command.hidden and (not is_group or command.invoke_without_command):
-            usage = " ".join([context.command_path, *command.collect_usage_pieces(context)])
-            yield f"## {context.command_path}\n"
-            yield f"`{usage}`\n"
-            yield from _paragraphs(command.help)
-            options = (one for one in command.params if isinstance(one, click.Option))
-            records = filter(None, (one.get_help_record(context) for one in options))
-            if rows := [(f"`{flag}`", _prose(text)) for flag, text in records]:
-                yield _table(("flag", "meaning"), rows)
-            yield from _paragraphs(command.epilog or "")
+            yield context
         if is_group:
             yield from _commands_of(context)
+
+
+def _command(context: click.Context, described: dict[tuple[str, str], str]) -> Iterator[str]:
+    """Yield a command's section. `described` collects the first command that has each flag."""
+    command, path = context.command, context.command_path
+    yield f"## {path}\n"
+    yield f"`{' '.join([path, *command.collect_usage_pieces(context)])}`\n"
+    yield from _paragraphs(command.help)
+    options = (one for one in command.params if isinstance(one, click.Option))
+    records = {one: record for one in options if (record := one.get_help_record(context))}
+    by_command: dict[str, list[click.Option]] = {}
+    for option, record in records.items():
+        by_command.setdefault(described.setdefault(record, path), []).append(option)
+    links = []
+    for other, shared in by_command.items():
+        if other != path and len(shared) >= _MIN_SHARED_FLAGS:
+            names = ", ".join(f"`{max(one.opts, key=len)}`" for one in shared)
+            links.append(f"Flags shared with [`{other}`](#{other.replace(' ', '-')}): {names}.\n")
+            records = {one: record for one, record in records.items() if one not in shared}
+    if rows := [(f"`{flag}`", _prose(text)) for flag, text in records.values()]:
+        yield _table(("flag", "meaning"), rows)
+    yield from links
+    yield from _paragraphs(command.epilog or "")
 
 
 def _paragraphs(text: str) -> Iterator[str]:

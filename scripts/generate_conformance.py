@@ -111,16 +111,16 @@ def _render(subjects: dict[str, dict[str, Rule]], tests: dict[str, list[str]]) -
     lines = [
         "# Conformance",
         "",
-        "What FerroLB promises, by subject, and the tests that pin it. `make docs` makes this page",
-        "from `tests/rules.toml`, which also says what the letters mean, and from the tests.",
+        "[`tests/rules.toml`](../tests/rules.toml) states each rule that FerroLB promises, under",
+        "an id such as C-17. This page lists the tests of each rule; `make docs` writes it.",
     ]
     for subject, rules in subjects.items():
-        lines += ["", f"## {subject}", "", "| rule | what holds | tests |", "|---|---|---|"]
+        lines += ["", f"## {subject}", "", "| rule | tests |", "|---|---|"]
         for name, rule in rules.items():
             cells = [f"`{test}`" for test in tests.get(name, [])]
             if rule.waits_for:
                 cells.append(f"waits for {rule.waits_for}")
-            lines.append(f"| {name} | {rule.text} | {'<br>'.join(cells)} |")
+            lines.append(f"| {name} | {'<br>'.join(cells)} |")
     return "\n".join([*lines, ""])
 
 

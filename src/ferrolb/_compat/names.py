@@ -44,14 +44,19 @@ OLD_METHODS: Final = {
     "ferrolb.decisions.assign.engine.Engine": {"settle": "on_status_written"},
     "ferrolb.decisions.ipam.allocator.Allocator": {"hold": "hold_frozen"},
     "ferrolb.platform.net.frames.FrameDriver": {
-        "ask": "probe_held",
-        "challenge": "probe_unicast",
-        "search": "probe_unheld",
+        name: f"ferrolb._compat.probes:{name}" for name in ("ask", "challenge", "probe", "search")
     },
     "ferrolb.protocols.arp_ndp.announcer.Announcer": {
-        "challenges": "probes_unicast",
-        "questions": "probes_held",
-        "searches": "probes_unheld",
+        name: f"ferrolb._compat.probes:{name}"
+        for name in (
+            "await_owner",
+            "challenges",
+            "forget_owner",
+            "probes",
+            "questions",
+            "searches",
+            "seek",
+        )
     },
 }
 """For each class, the old and the current name of its renamed methods, or a function's path."""

@@ -450,16 +450,16 @@ class _Speaker:
         self._layer2.touch_status(key)
 
     def _on_members(self, members: Members) -> None:
-        self._bgp.set_sessions(members.bgp_sessions)
-        foreign = members.unmarked
+        self._bgp.set_sessions(members.metadata.bgp_sessions)
+        foreign = members.metadata.unmarked
         self._layer2.set_foreign(foreign)
         self._configuration.set_members(
             members.names,
-            older=members.older,
+            older=members.metadata.older,
             foreign=foreign,
-            lost_interfaces=members.lost_interfaces,
-            fitness=members.fitness,
-            skips_terminating=members.all_know_draining,
+            lost_interfaces=members.metadata.lost_interfaces,
+            fitness=members.metadata.fitness,
+            skips_terminating=members.metadata.all_know_draining,
         )
         self._layer2.fitness.on_members()
         self._touch_connections()

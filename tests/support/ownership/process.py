@@ -39,7 +39,7 @@ from ferrolb.protocols.arp_ndp import (
 from ferrolb.speaker.interfaces.handover import HANDOVER_S
 from ferrolb.speaker.layer2.fitness import TOGETHER_S
 from ferrolb.speaker.members.api_check import ANSWER_S, PAUSE_S, REST_S, RESUME_S
-from ferrolb.speaker.members.membership import JOIN_PATIENCE_S
+from ferrolb.speaker.members.discovery import JOIN_PATIENCE_S
 from ferrolb.speaker.members.node_checks import CHECK_S, KUBELETS_S
 
 PASS_S = 0.0005
@@ -85,7 +85,7 @@ class Process:
     @property
     def answers_for(self):
         """The addresses for which a request would now get this node's own MAC address."""
-        is_silent = self.node.paused or not self.node.is_reachable or self.announcer._muted
+        is_silent = self.node.paused or not self.node.is_reachable or self.announcer.choice.muted
         held = {} if is_silent else self.announcer.addresses
         return {ip: held[ip] for ip in held if ip.version == 4} if self.node.no_ndp else held
 

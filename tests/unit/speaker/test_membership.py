@@ -11,7 +11,8 @@ from ferrolb.model import NodeName
 from ferrolb.platform.kube import Access, ApiClient
 from ferrolb.platform.kube.decoding.speaker_objects import decode_pod
 from ferrolb.speaker import FailoverProfile, GossipOptions, SpeakerOptions
-from ferrolb.speaker.members.membership import Members, _is_fast, _keyring, _settings
+from ferrolb.speaker.members.membership import Members
+from ferrolb.speaker.members.settings import read_keyring, read_settings, uses_fast_failover
 
 SECRET = b"0123456789abcdef0123456789abcdef and more"
 PEER = GossipOptions(bind_address=ip_address("10.0.0.1"), labels="app=metallb")
@@ -24,19 +25,19 @@ def folder(tmp_path):
 
 
 def test_secret_of_a_file_makes_the_key_of_metallb_since_0_14(folder):
-    ring = _keyring(replace(PEER, secret_folder=folder, secret=b"older"))
+    ring = read_keyring(replace(PEER, secret_folder=folder, secret=b"older"))
     assert ring is not None
     assert keyring_of(SECRET[:32]).open(ring.seal(b"x", b""), b"") == b"x"
 
 
 def test_secret_handed_over_makes_the_key_of_metallb_before_0_14():
-    ring = _keyring(replace(PEER, secret=SECRET))
+    ring = read_keyring(replace(PEER, secret=SECRET))
     assert ring is not None
     assert keyring_of(SECRET[:16]).open(ring.seal(b"x", b""), b"") == b"x"
 
 
 def test_without_a_secret_nothing_is_sealed():
-    assert _keyring(PEER) is None
+    assert read_keyring(PEER) is None
 
 
 @pytest.mark.parametrize(
@@ -51,7 +52,7 @@ def test_without_a_secret_nothing_is_sealed():
 )
 def test_failover_is_fast_unless_metallbs_timing_is_asked_for(given, is_fast):
     gossip = replace(PEER, **given)
-    assert _is_fast(gossip, _settings(gossip)) == is_fast
+    assert uses_fast_failover(gossip, read_settings(gossip)) == is_fast
 
 
 OWN, OTHER, UNBORN = ("speaker-a", "10.0.0.1"), ("speaker-b", "127.0.0.9"), ("speaker-a", "")
@@ -82,8 +83,10 @@ def test_a_speaker_on_every_interface_tells_the_address_that_it_is_looked_for_at
             ),
             Mock(),
         )
-        members._advertise_address([pod(*one) for one in pods])
-        return str(members._membership.address.ip) if members._has_address.is_set() else None
+        members.discovery._advertise_address([pod(*one) for one in pods])
+        return (
+            str(members._membership.address.ip) if members.discovery.has_address.is_set() else None
+        )
 
     assert asyncio.run(find()) == told
 

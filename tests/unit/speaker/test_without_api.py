@@ -21,7 +21,7 @@ class Speaker:
         self.registry, self.recorder = new_registry(), self
         self.watches = SimpleNamespace(nodes={("", name): Mock() for name in ("n1", "n2", "n3")})
         self.members = SimpleNamespace(working_marks=marks, report=Report())
-        self.others = SpeakersWithoutApi(self, self.members)
+        self.others = SpeakersWithoutApi(self, SimpleNamespace(metadata=self.members))
         self.others.report()
 
     def now(self):

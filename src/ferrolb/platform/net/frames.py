@@ -197,25 +197,6 @@ class FrameDriver:
         self._send_gratuitous(monotonic())
         self.wake()
 
-    def probe_held(self, ip: IPAddress) -> None:
-        """Ask by ARP or NDP whether another host has an address that this node announces.
-
-        The observer gets a reply as a conflicting claim to the address.
-        """
-        self._send(self._announcer.probes_held(ip))
-
-    def probe_unheld(self, ip: IPAddress) -> None:
-        """Ask by ARP or NDP who has an address not announced here; the observer gets replies."""
-        self._send(self._announcer.probes_unheld(ip))
-
-    def probe_unicast(self, ip: IPAddress, mac: MacAddress) -> None:
-        """Probe one host for an address, with a frame that no switch answers in its place."""
-        self._send(self._announcer.probes_unicast(ip, mac))
-
-    def probe(self, ip: IPAddress) -> None:
-        """Check by ARP or NDP that a new address is free; the observer gets replies."""
-        self._send(self._announcer.probes(ip))
-
     def probe_through(
         self, name: str, ip: IPAddress, mac: MacAddress | None, *, is_ordinary: bool
     ) -> None:

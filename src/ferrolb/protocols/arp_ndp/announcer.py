@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import replace
 from ipaddress import IPv6Address, ip_address
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import MacAddress, is_virtual_router
+from ferrolb.model import MacAddress
+from ferrolb.protocols.arp_ndp.choice import InterfaceChoice
 from ferrolb.protocols.arp_ndp.gratuitous import GratuitousSchedule
 from ferrolb.protocols.arp_ndp.holdings import Holdings
-from ferrolb.protocols.arp_ndp.ndp import solicited_node_group
+from ferrolb.protocols.arp_ndp.multicast import MulticastGroups
 from ferrolb.protocols.arp_ndp.outcome import (
     Claimed,
     Drop,
     DropReason,
-    Found,
     Gratuitous,
     Group,
     Outcome,
@@ -27,13 +26,13 @@ from ferrolb.protocols.arp_ndp.stand_in import Request, answer_for, read_request
 from ferrolb.protocols.arp_ndp.twins import ECHO_S, TwinWatch
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+    from collections.abc import Callable, Iterable, Mapping, Set
 
     from ferrolb.model import InterfaceRule, IPAddress, ServiceKey
     from ferrolb.protocols.arp_ndp.budget import ArpBudget
     from ferrolb.protocols.arp_ndp.gratuitous import Target
     from ferrolb.protocols.arp_ndp.interface import Interface
-    from ferrolb.protocols.arp_ndp.twins import Twins
+    from ferrolb.protocols.arp_ndp.listener import Listener
 
 CLAIM_INTERVAL_S: Final = 1.0
 """Seconds before another host's ARP or NDP claim to one of our addresses is reported again.
@@ -53,44 +52,13 @@ _NOT_HERE: Final = DROPS[DropReason.NOT_MATCHING_INTERFACE]
 _NOT_A_QUESTION: Final = DROPS[DropReason.NOT_A_QUESTION]
 
 
-class Listener(Protocol):
-    """Receives other hosts' ARP and NDP requests for Services' addresses, and all replies."""
-
-    def on_request(
-        self,
-        interface: str,
-        ip: IPAddress,
-        *,
-        client: IPAddress,
-        client_mac: MacAddress,
-        is_broadcast: bool,
-        now: float,
-    ) -> MacAddress | None:
-        """Handle a client's ARP or NDP request for a Service's address.
-
-        Return another node's MAC address to answer on that node's behalf, or else None. Of the
-        requests for addresses that this node announces, only the first on each interface is passed
-        here.
-        """
-
-    def on_frame(
-        self, interface: str, ip: IPAddress, mac: MacAddress, *, is_answer: bool, now: float
-    ) -> None:
-        """Handle an ARP or NDP frame in which another host says that it has an address.
-
-        `is_answer` means that the frame is only a reply, which a switch may have sent on the host's
-        behalf.
-        """
-
-
 class Announcer:
     """Answers ARP and NDP for this node's Service addresses, and sends gratuitous frames for them.
 
     It does so only on the interfaces that an address's L2Advertisements allow. The only other
     frames are probes, and replies that the `Listener` requests on another node's behalf.
 
-    Of several interfaces on one segment only one answers: one that an advertisement names, else one
-    in the address's subnet, else the first. The methods' argument `now` is monotonic seconds.
+    Of several interfaces on one segment only one answers. `now` is monotonic seconds.
     """
 
     def __init__(self, *, refresh_s: float, budget: ArpBudget | None = None) -> None:
@@ -104,10 +72,6 @@ class Announcer:
         """Records through which interface clients send ARP or NDP requests for each address."""
         self._listener: Listener | None = None
         self._with_client: set[int] = set()  # interfaces whose first request the listener has had
-        self._muted: Set[str] = frozenset()
-        # the solicited-node groups of other nodes' addresses, each with an interface's name
-        self._stand_ins: dict[ServiceKey, list[tuple[str, IPv6Address]]] = {}
-        self._stand_in_groups: Counter[tuple[str, IPv6Address]] = Counter()
         self._indexes: dict[str, int] = {}
         self._holdings = Holdings()
         self._schedule = GratuitousSchedule(refresh_s=refresh_s, delay=self._delay)
@@ -115,18 +79,14 @@ class Announcer:
         # the addresses of _holdings by their bytes; those of a responder are a subset
         self._held: dict[bytes, IPAddress] = {}
         self._own_macs: frozenset[bytes] = frozenset()
-        self._group_users: dict[Group, int] = {}
-        self._groups: frozenset[Group] | None = frozenset()
+        self._multicast = MulticastGroups()
         # the last claim that was reported: when, through which interface, and whether it was more
         # than an answer
         self._claims: dict[IPAddress, tuple[float, str, bool]] = {}
-        # addresses that another host may have, and through which interfaces to ask for them
-        self._sought: dict[bytes, tuple[IPAddress, InterfaceRule]] = {}
-        # new addresses that are probed for an owner before they are announced
-        self._new: dict[bytes, tuple[IPAddress, InterfaceRule]] = {}
         # addresses held that are not answered for until their next announcement, and its time
         self._returning: dict[IPAddress, float] = {}
         self.twins: Final = TwinWatch()
+        self.choice: Final = InterfaceChoice(self._responders, self._holdings, self.twins)
         self._preferred: Set[int] = frozenset()
         self._wake_greeter: Callable[[], None] | None = None
 
@@ -137,13 +97,7 @@ class Announcer:
 
     def groups(self) -> Set[Group]:
         """Return the solicited-node multicast groups to join; cached until they change."""
-        if self._groups is None:
-            indexes = self._indexes
-            others = (
-                (indexes[name], group) for name, group in self._stand_in_groups if name in indexes
-            )
-            self._groups = frozenset((*self._group_users, *others))
-        return self._groups
+        return self._multicast.groups()
 
     def set_listener(self, listener: Listener) -> None:
         """Set the listener that receives other hosts' ARP and NDP requests and replies."""
@@ -151,7 +105,7 @@ class Announcer:
 
     def mute(self, interfaces: Set[str], *, now: float) -> None:
         """Set the interfaces on which to send no ARP or NDP replies and no gratuitous frames."""
-        self._muted = interfaces
+        self.choice.muted = interfaces
         self._with_client -= {self._indexes.get(name) for name in interfaces}
         self._follow_all(now=now)
 
@@ -161,14 +115,13 @@ class Announcer:
         If an interface is new, or its MAC or link-local address has changed, this node's Service
         addresses are announced on it afresh.
         """
-        before = self._twin_responders()
+        before = self.choice.twin_responders()
         for index in self._responders.keys() - interfaces:
-            self._forget_overheard(self._responders[index])
+            self.choice.forget_overheard(self._responders[index])
         self.twins.set_interfaces(interfaces.values(), self._preferred)
         self._indexes = {interface.name: index for index, interface in interfaces.items()}
         self._with_client.intersection_update(interfaces)
-        if self._stand_ins:
-            self._groups = None
+        self._multicast.set_indexes(self._indexes)
         for index in self._responders.keys() - interfaces:
             self._replace_responder(index, None, now=now)
         for index, interface in interfaces.items():
@@ -176,7 +129,7 @@ class Announcer:
             if responder is None or responder.interface != interface:
                 self._replace_responder(index, interface, now=now)
         self._own_macs = frozenset(interface.mac for interface in interfaces.values())
-        if before != self._twin_responders():
+        if before != self.choice.twin_responders():
             self._follow_all(now=now)
 
     def prefer(self, indexes: Set[int], *, now: float) -> None:
@@ -196,20 +149,11 @@ class Announcer:
         """
         self._wake_greeter = wake
 
-    def allowed_on(self, pair: Twins) -> Iterator[IPAddress]:
-        """Return the addresses announced on a pair's first interface and allowed on its second.
-
-        The pair is two of this node's interfaces that share a segment.
-        """
-        first, second = (self._responders.get(interface.index) for interface in pair)
-        if first is not None and second is not None:
-            yield from (ip for ip in first.addresses.values() if self._is_allowed(second, ip))
-
     def greetings(self, *, now: float) -> list[Gratuitous]:
         """Return the ARP test broadcasts to send now, to detect interfaces that share a segment."""
         before, responders = self.twins.groups, self._responders
         greeters = self.twins.greeters(
-            {index for index, responder in responders.items() if self._is_used(responder)},
+            {index for index, responder in responders.items() if self.choice.is_used(responder)},
             delay=lambda index: self._charge(responders[index], frames=1, now=now),
             now=now,
         )
@@ -237,20 +181,7 @@ class Announcer:
 
         Return whether `groups` has changed.
         """
-        groups = [IPv6Address(solicited_node_group(ip.packed)) for ip in ips if ip.version == 6]
-        wanted = [(name, group) for name in names for group in groups]
-        before = self._stand_ins.pop(key, [])
-        if wanted:
-            self._stand_ins[key] = wanted
-        if wanted == before:
-            return False
-        self._stand_in_groups.update(wanted)
-        for membership in before:
-            self._stand_in_groups[membership] -= 1
-            if not self._stand_in_groups[membership]:
-                del self._stand_in_groups[membership]
-        self._groups = None
-        return True
+        return self._multicast.stand_in(key, ips, names)
 
     def holders(self, ip: IPAddress) -> tuple[ServiceKey, ...]:
         """Return the Services that hold an address here."""
@@ -282,8 +213,6 @@ class Announcer:
         responder = self._responders.get(index)
         if responder is None:
             return DROPS[DropReason.UNKNOWN_INTERFACE]
-        if (self._sought or self._new) and (found := self._find(responder, frame)):
-            return found
         outcome = responder.judge(frame, self._held, self._own_macs)
         if len(self._responders) > 1 and (type(outcome) is Reply or outcome is _NOT_HERE):
             self._compare_request(index, frame, is_answered=outcome is not _NOT_HERE, now=now)
@@ -378,55 +307,6 @@ class Announcer:
         )
         return [Gratuitous(own.index, ip, answer_for(mac, request, own).frame)]
 
-    def probes_held(self, ip: IPAddress) -> list[Gratuitous]:
-        """Return ARP or NDP requests that ask whether another host also has this address.
-
-        There is one for each interface on which this node announces the address.
-        """
-        packed = ip.packed
-        return [
-            responder.question(ip)
-            for responder in self._responders.values()
-            if packed in responder.addresses
-        ]
-
-    def seek(self, rules: Mapping[IPAddress, InterfaceRule]) -> None:
-        """Set the addresses that this node does not announce, but whose owners it looks for.
-
-        For an ARP or NDP frame in which a host claims one of them, `on_frame` returns `Found`.
-        """
-        self._sought = {ip.packed: (ip, rule) for ip, rule in rules.items()}
-
-    def probes_unheld(self, ip: IPAddress) -> list[Gratuitous]:
-        """Return ARP or NDP probes that find the owner of an address passed to `seek`."""
-        _, rule = self._sought.get(ip.packed, (ip, None))
-        return [responder.question(ip) for responder in self._speaking(ip, rule)]
-
-    def probes_unicast(self, ip: IPAddress, mac: MacAddress) -> list[Gratuitous]:
-        """Return probes for an address to one MAC; a switch cannot answer these for a dead host."""
-        _, rule = self._sought.get(ip.packed, (ip, None))
-        return [
-            responder.unicast_probe(ip, mac)
-            for responder in self._responders.values()
-            if ip.packed in responder.addresses or responder in self._speaking(ip, rule)
-        ]
-
-    def await_owner(self, ip: IPAddress, rule: InterfaceRule) -> None:
-        """Report other hosts that have this not yet announced address, until `forget_owner`."""
-        self._new[ip.packed] = (ip, rule)
-
-    def forget_owner(self, ip: IPAddress) -> None:
-        """Stop reporting other hosts that have an address passed to `await_owner`."""
-        self._new.pop(ip.packed, None)
-
-    def probes(self, ip: IPAddress) -> list[Gratuitous]:
-        """Return ARP or NDP probes that check whether a new address is already in use.
-
-        The address must have been passed to `await_owner`.
-        """
-        _, rule = self._new.get(ip.packed, (ip, None))
-        return [responder.probe(ip) for responder in self._speaking(ip, rule)]
-
     def report_anew(self) -> None:
         """Reset the rate limit on reporting other hosts that claim this node's addresses."""
         self._claims.clear()
@@ -435,22 +315,13 @@ class Announcer:
         """Return the interface on which another host last claimed this address of ours, or ""."""
         return self._claims[ip][1] if ip in self._claims else ""
 
-    def _find(self, responder: InterfaceResponder, frame: bytes) -> Found | None:
-        owned = responder.owned_by_sender(frame, self._own_macs)
-        if owned is None or owned.ip in self._held:
-            return None
-        found = self._sought.get(owned.ip)
-        if found is None and owned.mac not in self._own_macs:
-            found = self._new.get(owned.ip)
-        return None if found is None else Found(found[0], MacAddress(owned.mac), owned.is_answer)
-
     def _delay(self, target: Target, now: float) -> float | None:
         """Return until when an address's gratuitous frames must wait; None to send them now.
 
         Gratuitous ARP counts as two frames against the rate limit: a request and a reply.
         """
         responder, ip = self._responders[target[0]], self._held[target[1]]
-        if self._wake_greeter and self._may_be_silenced(responder, ip, now):
+        if self._wake_greeter and self.choice.may_be_silenced(responder, ip, now):
             return now + ECHO_S
         return self._charge(responder, frames=2, now=now) if ip.version == 4 else None
 
@@ -458,19 +329,6 @@ class Announcer:
         if self._budget is None:
             return None
         return self._budget.take(responder.interface.name, frames=frames, is_probe=False, now=now)
-
-    def _may_be_silenced(self, responder: InterfaceResponder, ip: IPAddress, now: float) -> bool:
-        """Return whether this interface may soon have to leave an address to a preferred one.
-
-        That is so while the first test of whether the two share a segment is pending.
-        """
-        return any(
-            self.twins.is_open(responder.interface.index, index, now=now)
-            and self._rank(other, ip) > self._rank(responder, ip)
-            and (ip.packed in other.requested or ip.packed not in responder.requested)
-            for index, other in self._responders.items()
-            if other is not responder and ip.packed in other.addresses
-        )
 
     def _compare_request(self, index: int, frame: bytes, *, is_answered: bool, now: float) -> None:
         if frame[0] & 1 and self.twins.on_request(index, frame, is_answered=is_answered, now=now):
@@ -499,7 +357,7 @@ class Announcer:
         """
         if drop is _OWN_FRAME and frame[6:12] in self._own_macs:
             self._on_own_frame(responder, frame, now)
-        elif drop is _NOT_HERE and responder.interface.name in self._muted and not is_stale:
+        elif drop is _NOT_HERE and responder.interface.name in self.choice.muted and not is_stale:
             self._report_request(responder, frame, now)
         elif drop is _NOT_A_QUESTION:
             self._report_sender(responder, frame, now)
@@ -577,11 +435,6 @@ class Announcer:
             return claim.reply
         return DROPS[DropReason.REPEATED_CLAIM]
 
-    def _twin_responders(self) -> list[InterfaceResponder | None]:
-        return [
-            self._responders.get(index) for index in self.twins.places if index in self.twins.groups
-        ]
-
     def _follow_all(self, *, now: float) -> None:
         for ip in self._holdings.counts:
             self._follow(ip, now=now)
@@ -599,7 +452,7 @@ class Announcer:
             self._claims.pop(ip, None)
             self._returning.pop(ip, None)
         for responder in self._responders.values():
-            if not self._admits(responder, ip):
+            if not self.choice.admits(responder, ip):
                 self._remove(responder, packed)
             elif packed not in responder.addresses:
                 self._add(responder, packed, ip)
@@ -613,7 +466,7 @@ class Announcer:
             new = InterfaceResponder(interface, watched=self.reach.watched, requested=requested)
             self._responders[index] = new
             for packed, ip in self._held.items():
-                if self._admits(new, ip):
+                if self.choice.admits(new, ip):
                     self._add(new, packed, ip)
                     if old is not None and packed in old.addresses and _is_same(old, new, ip):
                         kept.add(packed)
@@ -625,97 +478,19 @@ class Announcer:
                 if packed not in kept:
                     self._schedule.start((index, packed), now=now)
 
-    def _speaking(self, ip: IPAddress, rule: InterfaceRule | None) -> list[InterfaceResponder]:
-        """Return through which interfaces an address would be announced."""
-        return [
-            responder
-            for responder in self._responders.values()
-            if rule is not None
-            and responder.speaks_protocol_of(ip)
-            and rule.admits(responder.interface.name)
-        ]
-
-    def _admits(self, responder: InterfaceResponder, ip: IPAddress) -> bool:
-        return self._is_allowed(responder, ip) and not any(self._better_twins(responder, ip))
-
-    def _is_used(self, responder: InterfaceResponder) -> bool:
-        """Return whether an interface answers ARP or NDP, or would if alone on its segment."""
-        stack, group = (
-            responder.interface.stack,
-            self.twins.groups.get(responder.interface.index, ()),
-        )
-        if responder.addresses or all(
-            self._responders[index].interface.stack == stack for index in group
-        ):
-            return bool(responder.addresses)
-        return any(
-            all(twin.interface.stack != stack for twin in self._better_twins(responder, ip))
-            for ip in self._held.values()
-            if self._is_allowed(responder, ip)
-        )
-
-    def _better_twins(
-        self, responder: InterfaceResponder, ip: IPAddress
-    ) -> Iterator[InterfaceResponder]:
-        """Yield the interfaces on this one's segment that take priority for an address."""
-        for index in self.twins.groups.get(responder.interface.index, ()):
-            twin = self._responders.get(index, responder)
-            if self._is_allowed(twin, ip) and self._rank(twin, ip) > self._rank(responder, ip):
-                yield twin
-
-    def _rank(self, responder: InterfaceResponder, ip: IPAddress) -> tuple[bool, bool, int]:
-        """Return an interface's priority for answering ARP or NDP for an address; higher wins.
-
-        It decides among interfaces on one segment. Other nodes predict the winner with
-        `records.answering_ports`, which must use the same order.
-        """
-        interface = responder.interface
-        is_inside = any(ip in subnet for subnet in interface.subnets)
-        place = self.twins.places[interface.index]
-        return self._holdings.is_named(ip, interface.name), is_inside, -place
-
-    def _forget_overheard(self, responder: InterfaceResponder) -> None:
-        """Forget a removed interface's ARP and NDP requests if a higher-ranked one got them too.
-
-        Clients still reach the requested addresses through that other interface, so the removal
-        must not make these addresses count as unreachable.
-        """
-        for other in self._responders.values():
-            if other is not responder and not is_virtual_router(other.interface.mac):
-                for ip in map(ip_address, responder.requested & other.requested):
-                    if self._rank(other, ip) > self._rank(responder, ip):
-                        responder.requested.remove(ip.packed)
-
-    def _is_allowed(self, responder: InterfaceResponder, ip: IPAddress) -> bool:
-        name = responder.interface.name
-        if name in self._muted or not responder.speaks_protocol_of(ip):
-            return False
-        if is_virtual_router(responder.interface.mac):
-            return self._holdings.is_named(ip, name)
-        return self._holdings.admits(ip, name)
-
     def _add(self, responder: InterfaceResponder, packed: bytes, ip: IPAddress) -> None:
         if not responder.addresses:
             self._call_greeter()
         responder.addresses[packed] = ip
         if isinstance(ip, IPv6Address):
-            self._count_group(responder.interface.index, packed, 1)
+            self._multicast.count(responder.interface.index, packed, 1)
 
     def _remove(self, responder: InterfaceResponder, packed: bytes, *, stop: bool = True) -> None:
         ip = responder.addresses.pop(packed, None)
         if isinstance(ip, IPv6Address):
-            self._count_group(responder.interface.index, packed, -1)
+            self._multicast.count(responder.interface.index, packed, -1)
         if stop:
             self._schedule.stop((responder.interface.index, packed))
-
-    def _count_group(self, index: int, packed: bytes, by: int) -> None:
-        group = (index, IPv6Address(solicited_node_group(packed)))
-        users = self._group_users.get(group, 0) + by
-        if users:
-            self._group_users[group] = users
-        else:
-            del self._group_users[group]
-        self._groups = None
 
 
 def _is_same(old: InterfaceResponder, new: InterfaceResponder, ip: IPAddress) -> bool:

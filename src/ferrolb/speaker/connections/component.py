@@ -170,7 +170,7 @@ class Connections:
         routed = (ip for key in self._routed() for ip in self._addresses.get(key, ()))
         self._carried.on_announced((*self._announced(), *routed), now=now)
         if (members := self._members) is not None:
-            self._peers.on_members(members.working_marks, now=now)
+            self._peers.on_members(members.metadata.working_marks, now=now)
             if self._peers.absent:
                 self._has_absent.set()
         self._report(obstacle, ports)
@@ -196,7 +196,7 @@ class Connections:
         before, self._buckets = self._buckets, 0 if offer is None else offer.buckets
         if self._members is not None:
             word = "" if offer is None else offer_word(offer)
-            self._members.publish_offer(word, is_urgent=bool(self._buckets & ~before))
+            self._members.metadata.publish_offer(word, is_urgent=bool(self._buckets & ~before))
 
     def _report(self, obstacle: str, ports: tuple[Port, ...]) -> None:
         self._facts = facts = ConnectionFacts(

@@ -193,7 +193,9 @@ class Facts:
             nodes_without_tcp=members.blocked_for(Transport.TCP),
             nodes_without_udp=members.blocked_for(Transport.UDP),
             nodes_without_api=self._without_api.report() if self._without_api else (),
-            mark=with_report(MARK, replace(members.report, remembered=frozenset())).decode(),
+            mark=with_report(
+                MARK, replace(members.metadata.report, remembered=frozenset())
+            ).decode(),
         )
 
     def _hears_other_key(self, drops: Mapping[str, int]) -> bool:

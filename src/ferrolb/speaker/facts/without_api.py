@@ -29,12 +29,14 @@ class SpeakersWithoutApi:
         self._shared = shared
         self._members = members
         self._onsets: Onsets[NodeName, float] = Onsets()
-        follow_speakers_without_api(shared.registry, lambda: self._lacking(members.working_marks))
+        follow_speakers_without_api(
+            shared.registry, lambda: self._lacking(members.metadata.working_marks)
+        )
 
     def report(self) -> tuple[NodeName, ...]:
         """Keep a Warning on each Node that this speaker has to report, and return their names."""
-        marks, now = self._members.working_marks, self._shared.now()
-        lacking = self._lacking(marks) if self._members.report.has_api else []
+        marks, now = self._members.metadata.working_marks, self._shared.now()
+        lacking = self._lacking(marks) if self._members.metadata.report.has_api else []
         onsets = self._onsets.observe(lacking, now)
         lasting = [name for name, since in onsets.items() if now - since >= PATIENCE_S]
         reported = tuple(lasting[:MAX_FACTS]) if lasting and self._is_reporter(marks) else ()

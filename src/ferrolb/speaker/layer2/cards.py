@@ -97,7 +97,7 @@ class Cards:
         events = []
         for pair, is_joined in self._twins.pairs.items():
             note = same_subnet(pair, node=self._shared.node, is_silenced=is_joined)
-            if ips := set(islice(self._interfaces.announcer.allowed_on(pair), MAX_REPORTED)):
+            if ips := set(islice(self._interfaces.announcer.choice.allowed_on(pair), MAX_REPORTED)):
                 users = islice(self._users(ips), MAX_REPORTED)
                 events += [(subject, note) for _, _, subject in users]
         self._shared.recorder.keep_all(self, events)

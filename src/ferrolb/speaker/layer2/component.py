@@ -88,7 +88,9 @@ class Layer2:
             sharers=shared.sharers,
             recorder=shared.recorder,
             turn=shared.decided,
-            list_speakers=None if speakers.members is None else speakers.members.list_pods,
+            list_speakers=None
+            if speakers.members is None
+            else speakers.members.discovery.list_pods,
         )
         self._conflicts = Conflicts(
             node=shared.node,

@@ -98,7 +98,7 @@ class FitnessReporter:
     def on_members(self) -> None:
         """Read the other speakers' changed readiness reports, and update this node's own."""
         if self._speakers.members is not None:
-            self._reporter.on_members(self._speakers.members.reports)
+            self._reporter.on_members(self._speakers.members.metadata.reports)
             self._members_changed.set()
             self.publish()
 
@@ -106,7 +106,7 @@ class FitnessReporter:
         """Gossip this node's readiness and failed interfaces, if they have changed."""
         report = self._reporter.report(None if self._view is None else self._view.index)
         if (members := self._speakers.members) is not None:
-            protocol, has_api = members.report.protocol, members.report.has_api
+            protocol, has_api = members.metadata.report.protocol, members.metadata.report.has_api
             report = replace(
                 report, protocol=protocol, has_api=has_api, has_kubelet=self._has_kubelet
             )
@@ -118,11 +118,11 @@ class FitnessReporter:
     async def start(self) -> None:
         """Check this node's readiness for the first time; wait until elections use the result."""
         if (members := self._speakers.members) is not None:
-            is_first = members.fitness.starting == members.names
+            is_first = members.metadata.fitness.starting == members.names
             await self._look()
             with suppress(TimeoutError):
                 async with timeout(TOGETHER_S):
-                    while is_first and members.fitness.starting - {self._shared.node}:
+                    while is_first and members.metadata.fitness.starting - {self._shared.node}:
                         self._members_changed.clear()
                         await self._members_changed.wait()
             await asyncio.sleep(HEAD_START_S if members.count() > 1 else 0)

@@ -119,7 +119,7 @@ class OtherSpeakers:
         )
         members = Members(shared.client, shared.options, shared.options.gossip, callbacks)
         shared.metrics.follow_gossip(members=members.count, drops=lambda: self._drops(members))
-        shared.watches.nodes.subscribe(members.on_node)
+        shared.watches.nodes.subscribe(members.discovery.on_node)
         return members
 
     async def run(self) -> None:
@@ -128,13 +128,15 @@ class OtherSpeakers:
             group.create_task(self.failover.run(), name="failover")
             if self.members is not None:
                 group.create_task(self.members.run(), name="gossip")
-                group.create_task(self.members.follow_address(self._is_local), name="own address")
+                group.create_task(
+                    self.members.discovery.follow_address(self._is_local), name="own address"
+                )
 
     def on_links(self) -> None:
         """Tell failover and the gossip that the node's interfaces or addresses have changed."""
         self.failover.follow_ports()
         if self.members is not None:
-            self.members.on_links()
+            self.members.discovery.on_links()
 
     def _is_local(self, ip: IPAddress) -> bool:
         return any(ip in link.addresses for link in self._interfaces.links.values())
@@ -142,12 +144,12 @@ class OtherSpeakers:
     async def find(self) -> None:
         """List the other speakers' Pods and join them, until cancelled."""
         if self.members is not None:
-            await self.members.find()
+            await self.members.discovery.find()
 
     async def wait_for_members(self) -> None:
         """Wait until the other speakers and the addresses' owners are known, or a timeout."""
         if self.members is not None:
-            await self.members.joined.wait()
+            await self.members.discovery.joined.wait()
             self.follow_members()
         self._machine.on_joined(now=self._shared.now())
         self.failover.act()
@@ -164,30 +166,30 @@ class OtherSpeakers:
     def rejoin(self) -> None:
         """Try to reconnect to the speakers that are missing from the gossip's member list."""
         if self.members is not None:
-            self.members.rejoin()
+            self.members.discovery.rejoin()
 
     def publish_lost(self, interfaces: frozenset[str]) -> None:
         """Report the interfaces that are unusable here to all speakers, this one included."""
-        if self.members is not None and self.members.tell_lost(interfaces):
+        if self.members is not None and self.members.metadata.tell_lost(interfaces):
             self.follow_members()
 
     def publish_report(self, report: Report) -> None:
         """Report this node's ability to serve to all speakers, this one included."""
         members = self.members
-        if members is None or members.report == report or self._shared.life.is_leaving:
+        if members is None or members.metadata.report == report or self._shared.life.is_leaving:
             return
-        delay_s = HEAD_START_S if is_recovery(members.report, report) else 0
-        members.publish_report(report)
+        delay_s = HEAD_START_S if is_recovery(members.metadata.report, report) else 0
+        members.metadata.publish_report(report)
         asyncio.get_running_loop().call_later(delay_s, self.follow_members)
 
     def _publish_api(self, *, has_api: bool) -> None:
         if self.members is not None:
-            self.publish_report(replace(self.members.report, has_api=has_api))
+            self.publish_report(replace(self.members.metadata.report, has_api=has_api))
 
     def publish_sessions(self, sessions: frozenset[str]) -> None:
         """Report this node's working BGP sessions to the other speakers."""
         if self.members is not None:
-            self.members.publish_sessions(sessions)
+            self.members.metadata.publish_sessions(sessions)
 
     def is_any_at(self, nodes: Collection[NodeName]) -> bool:
         """Return whether one of these nodes has or had a speaker; always True without gossip.
@@ -250,7 +252,7 @@ class OtherSpeakers:
             self._shared.decision_logger.on_members(
                 members.names,
                 failed=members.suspects.union(members.dead, self._silent),
-                foreign=members.unmarked,
+                foreign=members.metadata.unmarked,
                 silent_since=lambda name: self._silent.get(name) or members.silent_since(name),
             )
 

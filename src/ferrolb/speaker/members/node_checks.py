@@ -78,7 +78,7 @@ class NodeChecks:
 
     async def check_own_kubelet(self) -> None:
         """Report if this node's kubelet has stopped. Others could not tell that from a firewall."""
-        ip = self._address_of(self._node) if self._members.report.has_kubelet else None
+        ip = self._address_of(self._node) if self._members.metadata.report.has_kubelet else None
         if ip is not None and (is_open := await is_listening(ip, KUBELET_PORT)) is not None:
             self._machine.set_kubelet(has_stopped=not is_open)
             self._act()

@@ -200,7 +200,7 @@ def test_frames_of_other_speakers_are_no_requests(ip):
     other.set_interfaces({2: interface_of(7, 2)}, now=0.0)
     other.announce(WEB, {ip: ALL}, now=0.0)
     other.await_owner(ip, ALL)
-    frames = [one.frame for one in (*other.probes_held(ip), *other.probes(ip))]
+    frames = [one.frame for one in (*other.questions(ip), *other.probes(ip))]
     for frame in (*frames, *gratuitous_arp(interface_of(7).mac, VIP.packed)):
         node.announcer.on_frame(2, frame, now=0.0)
     node.unplug(2)

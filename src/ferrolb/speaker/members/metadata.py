@@ -1,0 +1,183 @@
+"""What speakers tell each other about their nodes in the gossip's metadata."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.connections import STARTING, with_offer
+from ferrolb.decisions.election import (
+    DRAINS,
+    MARK,
+    PROTOCOL,
+    Report,
+    completed,
+    fitness_of,
+    is_shortened,
+    knows_draining,
+    knows_preferences,
+    lost_interfaces,
+    reads_long_marks,
+    reports_of,
+    shortened,
+    with_lost,
+    with_report,
+    working_sessions,
+)
+from ferrolb.platform.telemetry import get_logger
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ferrolb.model import Fitness, NodeName
+    from ferrolb.speaker.members.membership import Members
+    from ferrolb.speaker.options import SpeakerOptions
+
+_LOST_WORDS: Final = (
+    "some interfaces, BGP sessions or kept connections of this node do not fit into the gossip: "
+    "the others learn of them once all speakers have this version and fast failover"
+)
+
+
+class GossipMetadata:
+    """Publishes this speaker's metadata, and reads that of the current members."""
+
+    def __init__(
+        self,
+        gossip: Members,
+        options: SpeakerOptions,
+        *,
+        peers_prefer: bool,
+        full_copy: Callable[[NodeName], bytes],
+    ) -> None:
+        self._gossip = gossip
+        self._node = options.node_name
+        self._peers_prefer = peers_prefer
+        self._full_copy = full_copy
+        self._subnets: dict[NodeName, frozenset[str]] = {}
+        self._is_truncated = False
+        self._lost = self._sessions = frozenset[str]()
+        self._offer = STARTING if options.keeps_connections else ""
+        self.report = Report(is_starting=True, protocol=PROTOCOL if gossip.is_fast else 0)
+        """What this speaker gossips about its node's readiness and failed interfaces."""
+
+    @property
+    def older(self) -> frozenset[NodeName]:
+        """Members that may be MetalLB 0.16.1 or older, which ignores `preferredNodeSelectors`."""
+        return frozenset() if self._peers_prefer else self.unmarked
+
+    @property
+    def unmarked(self) -> frozenset[NodeName]:
+        """The members without FerroLB's metadata: any MetalLB, and FerroLB's earliest speakers."""
+        members = self._gossip.current
+        return frozenset(member.name for member in members if not knows_preferences(member.meta))
+
+    @property
+    def lost_interfaces(self) -> dict[NodeName, frozenset[str]]:
+        """The interfaces that members say they cannot use, of those that advertisements name."""
+        told = ((name, lost_interfaces(mark)) for name, mark in self._by_node().items())
+        return {name: lost for name, lost in told if lost}
+
+    def tell_lost(self, interfaces: frozenset[str]) -> bool:
+        """Gossip which interfaces this node cannot use; return whether that is news."""
+        if interfaces == self._lost:
+            return False
+        self._lost = interfaces
+        self._describe(is_urgent=True)
+        return True
+
+    @property
+    def reports(self) -> dict[NodeName, Report]:
+        """Each member's gossiped readiness and failed interfaces, if it publishes them."""
+        return reports_of(self._by_node())
+
+    @property
+    def fitness(self) -> Fitness:
+        """The nodes' gossiped readiness, failed interfaces and subnets, as input to the election.
+
+        `fitness_of` leaves out what would make older speakers elect differently. The last known
+        subnets of nodes whose speaker is absent are added, since failover also ranks those nodes.
+        """
+        fitness = fitness_of(self._by_node())
+        known = self._subnets | {
+            name: subnets for name, subnets in fitness.subnets.items() if subnets
+        }
+        self._subnets = {
+            name: subnets
+            for name, subnets in known.items()
+            if name in fitness.subnets or name in self._gossip.former
+        }
+        return replace(fitness, subnets=self._subnets)
+
+    def publish_report(self, report: Report) -> None:
+        """Gossip this node's health report.
+
+        It is sent at once if readiness, failed interfaces or access to the API server have changed,
+        since elections depend on them.
+        """
+        before, self.report = self.report, report
+        moves = (before.is_starting, before.failed) != (report.is_starting, report.failed)
+        self._describe(is_urgent=moves or before.has_api != report.has_api)
+
+    @property
+    def all_know_draining(self) -> bool:
+        """Whether every member passes over nodes whose endpoints are terminating."""
+        return all(knows_draining(member.meta) for member in self._gossip.current)
+
+    @property
+    def bgp_sessions(self) -> dict[NodeName, frozenset[str]]:
+        """The working BGP sessions of the members that report them."""
+        marks = self._by_node().items()
+        return {name: working_sessions(mark) for name, mark in marks if knows_draining(mark)}
+
+    def publish_sessions(self, sessions: frozenset[str]) -> None:
+        """Gossip this node's working BGP sessions."""
+        if sessions != self._sessions:
+            self._sessions = sessions
+            self._describe()
+
+    @property
+    def working_marks(self) -> dict[NodeName, bytes]:
+        """The metadata of the other members that are not suspected."""
+        out = {*self._gossip.suspects, self._node}
+        return {name: mark for name, mark in self._by_node().items() if name not in out}
+
+    def publish_offer(self, word: str, *, is_urgent: bool) -> None:
+        """Gossip for which addresses this node may have open connections (`--keep-connections`).
+
+        `word` is the encoded `Offer`, which tells other nodes to forward those connections' packets
+        here.
+        """
+        if word != self._offer:
+            self._offer = word
+            self._describe(is_urgent=is_urgent)
+
+    def encode(self) -> bytes:
+        """Return this speaker's metadata, not yet truncated."""
+        mark = with_lost(MARK + DRAINS, self._lost)
+        return with_offer(with_report(mark, self.report, sessions=self._sessions), self._offer)
+
+    def _describe(self, *, is_urgent: bool = False) -> None:
+        self._gossip.publish(self.encode(), is_urgent=is_urgent)
+        self.warn_if_truncated()
+
+    def _reads_whole_marks(self) -> bool:
+        """Return whether all members can read the separately sent copies of truncated metadata.
+
+        Otherwise no member may use those full copies, since all must elect from the same data.
+        """
+        return all(reads_long_marks(member.meta) for member in self._gossip.current)
+
+    def _by_node(self) -> dict[NodeName, bytes]:
+        marks = {member.name: member.meta for member in self._gossip.current}
+        if any(map(is_shortened, marks.values())) and self._reads_whole_marks():
+            marks = {name: completed(marks[name], self._full_copy(name)) for name in marks}
+        return marks
+
+    def warn_if_truncated(self) -> None:
+        """Log once when some members cannot read all of this speaker's metadata."""
+        before, mark = self._is_truncated, self.encode()
+        self._is_truncated = shortened(mark) != mark and not self._reads_whole_marks()
+        if self._is_truncated and not before:
+            lost = set(mark.split()).difference(shortened(mark).split())
+            get_logger(component="Memberlist").warning(_LOST_WORDS, left_out=len(lost))

@@ -7,7 +7,7 @@ from ipaddress import ip_address, ip_network
 from random import Random
 from types import SimpleNamespace
 
-from ferrolb.platform.net import FrameDriver, Link
+from ferrolb.platform.net import FrameDriver, KernelInterface
 from ferrolb.protocols.arp_ndp import Claimed
 from ferrolb.protocols.bgp import AddressFamily, SessionUp
 from ferrolb.protocols.gossip import Member, MemberJoined, MemberLeft, MemberState, MemberUpdated
@@ -33,8 +33,8 @@ class Links:
 
     def __init__(self, on_change):
         self._on_change, number = on_change, HOST.get()[1]
-        self.links = {
-            index + 1: Link(
+        self.by_index = {
+            index + 1: KernelInterface(
                 index=index + 1,
                 name=f"eth{index}",
                 mac=bytes([2, 0, 0, 0, index, number]),
@@ -48,7 +48,7 @@ class Links:
         }
 
     async def run(self):
-        self._on_change(self.links)
+        self._on_change(self.by_index)
         await forever()
 
 
@@ -198,7 +198,7 @@ async def no_sockets(_ports):
 def replace_sockets(monkeypatch):
     """Let speakers use these fakes instead of the kernel."""
     for name, fake in {
-        "interfaces.component.LinkMonitor": Links,
+        "interfaces.component.InterfaceMonitor": Links,
         "interfaces.component.FrameDriver": Frames,
         "members.membership.Membership": Membership,
         "members.membership.GossipDriver": Gossip,
@@ -212,9 +212,9 @@ def replace_sockets(monkeypatch):
         "bgp.router.BgpSession": Session,
         "bgp.component.serve_status": forever,
         "facts.sessions.foreign_sockets": no_sockets,
-        "facts.links.default_interfaces": dict,
+        "facts.interfaces.default_interfaces": dict,
         "replies.component.may_change_addresses": lambda: False,
-        "facts.links.read_rp_filter": lambda _: 0,
+        "facts.interfaces.read_rp_filter": lambda _: 0,
         "program.freeze_loaded_objects": lambda: None,
     }.items():
         monkeypatch.setattr(f"ferrolb.speaker.{name}", fake)

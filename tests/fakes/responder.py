@@ -13,7 +13,7 @@ from collections import Counter
 from ipaddress import ip_address
 
 from ferrolb.model import InterfaceRule, ServiceKey
-from ferrolb.platform.net import AnsweringLoop, FrameDriver, LinkMonitor, interfaces_for
+from ferrolb.platform.net import AnsweringLoop, FrameDriver, InterfaceMonitor, interfaces_for
 from ferrolb.protocols.arp_ndp import Announcer
 
 KEY = ServiceKey("test", "service")
@@ -61,7 +61,7 @@ async def main(argv):
     driver = FrameDriver(announcer, observer)
     loop = asyncio.get_running_loop()
 
-    def on_links(links):
+    def on_interfaces(links):
         interfaces = interfaces_for(links, excluded)
         driver.set_interfaces(interfaces)
         say(
@@ -71,7 +71,7 @@ async def main(argv):
             ndp=sorted(interface.name for interface in interfaces.values() if interface.has_ndp),
         )
 
-    monitor = LinkMonitor(on_links)
+    monitor = InterfaceMonitor(on_interfaces)
 
     def on_command():
         line = sys.stdin.readline()

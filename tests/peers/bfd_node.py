@@ -10,7 +10,7 @@ import msgspec
 
 from ferrolb.decisions.config import BgpConfig, read_bfd_profile, read_peer
 from ferrolb.model import Route
-from ferrolb.platform.net import LinkMonitor
+from ferrolb.platform.net import InterfaceMonitor
 from ferrolb.platform.telemetry import configure_logging
 from ferrolb.speaker.bgp.native import NativeBgp
 
@@ -48,7 +48,7 @@ async def main():
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     bgp = NativeBgp(node="n1")
     async with asyncio.TaskGroup() as group:
-        links = group.create_task(LinkMonitor(bgp.set_links).run())
+        links = group.create_task(InterfaceMonitor(bgp.set_interfaces).run())
         running = group.create_task(bgp.run())
         while line := await reader.readline():
             match json.loads(line):

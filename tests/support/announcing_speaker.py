@@ -31,7 +31,7 @@ from ferrolb.platform.kube import (
 )
 from ferrolb.platform.telemetry import ClientMetrics, SpeakerMetrics, new_registry, render
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
-from ferrolb.protocols.records import Port
+from ferrolb.protocols.records import NodeInterface
 from ferrolb.speaker.interfaces.announcer import AnnouncerHandle
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
 from ferrolb.speaker.life import Life, Phase
@@ -70,7 +70,7 @@ class AnnouncingSpeaker:
             now=0.0,
         )
         self.machine.on_members({node: Speaker(protocol=0)}, now=0.0)
-        self.set_ports("eth0", "eth1")
+        self.set_interfaces("eth0", "eth1")
         self.machine.on_joined(now=0.0)
         self.machine.take_actions(now=0.0)
         self.announcer.set_listener(self.machine)
@@ -120,8 +120,10 @@ class AnnouncingSpeaker:
             )
         )
 
-    def set_ports(self, *names):
-        self.machine.set_ports([Port(name=name, mac=mac_of(1)) for name in names], {}, now=self.now)
+    def set_interfaces(self, *names):
+        self.machine.set_interfaces(
+            [NodeInterface(name=name, mac=mac_of(1)) for name in names], {}, now=self.now
+        )
 
     def set_slice(self, *, ready=True):
         self._version += 1

@@ -114,7 +114,7 @@ class World(Fabric):
         A thousand speakers would else exchange a million datagrams, which takes many minutes here.
         """
         members = dict.fromkeys(self.nodes, Speaker(PROTOCOL))
-        facts = {name: Facts(ports=(node.port,)) for name, node in self.nodes.items()}
+        facts = {name: Facts(interfaces=(node.port,)) for name, node in self.nodes.items()}
         for node in self.nodes.values():
             process = node.process = Process(self, node, proxy_s=0.0)
             replica = process.machine._replica

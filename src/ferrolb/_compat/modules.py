@@ -158,11 +158,15 @@ _MOVED: Final = {
         l2_status="service_status",
         l2_status_plan="service_status_plan",
         native_bgp="bgp.native",
+        pace="rate_limiter",
         peers="members",
         recording="decision_log",
         wire="interfaces",
     ),
-    **_renamed("speaker.layer2", silence="unannounced"),
+    **_renamed("speaker.layer2", cards="twins", silence="unannounced"),
+    **_renamed("speaker.facts", links="interfaces"),
+    **_renamed("platform.net", links="interfaces"),
+    **_renamed("decisions.election", marks="metadata"),
     **_renamed("speaker.members", reunion="partition_recovery"),
 }
 """The new path of each moved module or package, by its old path; both omit `ferrolb.`.

@@ -29,6 +29,8 @@ OLD_NAMES: Final = {
     "ferrolb.platform.kube.L2StatusMeta": "ferrolb.platform.kube:ServiceStatusMeta",
     "ferrolb.platform.kube.L2StatusObject": "ferrolb.platform.kube:ServiceStatusObject",
     "ferrolb.platform.kube.L2StatusWriter": "ferrolb.platform.kube:ServiceStatusWriter",
+    "ferrolb.platform.net.Link": "ferrolb.platform.net:KernelInterface",
+    "ferrolb.platform.net.LinkMonitor": "ferrolb.platform.net:InterfaceMonitor",
     "ferrolb.platform.runtime.SilenceTeller": "ferrolb.platform.runtime:UnannouncedWarner",
     "ferrolb.platform.runtime.settle": "ferrolb.platform.runtime:freeze_loaded_objects",
 }
@@ -46,6 +48,7 @@ OLD_METHODS: Final = {
     "ferrolb.platform.net.frames.FrameDriver": {
         name: f"ferrolb._compat.probes:{name}" for name in ("ask", "challenge", "probe", "search")
     },
+    "ferrolb.platform.net.monitor.InterfaceMonitor": {"links": "by_index"},
     "ferrolb.protocols.arp_ndp.announcer.Announcer": {
         name: f"ferrolb._compat.probes:{name}"
         for name in (

@@ -301,12 +301,14 @@ class Assigner:
         obj = self.watches.services.get(key)
         if obj is None:
             return Urgency.DELETED
-        marks, service_key = obj.metadata.annotations, ServiceKey(*key)
+        annotated, service_key = obj.metadata.annotations, ServiceKey(*key)
         if self._engine.has_open_request(service_key):
             return Urgency.ASKS_FOR_ADDRESS
         return Urgency.of(
             address=obj.requested_addresses,
-            pool=None if marks is None else marks.address_pool or marks.address_pool_legacy,
+            pool=None
+            if annotated is None
+            else annotated.address_pool or annotated.address_pool_legacy,
             has_address=bool(obj.ingress) and self._engine.has_address(service_key),
         )
 

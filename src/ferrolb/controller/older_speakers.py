@@ -89,8 +89,8 @@ class OlderSpeakers:
 
 
 def _may_want_several(obj: ServiceObject) -> bool:
-    marks = obj.metadata.annotations
-    if marks is not None and (marks.address_count or marks.addresses):
+    annotated = obj.metadata.annotations
+    if annotated is not None and (annotated.address_count or annotated.addresses):
         return True
     return obj.spec is not None and len(obj.spec.externalIPs or ()) > 1
 

@@ -50,7 +50,7 @@ _ADVICE: Final = {
 ASKING_S: Final = 2.0
 """Time limit for finding out which program overwrote a Service's status; our write waits."""
 
-MAX_SAID: Final = 8
+MAX_RECORDED_EVENTS: Final = 8
 """How many recorded Events are remembered for a Service whose status another program overwrites.
 
 They are not recorded again when the status is rewritten. One status write causes two or three.
@@ -58,14 +58,14 @@ They are not recorded again when the status is rewritten. One status write cause
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Quarrel:
+class _Conflict:
     """What was reported about a Service that another program writes too."""
 
     subject: EventSubject
     uid: str
     name: str
     """The field manager of the program that overwrites the status; empty while unknown."""
-    said: tuple[EventNote, ...] = ()
+    recorded_events: tuple[EventNote, ...] = ()
     """The Events recorded with recent writes of the Service's status; a rewrite omits them."""
 
 
@@ -79,7 +79,7 @@ class StatusConflicts:
         self._writer = writer
         self._recorder = recorder
         self._overwrites: Overwrites[ServiceKey] = Overwrites()
-        self._quarrels: dict[ServiceKey, _Quarrel] = {}
+        self._conflicts: dict[ServiceKey, _Conflict] = {}
 
     async def admit(self, obj: ServiceObject, outcome: Outcome) -> Outcome | RequeueAfter:
         """Rate-limit writes of a Service status that another program keeps overwriting.
@@ -92,8 +92,8 @@ class StatusConflicts:
             return RequeueAfter(wait_s)
         if not self._overwrites.is_contested(key, need, now=now):
             return outcome
-        quarrel = self._quarrels[key] = await self._name(obj, outcome)
-        news = tuple(note for note in outcome.events if note not in quarrel.said)
+        conflict = self._conflicts[key] = await self._name(obj, outcome)
+        news = tuple(note for note in outcome.events if note not in conflict.recorded_events)
         return replace(outcome, events=news)
 
     async def is_overruled(self, obj: ServiceObject, outcome: Outcome) -> bool:
@@ -108,35 +108,35 @@ class StatusConflicts:
         """Remember our write of a Service's status, to detect another program undoing it."""
         need = _need(obj, outcome)
         self._overwrites.written(outcome.key, need, left=_shown(written), now=_now())
-        quarrel = self._quarrels.get(outcome.key)
-        if quarrel is not None:
-            said = (*quarrel.said, *outcome.events)[-MAX_SAID:]
-            self._quarrels[outcome.key] = replace(quarrel, said=said)
+        conflict = self._conflicts.get(outcome.key)
+        if conflict is not None:
+            recorded_events = (*conflict.recorded_events, *outcome.events)[-MAX_RECORDED_EVENTS:]
+            self._conflicts[outcome.key] = replace(conflict, recorded_events=recorded_events)
 
     def rest(self, key: ServiceKey) -> RequeueAfter | None:
         """End a Service's conflict Warning once the other program stops overwriting its status.
 
         If it is too early to tell, return when to check again.
         """
-        if key not in self._quarrels:
+        if key not in self._conflicts:
             return None
         calm_in_s = self._overwrites.calm_in_s(key, now=_now())
         if calm_in_s:
             return RequeueAfter(calm_in_s)
-        self._recorder.record(self._quarrels[key].subject, _SETTLED)
+        self._recorder.record(self._conflicts[key].subject, _SETTLED)
         self.forget(key)
         return None
 
     def forget(self, key: ServiceKey) -> None:
         """Stop tracking a Service that is deleted, or whose status nobody else writes any more."""
         self._overwrites.forget(key)
-        if self._quarrels.pop(key, None) is not None:
+        if self._conflicts.pop(key, None) is not None:
             self._recorder.end((key, REASON))
 
-    async def _name(self, obj: ServiceObject, outcome: Outcome) -> _Quarrel:
+    async def _name(self, obj: ServiceObject, outcome: Outcome) -> _Conflict:
         """Look up which program overwrites a Service's status, and name it in one Warning."""
         uid = obj.metadata.uid
-        known = self._quarrels.get(outcome.key)
+        known = self._conflicts.get(outcome.key)
         if known is not None and known.uid != uid:
             known = None  # the Service was deleted and made again
         if known is not None and known.name:
@@ -146,7 +146,7 @@ class StatusConflicts:
         if known is not None and not name:
             return known
         self._recorder.keep((outcome.key, REASON), subject_of(obj), [_note(name, field)])
-        return _Quarrel(subject=subject_of(obj), uid=uid, name=name)
+        return _Conflict(subject=subject_of(obj), uid=uid, name=name)
 
     async def _ask(self, obj: ServiceObject, field: WrittenField) -> str:
         try:
@@ -180,10 +180,10 @@ def _shown(obj: ServiceObject) -> object:
 
 def _asked_for(obj: ServiceObject) -> int:
     """Return a hash of the fields that users set in a Service: its spec and annotations."""
-    marks = obj.metadata.annotations
+    annotated = obj.metadata.annotations
     annotations = {
         name: value
-        for name, value in ({} if marks is None else msgspec.structs.asdict(marks)).items()
+        for name, value in ({} if annotated is None else msgspec.structs.asdict(annotated)).items()
         if value is not None and name not in ("ip_allocated_from_pool", "fence")
     }
     return hash(msgspec.json.encode((obj.metadata.uid, obj.spec, annotations)))

@@ -130,7 +130,7 @@ class _Speaker:
         )
         self._interfaces = interfaces = Interfaces(
             shared,
-            links_changed=self._on_links,
+            interfaces_changed=self._on_interfaces,
             claimed=self._on_claimed,
         )
         self._speakers = speakers = OtherSpeakers(
@@ -223,7 +223,7 @@ class _Speaker:
         """Read the cluster from the API server, then announce its Services until cancelled."""
         shared = self._shared
         async with asyncio.TaskGroup() as group:
-            group.create_task(self._layer2.cards.run(), name="cards")
+            group.create_task(self._layer2.twins.run(), name="twins")
             await self._read_cluster(group)
             self._configuration.load()
             self._subscribe()
@@ -466,13 +466,13 @@ class _Speaker:
 
     # News from the interfaces
 
-    def _on_links(self) -> None:
-        self._speakers.on_links()
-        if self._layer2.on_links():
+    def _on_interfaces(self) -> None:
+        self._speakers.on_interfaces()
+        if self._layer2.on_interfaces():
             self._wake()
         self._publish_lost()
-        self._bgp.links_changed()
-        self._replies.on_links()
+        self._bgp.interfaces_changed()
+        self._replies.on_interfaces()
         self._touch_connections()
 
     def _on_claimed(self, claim: Claimed) -> bool:

@@ -28,7 +28,7 @@ from ferrolb.platform.kube import (
     key_of,
 )
 from ferrolb.platform.reconcile import Need, Overwrites
-from ferrolb.speaker.pace import Pace
+from ferrolb.speaker.rate_limiter import RateLimiter
 from ferrolb.speaker.rivals import Overlaps, Rivals
 from ferrolb.speaker.service_status_plan import (
     Action,
@@ -120,7 +120,7 @@ class ServiceStatusReconciler:
         is_pinned: Callable[[ServiceKey], bool] = lambda _: False,
         node_owner: Callable[[str], NodeOwner | None] = lambda _: None,
         observer: QueueObserver | None = None,
-        pace: Pace | None = None,
+        limiter: RateLimiter | None = None,
     ) -> None:
         self._node = node
         self._statuses = statuses
@@ -133,7 +133,7 @@ class ServiceStatusReconciler:
         self._node_owner = node_owner
         self._rivals = Rivals()
         self._report_rivals = report_rivals
-        self._pace = pace or Pace(rate=WRITES_PER_S, burst=BURST, together=TOGETHER)
+        self._limiter = limiter or RateLimiter(rate=WRITES_PER_S, burst=BURST, together=TOGETHER)
         self._index: ServiceIndex[ServiceStatusObject] = ServiceIndex(
             lambda obj: service_of(obj, node=node)
         )
@@ -242,7 +242,7 @@ class ServiceStatusReconciler:
             step = self._next_step(key)
             if step is None or isinstance(step, RequeueAfter):
                 return step
-            await asyncio.sleep(self._pace.take(now=clock.now()))
+            await asyncio.sleep(self._limiter.take(now=clock.now()))
             # others may have done it, or undone the need for it, in the meantime
             step = self._next_step(key)
             if step is None or isinstance(step, RequeueAfter):

@@ -2,8 +2,8 @@
 
 It has no Kubernetes client. The module `holder` decides which node has the address, using the
 speaker's failover state machine. `program` connects that to the gossip (`peers`), the interface
-(`card`), the local API server's health check (`readiness`, judged by `server`), the BGP sessions
-(`routers`) and the clients' connections (`clients`).
+(`interface`), the local API server's health check (`readiness`, judged by `server`), the BGP
+sessions (`routers`) and the clients' connections (`clients`).
 """
 
 from __future__ import annotations

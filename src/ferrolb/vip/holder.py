@@ -29,7 +29,7 @@ from ferrolb.decisions.failover import (
     Mute,
     Ownership,
     Probe,
-    ReadMarks,
+    ReadMetadata,
     Send,
 )
 from ferrolb.model import (
@@ -131,7 +131,7 @@ class Holder:
         self._service = Service(key=_KEY, ingress=tuple(Ingress(ip=ip) for ip in addresses))
         entries = tuple(AddressEntry(text=str(ip), prefixes=(ip_network(ip),)) for ip in addresses)
         self._pools = PoolSet(pools={_POOL: Pool(name=_POOL, entries=entries)})
-        self._checks, self._mark = Checks(), b""
+        self._checks, self._metadata = Checks(), b""
         self._is_muted = False
         self._last_checks: LastChecks | None = None
         self._decide_at = inf
@@ -227,10 +227,10 @@ class Holder:
         return to_send
 
     def _run_machine(self, now: float) -> list[Send | Probe]:
-        mark = " ".join((*self._checks.state.value, _HOLDS if self.held else "")).encode()
-        if mark != self._mark:
-            self._mark, self._decide_at = mark, now
-            self.machine.set_mark(mark)
+        metadata = " ".join((*self._checks.state.value, _HOLDS if self.held else "")).encode()
+        if metadata != self._metadata:
+            self._metadata, self._decide_at = metadata, now
+            self.machine.set_metadata(metadata)
         to_send: list[Send | Probe] = []
         for action in self.machine.take_actions(now=now):
             match action:
@@ -241,7 +241,7 @@ class Holder:
                         self.announcer.insist(ip, now=now)
                 case Mute(interfaces):
                     self._is_muted, self._decide_at = bool(interfaces), now
-                case Decide() | ReadMarks():
+                case Decide() | ReadMetadata():
                     self._decide_at = now
                 case _:
                     pass  # a `Withdraw` comes with its `Decide`, and there is no API to check
@@ -275,7 +275,7 @@ class Holder:
         nodes = {
             name: Node(
                 name=name,
-                is_network_unavailable=name in facts and not facts[name].ports,
+                is_network_unavailable=name in facts and not facts[name].interfaces,
                 is_in_maintenance=name not in fit,
             )
             for name in (*self.members, *facts, owner or self.node)
@@ -314,4 +314,4 @@ class Holder:
 
     def _words(self, node: NodeName) -> list[str]:
         facts = self.machine.facts.get(node)
-        return [] if facts is None else facts.mark.decode(errors="replace").split()
+        return [] if facts is None else facts.metadata.decode(errors="replace").split()

@@ -15,7 +15,7 @@ from ferrolb.platform.clock import Timer, now
 from ferrolb.platform.net import (
     EchoDriver,
     FrameDriver,
-    LinkMonitor,
+    InterfaceMonitor,
     MissingCapabilityError,
     addresses_of,
     default_gateways,
@@ -25,10 +25,10 @@ from ferrolb.platform.net import (
 )
 from ferrolb.platform.runtime import StartupError, bind_socket, serve_http
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.protocols.records import Port
-from ferrolb.vip.card import Card
+from ferrolb.protocols.records import NodeInterface
 from ferrolb.vip.clients import Clients
 from ferrolb.vip.holder import Holder
+from ferrolb.vip.interface import VipInterface
 from ferrolb.vip.pages import pages
 from ferrolb.vip.peers import Peers, read_key
 from ferrolb.vip.predecessor import wait_for_ports
@@ -56,33 +56,35 @@ async def run_vip(options: VipOptions) -> None:
     """
     key = read_key(options.key_file)
     _require_capabilities()
-    links_changed = asyncio.Event()
-    monitor = LinkMonitor(lambda _: links_changed.set())
+    interfaces_changed = asyncio.Event()
+    monitor = InterfaceMonitor(lambda _: interfaces_changed.set())
     async with asyncio.TaskGroup() as group:
-        links = group.create_task(monitor.run(), name="links")
-        await links_changed.wait()
-        await wait_for_ports(options, Card(options, monitor.links.values()).node_address)
+        monitoring = group.create_task(monitor.run(), name="interfaces")
+        await interfaces_changed.wait()
+        await wait_for_ports(options, VipInterface(options, monitor.by_index.values()).node_address)
         with closing(_Program(options, monitor, key)) as program:
             program.start(group)
             try:
-                while await links_changed.wait():
-                    links_changed.clear()
-                    program.follow_links()
+                while await interfaces_changed.wait():
+                    interfaces_changed.clear()
+                    program.follow_interfaces()
             except asyncio.CancelledError:
-                if not (links.done() or links.cancelling()):  # a signal, and no failed task
+                if not (
+                    monitoring.done() or monitoring.cancelling()
+                ):  # a signal, and no failed task
                     await program.stop()
                 raise
 
 
 class _Program:
-    def __init__(self, options: VipOptions, monitor: LinkMonitor, key: Keyring) -> None:
+    def __init__(self, options: VipOptions, monitor: InterfaceMonitor, key: Keyring) -> None:
         self._options, self._monitor = options, monitor
-        self._card = card = Card(options, monitor.links.values())
-        own = card.node_address
+        self._interface = interface = VipInterface(options, monitor.by_index.values())
+        own = interface.node_address
         self._holder = holder = Holder(
             NodeName(str(own)),
             options.addresses,
-            inherited=tuple(ip for ip in options.addresses if ip in card.link.addresses),
+            inherited=tuple(ip for ip in options.addresses if ip in interface.kernel.addresses),
             is_routed=bool(options.bgp_peers),
             failover_s=options.failover_s,
             lifetime_s=options.lifetime_s,
@@ -100,7 +102,7 @@ class _Program:
         self._routers = [
             Router(options, ip, node=holder.node, monitor=monitor) for ip in options.bgp_peers
         ]
-        self._timer, self._card_timer = Timer(self._act), Timer(self.follow_links)
+        self._timer, self._interface_timer = Timer(self._act), Timer(self.follow_interfaces)
         self._started = asyncio.Event()
         self._held: tuple[IPAddress, ...] | None = None
         self._has_let_go = False
@@ -143,26 +145,30 @@ class _Program:
 
     def close(self) -> None:
         self._timer.cancel()
-        self._card_timer.cancel()
+        self._interface_timer.cancel()
         self._echoes.close()
         self._clients.close()
 
-    def follow_links(self) -> None:
-        card, before = self._card, self._card.link
-        card.follow(self._monitor.links.values(), now=now())
-        self._card_timer.set(card.own_until if card.own_until < inf else None)
-        links = {n: link for n, link in self._monitor.links.items() if link is card.link}
-        usable = {} if self._routers else interfaces_for(links, None)
+    def follow_interfaces(self) -> None:
+        interface, before = self._interface, self._interface.kernel
+        interface.follow(self._monitor.by_index.values(), now=now())
+        self._interface_timer.set(interface.own_until if interface.own_until < inf else None)
+        matching = {n: one for n, one in self._monitor.by_index.items() if one is interface.kernel}
+        usable = {} if self._routers else interfaces_for(matching, None)
         self._frames.set_interfaces(usable)
-        port = Port(name=card.link.name, mac=card.link.mac, addresses=card.own)
-        self._holder.machine.set_ports(
-            [port] if usable and card.own else [],
-            {links[n].name: ip for n, ip in default_gateways().items() if n in usable},
+        published = NodeInterface(
+            name=interface.kernel.name, mac=interface.kernel.mac, addresses=interface.own
+        )
+        self._holder.machine.set_interfaces(
+            [published] if usable and interface.own else [],
+            {matching[n].name: ip for n, ip in default_gateways().items() if n in usable},
             now=now(),
         )
         self._act()
-        if self._held and card.link != before:  # another program may have changed the addresses
-            card.write(self._held)
+        if (
+            self._held and interface.kernel != before
+        ):  # another program may have changed the addresses
+            interface.write(self._held)
 
     def on_request(
         self,
@@ -201,15 +207,15 @@ class _Program:
         for router in self._routers:
             group.create_task(router.session.run(), name="bgp")
         logged: list[str] = []
-        card, was_refused = self._card, False
+        interface, was_refused = self._interface, False
         while True:
             await asyncio.sleep(RENEW_S)
             self._act()
-            if self._held or card.refusal:
-                card.write(self._holder.held)
-            if card.refusal and was_refused:
-                raise StartupError(card.refusal)
-            was_refused = bool(card.refusal)
+            if self._held or interface.refusal:
+                interface.write(self._holder.held)
+            if interface.refusal and was_refused:
+                raise StartupError(interface.refusal)
+            was_refused = bool(interface.refusal)
             before, logged = logged, self._problems() + self._warnings()
             for problem in logged:
                 if problem not in before:
@@ -251,7 +257,7 @@ class _Program:
             self._clients.reset()  # the kernel sends resets only from an address that it has
         if holder.held != self._held:
             before, self._held = self._held, holder.held
-            self._card.write(holder.held)
+            self._interface.write(holder.held)
             if before == ():
                 self._clients.on_taken()
             for router in self._routers:
@@ -264,11 +270,11 @@ class _Program:
 
     def _problems(self) -> list[str]:
         """Return why this node cannot serve the API server's virtual IP."""
-        holder, name = self._holder, self._card.link.name
+        holder, name = self._holder, self._interface.kernel.name
         if not holder.has_started:
             return ["waiting for the other nodes"]
         found = [self._server_problem] if self._server_problem else []
-        if not self._routers and not holder.machine.facts[holder.node].ports:
+        if not self._routers and not holder.machine.facts[holder.node].interfaces:
             found.append(f"{name} has no carrier or no subnet: repair it, or set --interface")
         found += (
             f"{ip} is in use by the host {mac.hex(':')}: free it or choose another --address; "

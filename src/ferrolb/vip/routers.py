@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ferrolb.model import IPAddress, NodeName
-    from ferrolb.platform.net import BgpNews, LinkMonitor
+    from ferrolb.platform.net import BgpNews, InterfaceMonitor
     from ferrolb.vip.options import VipOptions
 
 HOLD_TIME_S: Final = 3
@@ -40,7 +40,7 @@ class Router:
     """
 
     def __init__(
-        self, options: VipOptions, address: IPAddress, *, node: NodeName, monitor: LinkMonitor
+        self, options: VipOptions, address: IPAddress, *, node: NodeName, monitor: InterfaceMonitor
     ) -> None:
         self._addresses, self._monitor = options.addresses, monitor
         self.failure = "no answer"
@@ -73,8 +73,16 @@ class Router:
         self.session.wake()
 
     def _next_hops(self, local: IPAddress) -> list[IPAddress]:
-        links = (link for link in self._monitor.links.values() if local in link.addresses)
-        return [ip for link in links for ip in rank_addresses(local, link.preferred(), of_node=())]
+        interfaces = (
+            interface
+            for interface in self._monitor.by_index.values()
+            if local in interface.addresses
+        )
+        return [
+            ip
+            for interface in interfaces
+            for ip in rank_addresses(local, interface.preferred(), of_node=())
+        ]
 
     def _on_news(self, news: BgpNews) -> None:
         match news:

@@ -21,7 +21,7 @@ from ferrolb.protocols.arp_ndp import (
     decode_arp,
     decode_nd,
 )
-from ferrolb.protocols.records import Port
+from ferrolb.protocols.records import NodeInterface
 
 
 @dataclass(eq=False)
@@ -46,7 +46,7 @@ class Fabric:
         for number in [int(name[1:]) for name in setup.names] or range(1, setup.nodes + 1):
             name, mac = NodeName(f"n{number}"), MacAddress(b"\x02\xfe\x00\x00" + number.to_bytes(2))
             own = ip_interface(f"{GATEWAY + 1 + number}/16"), ip_interface(f"fd00::1:{number}/64")
-            port = Port(name="eth0", mac=mac, addresses=own if setup.has_ipv6 else own[:1])
+            port = NodeInterface(name="eth0", mac=mac, addresses=own if setup.has_ipv6 else own[:1])
             self.nodes[name] = Node(
                 name, mac, port, protocol=setup.protocol, has_second_card=setup.has_second_card
             )

@@ -8,7 +8,7 @@ from math import inf
 
 from ferrolb.decisions.election import PROTOCOL
 from ferrolb.model import MacAddress, NodeName
-from ferrolb.protocols.records import Port
+from ferrolb.protocols.records import NodeInterface
 
 GATEWAY, GATEWAY_MAC = ip_address("10.20.0.1"), MacAddress(bytes.fromhex("02ff00000001"))
 WAY_S = 0.0003
@@ -58,7 +58,7 @@ class Node:
 
     name: NodeName
     mac: MacAddress
-    port: Port
+    port: NodeInterface
     process: object = None
     protocol: int = PROTOCOL
     has_second_card: bool = False

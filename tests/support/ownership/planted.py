@@ -10,7 +10,7 @@ from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
 from ferrolb.decisions.failover.states import Owning
-from ferrolb.decisions.failover.watch import Watch
+from ferrolb.decisions.failover.watch import EchoMonitor
 from ferrolb.protocols.records import Channel, Consent, Replica, Withdrawn
 from ferrolb.protocols.records.detours import Detours
 
@@ -37,7 +37,7 @@ def _ignoring(owner, name, kind):
 
 def _own_mac(real, inbox, interface, ip):
     owner, mac = real(inbox, interface, ip)
-    return owner, mac and inbox._ctx.links.ports[interface].mac
+    return owner, mac and inbox._ctx.own_interfaces.by_name[interface].mac
 
 
 def _all_first(real, ctx, *args, **words):
@@ -81,9 +81,9 @@ FAULTS = {
 
 
 REMOVALS = {
-    "no report of a silence is believed": _around(Watch, "_believe", lambda *_: None),
+    "no report of a silence is believed": _around(EchoMonitor, "_believe", lambda *_: None),
     "echoes are not counted again after a witness": _around(
-        Watch, "recount", lambda *_, **__: None
+        EchoMonitor, "recount", lambda *_, **__: None
     ),
     "no term is skipped": _argument(Groups, "write", "skips", lambda _: 0),
     "no record is relayed": _argument(Replica, "__init__", "relays_to", lambda _: lambda _: False),

@@ -21,7 +21,7 @@ from ferrolb.decisions.failover import (
     NodeSilent,
     Ownership,
     Probe,
-    ReadMarks,
+    ReadMetadata,
     Send,
     StartStep,
     Withdraw,
@@ -173,7 +173,7 @@ class Process:
         if self.is_starting:
             yield max(self.ready_at - self.world.now, 0.0)
             self.is_starting = False
-            self.machine.set_mark(with_report(MARK, Report(protocol=self.node.protocol)))
+            self.machine.set_metadata(with_report(MARK, Report(protocol=self.node.protocol)))
             self.world.after(WAY_S, self.world.gossip)
 
     def _starting(self):
@@ -269,7 +269,7 @@ class Process:
                     announcer.insist(ip, now=now)
             case CheckApi():
                 self.ask_api()
-            case ReadMarks() | NodeSilent():
+            case ReadMetadata() | NodeSilent():
                 pass  # no mark is long here, and nothing is logged
             case _:
                 assert_never(action)
@@ -368,7 +368,7 @@ class Process:
         )
         self.announcer.set_interfaces({2: link} if has_carrier else {}, now=now)
         gateways = {"eth0": GATEWAY} if self.world.setup.has_gateway and has_carrier else {}
-        self.machine.set_ports([node.port] if has_carrier else [], gateways, now=now)
+        self.machine.set_interfaces([node.port] if has_carrier else [], gateways, now=now)
 
     def on_frame(self, frame, sender, sent_at, *, now):
         """Take a frame of another `Node`, or of a client's `Request`."""

@@ -4,7 +4,7 @@ from ipaddress import ip_address, ip_interface
 
 import pytest
 
-from ferrolb.platform.net import Link
+from ferrolb.platform.net import KernelInterface
 from ferrolb.speaker.members.gossip_interface import GossipInterface
 
 OWN = "192.0.2.11/24"
@@ -15,7 +15,7 @@ def link(index, *addresses):
     parsed = [*map(ip_interface, addresses)]
     subnets = frozenset(one.network for one in parsed if one.network.num_addresses > 1)
     ips = tuple(one.ip for one in parsed)
-    return Link(index=index, name=f"eth{index}", addresses=ips, subnets=subnets)
+    return KernelInterface(index=index, name=f"eth{index}", addresses=ips, subnets=subnets)
 
 
 @pytest.mark.parametrize(

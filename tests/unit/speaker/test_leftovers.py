@@ -7,7 +7,7 @@ import pytest
 from tests.support.announcing_speaker import IP, NODE, AnnouncingSpeaker, view
 
 from ferrolb.model import MacAddress
-from ferrolb.platform.net import Link
+from ferrolb.platform.net import KernelInterface
 from ferrolb.protocols.arp_ndp import Interface
 from ferrolb.speaker.layer2.leftovers import MAX_REPORTED, Leftovers
 
@@ -33,8 +33,8 @@ class Node:
 
     def look(self, *ips, name="eth0"):
         index = ETH0.index if name == ETH0.name else 9
-        links = {index: Link(index=index, name=name, addresses=ips)}
-        self.leftovers.set_links(links, {ETH0.index: ETH0})
+        links = {index: KernelInterface(index=index, name=name, addresses=ips)}
+        self.leftovers.set_interfaces(links, {ETH0.index: ETH0})
         asyncio.run(self.leftovers.look())
 
     def standing(self):

@@ -224,7 +224,7 @@ def test_a_node_that_lost_its_interfaces_waits_for_nobody(speaker):
     speaker.run()
     assert speaker.passes.lost_interfaces() == {"eth2"}
     speaker.passes.set_interfaces(("eth0", "eth1"), usable=frozenset({"eth0"}))
-    speaker.set_ports("eth0")
+    speaker.set_interfaces("eth0")
     assert lose(speaker) is None
     assert speaker.announcer.addresses == {}
 

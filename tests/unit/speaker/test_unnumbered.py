@@ -9,13 +9,13 @@ from ipaddress import IPv4Address, IPv6Address
 import pytest
 from tests.fakes.virtual_time import run_virtual
 
-from ferrolb.platform.net import Link
+from ferrolb.platform.net import KernelInterface
 from ferrolb.platform.net.netlink import AddressMessage
 from ferrolb.speaker.bgp.unnumbered import INTERVAL_S, SILENT_ROUNDS, Discovery
 
 pytestmark = pytest.mark.rule("B-112")
 
-LINK = Link(index=2, name="eth1", has_carrier=True, link_local=IPv6Address("fe80::9"))
+LINK = KernelInterface(index=2, name="eth1", has_carrier=True, link_local=IPv6Address("fe80::9"))
 FIRST, SECOND = IPv6Address("fe80::1"), IPv6Address("fe80::2")
 
 

@@ -20,7 +20,7 @@ class Speaker:
         self.node, self.time, self.reasons = "n2", 0.0, []
         self.registry, self.recorder = new_registry(), self
         self.watches = SimpleNamespace(nodes={("", name): Mock() for name in ("n1", "n2", "n3")})
-        self.members = SimpleNamespace(working_marks=marks, report=Report())
+        self.members = SimpleNamespace(of_working_peers=marks, report=Report())
         self.others = SpeakersWithoutApi(self, SimpleNamespace(metadata=self.members))
         self.others.report()
 
@@ -40,7 +40,7 @@ def test_the_warning_begins_late_and_ends_at_once():
     speaker = Speaker(n3=CUT_OFF, without_a_node=CUT_OFF)
     assert (speaker.after(PATIENCE_S - 1), speaker.reasons) == ((), [])
     assert (speaker.after(1), speaker.reasons) == (("n3",), ["speakerLacksAPI"])
-    speaker.members.working_marks["n3"] = WELL
+    speaker.members.of_working_peers["n3"] = WELL
     assert (speaker.after(0), speaker.reasons) == ((), [])
 
 

@@ -5,7 +5,7 @@ from random import Random
 
 from ferrolb.decisions.election import PROTOCOL
 from ferrolb.decisions.failover import Speaker
-from ferrolb.protocols.records import Port
+from ferrolb.protocols.records import NodeInterface
 from ferrolb.vip.holder import Holder
 
 
@@ -23,7 +23,9 @@ def test_a_restart_keeps_both_families_although_no_peer_has_a_record_of_them():
         node_at=lambda _: None,
         now=0,
     )
-    holder.machine.set_ports([Port(name="eth0", mac=b"\2\0\0\0\0\1", addresses=own)], {}, now=0)
+    holder.machine.set_interfaces(
+        [NodeInterface(name="eth0", mac=b"\2\0\0\0\0\1", addresses=own)], {}, now=0
+    )
     holder.on_members({"n1": Speaker(PROTOCOL)}, now=0)
     holder.machine.on_joined(now=0)
     for step in range(300):

@@ -149,8 +149,8 @@ def _perhaps_reserved(
 
 
 def _own_request(service: Service, pools: PoolSet | None, *, is_patient: bool) -> AddressRequest:
-    request, marks = _metallb_request(service), service.annotations
-    has_ours = ADDRESS_COUNT_ANNOTATION in marks or ADDRESSES_ANNOTATION in marks
+    request, annotated = _metallb_request(service), service.annotations
+    has_ours = ADDRESS_COUNT_ANNOTATION in annotated or ADDRESSES_ANNOTATION in annotated
     if not (has_ours or service.external_ips):
         return request
     count, listed = _read_count(service), _read_addresses(service)

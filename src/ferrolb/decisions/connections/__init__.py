@@ -11,11 +11,11 @@ from __future__ import annotations
 from ferrolb.decisions.connections.carried import DRAINED_CONDITION, LINGER_S, Carried
 from ferrolb.decisions.connections.offers import (
     STARTING,
+    ForwardingInterface,
     Offer,
-    Port,
     buckets_of,
     offer_word,
-    own_ports,
+    own_interfaces,
     with_offer,
 )
 from ferrolb.decisions.connections.passing import (
@@ -34,15 +34,15 @@ __all__ = [
     "LINGER_S",
     "STARTING",
     "Carried",
+    "ForwardingInterface",
     "Hop",
     "Offer",
     "Passing",
     "Peers",
-    "Port",
     "buckets_of",
     "filtered",
     "offer_word",
-    "own_ports",
+    "own_interfaces",
     "passing_for",
     "unreachable",
     "with_offer",

@@ -37,7 +37,7 @@ _CACHED: Final = 1024
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Port:
+class ForwardingInterface:
     """An interface through which nodes forward packets of open connections to each other."""
 
     mac: MacAddress
@@ -58,7 +58,7 @@ class Offer:
     Bit N stands for all addresses whose last byte is N, since a list would not fit into the gossip
     metadata. A false match is harmless: the node forwards a packet that it has no connection for.
     """
-    ports: tuple[Port, ...]
+    interfaces: tuple[ForwardingInterface, ...]
 
 
 def bucket_of(ip: IPAddress) -> int:
@@ -71,57 +71,65 @@ def buckets_of(ips: Iterable[IPAddress]) -> int:
     return sum(1 << bucket for bucket in set(map(bucket_of, ips)))
 
 
-def own_ports(ports: Iterable[Port], *, main: IPAddress | None) -> tuple[Port, ...]:
+def own_interfaces(
+    interfaces: Iterable[ForwardingInterface], *, main: IPAddress | None
+) -> tuple[ForwardingInterface, ...]:
     """Return the interfaces on which other nodes can forward packets to this one.
 
     Those in the subnet of `main`, this node's gossip address, come first.
     """
 
-    def is_other(port: Port) -> bool:
-        return main is None or not any(main in subnet for subnet in port.subnets)
+    def is_other(interface: ForwardingInterface) -> bool:
+        return main is None or not any(main in subnet for subnet in interface.subnets)
 
-    return tuple(sorted((port for port in ports if port.subnets), key=is_other))
+    return tuple(sorted((interface for interface in interfaces if interface.subnets), key=is_other))
 
 
 def offer_word(offer: Offer) -> str:
     """Encode as gossip metadata which addresses a node has connections to, and its interfaces."""
     buckets = b64encode(offer.buckets.to_bytes(_BUCKET_BYTES)).decode()
-    ports = [",".join([port.mac.hex(), *map(str, port.ips)]) for port in offer.ports]
-    return f" {_FURTHER}".join([";".join([buckets, *ports[:_FIRST_PORTS]]), *ports[_FIRST_PORTS:]])
+    interfaces = [
+        ",".join([interface.mac.hex(), *map(str, interface.ips)]) for interface in offer.interfaces
+    ]
+    return f" {_FURTHER}".join(
+        [";".join([buckets, *interfaces[:_FIRST_PORTS]]), *interfaces[_FIRST_PORTS:]]
+    )
 
 
-def with_offer(mark: bytes, word: str) -> bytes:
-    """Return the gossip metadata `mark` with `word` appended, unless `word` is empty.
+def with_offer(metadata: bytes, word: str) -> bytes:
+    """Return the gossip metadata with `word` appended, unless `word` is empty.
 
     `word` encodes the Service addresses that this node has connections to, and its interfaces.
     """
-    return with_words(mark, _SIGN, [word] if word else [])
+    return with_words(metadata, _SIGN, [word] if word else [])
 
 
-def is_starting(mark: bytes) -> bool:
+def is_starting(metadata: bytes) -> bool:
     """Return whether a speaker's gossip metadata says that it has not read conntrack yet."""
-    return STARTING in words(mark, _SIGN)
+    return STARTING in words(metadata, _SIGN)
 
 
 @lru_cache(maxsize=_CACHED)
-def read_offer(mark: bytes) -> Offer | None:
+def read_offer(metadata: bytes) -> Offer | None:
     """Parse from gossip metadata which addresses a node has connections to, and its interfaces.
 
     Return None if that information is absent or malformed.
     """
-    buckets, *ports = min(words(mark, _SIGN), default="").split(";")
-    ports += sorted(words(mark, _FURTHER.encode()))
+    buckets, *interfaces = min(words(metadata, _SIGN), default="").split(";")
+    interfaces += sorted(words(metadata, _FURTHER.encode()))
     try:
         bits = b64decode(buckets, validate=True)
-        offer = Offer(buckets=int.from_bytes(bits), ports=tuple(map(_read_port, ports)))
+        offer = Offer(
+            buckets=int.from_bytes(bits), interfaces=tuple(map(_read_interface, interfaces))
+        )
     except ValueError:
         return None
     return offer if len(bits) == _BUCKET_BYTES else None
 
 
-def _read_port(text: str) -> Port:
+def _read_interface(text: str) -> ForwardingInterface:
     mac_text, *ip_texts = text.split(",")
     mac, ips = bytes.fromhex(mac_text), tuple(map(ip_address, ip_texts))
     if len(mac) != 6 or mac[0] & 1 or any(ip.is_multicast or ip.is_unspecified for ip in ips):
-        raise ValueError(f"{text!r} is not the port of one host")
-    return Port(mac=MacAddress(mac), ips=ips)
+        raise ValueError(f"{text!r} is not the interface of one host")
+    return ForwardingInterface(mac=MacAddress(mac), ips=ips)

@@ -21,7 +21,7 @@ from ferrolb.decisions.connections.offers import bucket_of
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-    from ferrolb.decisions.connections.offers import Offer, Port
+    from ferrolb.decisions.connections.offers import ForwardingInterface, Offer
     from ferrolb.model import IPAddress, MacAddress, NodeName
 
 LEASE_S: Final = 300
@@ -65,12 +65,14 @@ def passing_for(
     node: NodeName,
     addresses: Iterable[IPAddress],
     *,
-    ports: Sequence[Port],
+    interfaces: Sequence[ForwardingInterface],
     offers: Mapping[NodeName, Offer],
 ) -> Passing:
     """Return where `node` forwards packets of unknown connections, for each Service address."""
-    own = tuple(ports)
-    neighbours = [(name, offers[name], _hops(own, offers[name].ports)) for name in sorted(offers)]
+    own = tuple(interfaces)
+    neighbours = [
+        (name, offers[name], _hops(own, offers[name].interfaces)) for name in sorted(offers)
+    ]
 
     @cache
     def serving_hops(version: int, bucket: int) -> tuple[Sequence[Hop], Sequence[Hop]]:
@@ -87,7 +89,9 @@ def passing_for(
     onward, onward_beside = _choose({ip: hops for ip, (_, hops) in ways.items() if hops}, own)
     return Passing(
         addresses=frozenset(ways),
-        senders=frozenset(port.mac for offer in offers.values() for port in offer.ports),
+        senders=frozenset(
+            interface.mac for offer in offers.values() for interface in offer.interfaces
+        ),
         first=first,
         onward=onward,
         first_beside=first_beside,
@@ -96,13 +100,13 @@ def passing_for(
 
 
 def _choose(
-    ways: Mapping[IPAddress, Sequence[Hop]], ports: Sequence[Port]
+    ways: Mapping[IPAddress, Sequence[Hop]], interfaces: Sequence[ForwardingInterface]
 ) -> tuple[dict[IPAddress, Hop], dict[int, dict[IPAddress, Hop]]]:
     """Return each address's default next hop, and the alternative hops by interface index.
 
     If some hops are on the address's own subnet, only those are used.
     """
-    subnets = {port.index: port.subnets for port in ports}
+    subnets = {interface.index: interface.subnets for interface in interfaces}
     usual: dict[IPAddress, Hop] = {}
     beside: dict[int, dict[IPAddress, Hop]] = {}
     for ip, hops in ways.items():
@@ -113,13 +117,17 @@ def _choose(
     return usual, beside
 
 
-def unreachable(ports: Sequence[Port], offers: Mapping[NodeName, Offer]) -> frozenset[NodeName]:
+def unreachable(
+    interfaces: Sequence[ForwardingInterface], offers: Mapping[NodeName, Offer]
+) -> frozenset[NodeName]:
     """Return the nodes that share no subnet with this one."""
-    return frozenset(name for name, offer in offers.items() if not _hops(tuple(ports), offer.ports))
+    return frozenset(
+        name for name, offer in offers.items() if not _hops(tuple(interfaces), offer.interfaces)
+    )
 
 
 def filtered(
-    ports: Sequence[Port],
+    interfaces: Sequence[ForwardingInterface],
     offers: Mapping[NodeName, Offer],
     *,
     strict: Collection[int],
@@ -130,7 +138,9 @@ def filtered(
     Such a node is reached through an interface in `strict`, which have `rp_filter=1`, and is not
     reachable through every interface in `to_clients`. Both hold interface indexes.
     """
-    ways = ((name, _hops(tuple(ports), offer.ports).get(4)) for name, offer in offers.items())
+    ways = (
+        (name, _hops(tuple(interfaces), offer.interfaces).get(4)) for name, offer in offers.items()
+    )
     return frozenset(
         name
         for name, hops in ways
@@ -139,13 +149,15 @@ def filtered(
 
 
 @lru_cache(maxsize=1024)
-def _hops(ports: tuple[Port, ...], others: tuple[Port, ...]) -> Mapping[int, Sequence[Hop]]:
-    """Return, by IP version, the direct hops from our `ports` to another node's interfaces.
+def _hops(
+    interfaces: tuple[ForwardingInterface, ...], others: tuple[ForwardingInterface, ...]
+) -> Mapping[int, Sequence[Hop]]:
+    """Return, by IP version, the direct hops from our `interfaces` to another node's interfaces.
 
     Only shared subnets qualify: a router would send a packet for a Service address back here.
     """
     hops: dict[int, dict[int, Hop]] = {}
-    for own in ports:
+    for own in interfaces:
         for other in others:
             near = [ip for ip in other.ips if any(ip in subnet for subnet in own.subnets)]
             if near and set(near).isdisjoint(own.ips):  # each node may have the same local bridge

@@ -61,9 +61,13 @@ class Peers:
         """
         return list(self._absences)
 
-    def on_members(self, marks: Mapping[NodeName, bytes], *, now: float) -> None:
+    def on_members(self, by_node: Mapping[NodeName, bytes], *, now: float) -> None:
         """Update which nodes accept forwarded packets, from the other speakers' gossip metadata."""
-        current = {name: read_offer(mark) for name, mark in marks.items() if not is_starting(mark)}
+        current = {
+            name: read_offer(metadata)
+            for name, metadata in by_node.items()
+            if not is_starting(metadata)
+        }
         self.lacking = frozenset(name for name, offer in current.items() if offer is None)
         for name, offer in current.items():
             self._forget(name)

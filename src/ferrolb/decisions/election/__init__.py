@@ -15,9 +15,9 @@ from ferrolb.decisions.election.capabilities import (
     keeps_lifelines,
     knows_draining,
     protocol_of,
-    reads_long_marks,
+    reads_full_metadata,
 )
-from ferrolb.decisions.election.marks import (
+from ferrolb.decisions.election.metadata import (
     DRAINS,
     MARK,
     MARK_WATCHING,
@@ -77,7 +77,7 @@ __all__ = [
     "protocol_of",
     "read_failure",
     "read_report",
-    "reads_long_marks",
+    "reads_full_metadata",
     "reports_of",
     "share_out",
     "shortened",

@@ -19,7 +19,7 @@ from functools import lru_cache
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.election.marks import DRAINS, knows_preferences, words
+from ferrolb.decisions.election.metadata import DRAINS, knows_preferences, words
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -34,42 +34,45 @@ PROTOCOL: Final = 3
 """The protocol of this release."""
 
 
-def knows_draining(mark: bytes) -> bool:
+def knows_draining(metadata: bytes) -> bool:
     """Return whether a speaker's gossip metadata has the flag `DRAINS`.
 
     When electing the node to announce a Service, such a speaker avoids nodes on which the Service's
     endpoints are terminating.
     """
-    return DRAINS + b" " in mark + b" " and knows_preferences(mark)
+    return DRAINS + b" " in metadata + b" " and knows_preferences(metadata)
 
 
 @lru_cache(maxsize=8192)  # more than a speaker knows members
-def protocol_of(mark: bytes) -> int:
+def protocol_of(metadata: bytes) -> int:
     """Return the failover protocol version in a speaker's gossip metadata."""
     return max(
-        (int(word) for word in words(mark, b"#") if word.isdecimal() and len(word) < 10), default=0
+        (int(word) for word in words(metadata, b"#") if word.isdecimal() and len(word) < 10),
+        default=0,
     )
 
 
-def keeps_lifelines(mark: bytes) -> bool:
+def keeps_lifelines(metadata: bytes) -> bool:
     """Return whether a speaker, by its metadata, keeps idle TCP connections to detect crashes."""
-    return protocol_of(mark) >= RECORDS
+    return protocol_of(metadata) >= RECORDS
 
 
-def reads_long_marks(mark: bytes) -> bool:
+def reads_full_metadata(metadata: bytes) -> bool:
     """Return whether a speaker reads the metadata that exceeds the gossip's limit."""
-    return protocol_of(mark) >= RECORDS
+    return protocol_of(metadata) >= RECORDS
 
 
-def knows_placement(mark: bytes) -> bool:
+def knows_placement(metadata: bytes) -> bool:
     """Return whether a speaker elects each address of a Service, and follows their placement."""
-    return b" +place" in mark
+    return b" +place" in metadata
 
 
-def all_know_failback(marks: Collection[bytes]) -> bool:
+def all_know_failback(members: Collection[bytes]) -> bool:
     """Return whether these speakers delay a failback. Those of 0.5 do so only among themselves."""
-    have_records = all(protocol_of(mark) >= RECORDS for mark in marks)
-    return bool(marks) and (have_records or all(b" +failback" in mark for mark in marks))
+    have_records = all(protocol_of(metadata) >= RECORDS for metadata in members)
+    return bool(members) and (
+        have_records or all(b" +failback" in metadata for metadata in members)
+    )
 
 
 class OldestProtocol:

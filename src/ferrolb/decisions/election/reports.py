@@ -33,7 +33,7 @@ from ferrolb.decisions.election.capabilities import (
     knows_placement,
     protocol_of,
 )
-from ferrolb.decisions.election.marks import (
+from ferrolb.decisions.election.metadata import (
     knows_preferences,
     with_sessions,
     with_words,
@@ -79,61 +79,63 @@ def node_id(name: NodeName) -> str:
     return f"{zlib.crc32(name.encode(errors='replace')):08x}"
 
 
-def with_report(mark: bytes, report: Report, *, sessions: Iterable[str] = ()) -> bytes:
-    """Return the gossip metadata `mark` with the node's health and BGP sessions added.
+def with_report(metadata: bytes, report: Report, *, sessions: Iterable[str] = ()) -> bytes:
+    """Return the gossip metadata `metadata` with the node's health and BGP sessions added.
 
     The metadata's size is limited, so the most important entries are added first.
     """
     flags = {"report": True, "starting": report.is_starting, "proxy": report.has_proxy}
     flags |= {"place": True, "kubelet": report.has_kubelet, "noapi": not report.has_api}
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
-    mark = with_words(mark, b"#", [str(report.protocol)] if report.protocol else [])
-    mark = with_words(mark, b"+", (word for word, is_true in flags.items() if is_true))
-    mark = with_sessions(with_words(mark, b"!", map(failure_text, report.failed)), sessions)
-    mark = with_words(mark, b"@", report.segments)
-    mark = with_words(mark, b"~", report.without_proxy)
+    metadata = with_words(metadata, b"#", [str(report.protocol)] if report.protocol else [])
+    metadata = with_words(metadata, b"+", (word for word, is_true in flags.items() if is_true))
+    metadata = with_sessions(with_words(metadata, b"!", map(failure_text, report.failed)), sessions)
+    metadata = with_words(metadata, b"@", report.segments)
+    metadata = with_words(metadata, b"~", report.without_proxy)
     return with_words(
-        mark, b"?", (f"{node}:{failure_text(failure)}" for node, failure in report.remembered)
+        metadata, b"?", (f"{node}:{failure_text(failure)}" for node, failure in report.remembered)
     )
 
 
 @lru_cache(maxsize=_CACHED)
-def read_report(mark: bytes) -> Report | None:
+def read_report(metadata: bytes) -> Report | None:
     """Parse node health from gossip metadata, skipping malformed words; None if it has none."""
-    flags = words(mark, b"+")
+    flags = words(metadata, b"+")
     if "report" not in flags:
         return None
-    others = (word.partition(":") for word in words(mark, b"?"))
+    others = (word.partition(":") for word in words(metadata, b"?"))
     return Report(
         is_starting="starting" in flags,
         has_proxy="proxy" in flags,
-        failed=tuple(filter(None, map(read_failure, sorted(words(mark, b"!"))))),
-        segments=words(mark, b"@"),
+        failed=tuple(filter(None, map(read_failure, sorted(words(metadata, b"!"))))),
+        segments=words(metadata, b"@"),
         remembered=frozenset(
             (node, failure) for node, _, text in others if (failure := read_failure(text))
         ),
-        protocol=protocol_of(mark),
+        protocol=protocol_of(metadata),
         has_kubelet="kubelet" in flags,
         has_api="noapi" not in flags,
         has_pod_routes="pods" in flags,
         forgoes_proxy="noproxy" in flags,
-        without_proxy=words(mark, b"~"),
+        without_proxy=words(metadata, b"~"),
     )
 
 
-def lacks_api(mark: bytes) -> bool:
+def lacks_api(metadata: bytes) -> bool:
     """Return whether a speaker's gossip metadata says that it cannot reach the API server."""
-    return (report := read_report(mark)) is not None and not report.has_api
+    return (report := read_report(metadata)) is not None and not report.has_api
 
 
-def reports_of(marks: Mapping[NodeName, bytes]) -> dict[NodeName, Report]:
+def reports_of(by_node: Mapping[NodeName, bytes]) -> dict[NodeName, Report]:
     """Return the node health that each speaker publishes in its gossip metadata, if it does."""
     return {
-        name: report for name, mark in marks.items() if (report := read_report(mark)) is not None
+        name: report
+        for name, metadata in by_node.items()
+        if (report := read_report(metadata)) is not None
     }
 
 
-def fitness_of(marks: Mapping[NodeName, bytes]) -> Fitness:
+def fitness_of(by_node: Mapping[NodeName, bytes]) -> Fitness:
     """Return the nodes' health for the layer-2 election, from their speakers' gossip metadata.
 
     All speakers must elect alike, so health is partly ignored in a mixed cluster. If any speaker is
@@ -143,17 +145,19 @@ def fitness_of(marks: Mapping[NodeName, bytes]) -> Fitness:
     addresses to a starting node that does not take them. Failed interfaces still count, although
     MetalLB's speakers do not take over the addresses concerned.
     """
-    reports = reports_of(marks)
-    older = frozenset(name for name, mark in marks.items() if not knows_placement(mark))
-    if any(knows_preferences(mark) for name, mark in marks.items() if name not in reports):
+    reports = reports_of(by_node)
+    older = frozenset(name for name, metadata in by_node.items() if not knows_placement(metadata))
+    if any(
+        knows_preferences(metadata) for name, metadata in by_node.items() if name not in reports
+    ):
         return Fitness(has_earlier_release=True, without_placement=older)
     starting = (name for name, report in reports.items() if report.is_starting)
-    protocol = min(map(protocol_of, marks.values()), default=0)
+    protocol = min(map(protocol_of, by_node.values()), default=0)
     fitness = Fitness.of(
-        starting=starting if len(reports) == len(marks) else (),
+        starting=starting if len(reports) == len(by_node) else (),
         failed={name: report.failed for name, report in reports.items()},
         segments={name: report.segments for name, report in reports.items()},
-        knows_failback=all_know_failback(marks.values()),
+        knows_failback=all_know_failback(by_node.values()),
         has_record_per_address=protocol >= RECORD_PER_ADDRESS,
         without_placement=older,
     )

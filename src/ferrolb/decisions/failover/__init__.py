@@ -16,7 +16,7 @@ from ferrolb.decisions.failover.actions import (
     Mute,
     NodeSilent,
     Probe,
-    ReadMarks,
+    ReadMetadata,
     Send,
     Withdraw,
 )
@@ -38,7 +38,7 @@ __all__ = [
     "NodeSilent",
     "Ownership",
     "Probe",
-    "ReadMarks",
+    "ReadMetadata",
     "Send",
     "Speaker",
     "StandIn",

@@ -42,8 +42,8 @@ class CheckApi:
 
 
 @dataclass(frozen=True, slots=True)
-class ReadMarks:
-    """Read the speakers' marks (metadata for the election) again: one of them has changed."""
+class ReadMetadata:
+    """Read the speakers' gossip metadata again: that of one has changed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +112,7 @@ Action: TypeAlias = (
     | Withdraw
     | Mute
     | CheckApi
-    | ReadMarks
+    | ReadMetadata
     | NodeSilent
     | Send
     | Probe

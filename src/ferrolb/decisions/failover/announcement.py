@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ferrolb.decisions.announce import Announce
-    from ferrolb.decisions.failover.states import Claim, HandoverRequest, State
+    from ferrolb.decisions.failover.states import HandoverRequest, PeerAnnouncement, State
     from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName, ServiceKey
 
 
@@ -77,7 +77,7 @@ class Announcement:
     """The recent requests for a handover to which this node has not consented."""
     claimed_at: float = -inf
     """When another host last sent gratuitous ARP or NDP for one of the addresses."""
-    contradiction: Claim | None = None
+    contradiction: PeerAnnouncement | None = None
     """The latest gratuitous frame under the present record, if its sender is not the owner.
 
     It suggests a takeover by a node that the gossip does not reach.

@@ -23,8 +23,8 @@ from ferrolb.decisions.failover.evidence import Presence
 from ferrolb.decisions.failover.plan import Urgency
 from ferrolb.decisions.failover.states import (
     Asking,
-    Claim,
     Owning,
+    PeerAnnouncement,
     Provisional,
     Standby,
     StandingIn,
@@ -33,11 +33,11 @@ from ferrolb.decisions.failover.states import (
 from ferrolb.decisions.failover.steps import (
     ASK_S,
     announce,
+    await_start,
     failback_s,
     has_failed,
     is_able,
-    may_acquire,
-    next_node,
+    plan_move,
     take,
 )
 from ferrolb.decisions.failover.takeovers import Finding
@@ -49,10 +49,10 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import Judgement
     from ferrolb.decisions.failover.context import Context
     from ferrolb.decisions.failover.evaluation import Evaluation
-    from ferrolb.decisions.failover.evidence import Verdict
+    from ferrolb.decisions.failover.evidence import Assessment
     from ferrolb.decisions.failover.states import State
     from ferrolb.model import InterfaceRule, IPAddress, MacAddress, NodeName
-    from ferrolb.protocols.records import Port, Record
+    from ferrolb.protocols.records import NodeInterface, Record
 
 SUCCESSORS: Final = 3
 """How many of the nodes next in line for an address monitor its failing owner.
@@ -104,7 +104,7 @@ def as_successor(
     return election.withhold(ctx.node)
 
 
-def _is_overdue(ctx: Context, ev: Evaluation, election: Judgement, verdict: Verdict) -> bool:
+def _is_overdue(ctx: Context, ev: Evaluation, election: Judgement, verdict: Assessment) -> bool:
     """Return whether the owner cannot keep the address, and its consent is no longer awaited.
 
     Only a current view counts, or two nodes could keep taking the address from each other. For
@@ -132,7 +132,7 @@ def _beside_working_owner(
     """Ask for an address that the owner cannot keep, does not know, or should give back."""
     owner, ranking = record.node, election.verdict
     keeper = owner if is_able(owner, ranking) else None
-    first = next_node(ctx, ev, election, keeper=keeper)
+    first = plan_move(ctx, ev, election, keeper=keeper)
     able = (node for node in ranking.order if node != owner and node not in ranking.unfit)
     lacks_api = owner in ctx.evidence.without_api
     if keeper is None:
@@ -144,7 +144,7 @@ def _beside_working_owner(
     else:
         due = ev.announcement.able_since + failback_s(ranking)
         is_due = first == ctx.node and not lacks_api and ev.wait_until(due)
-    return _ask(ctx, ev, record) if is_due and may_acquire(ctx, ev) else Standby()
+    return _ask(ctx, ev, record) if is_due and await_start(ctx, ev) else Standby()
 
 
 def _ask(ctx: Context, ev: Evaluation, record: Record) -> Asking | Owning:
@@ -164,7 +164,7 @@ def _ask(ctx: Context, ev: Evaluation, record: Record) -> Asking | Owning:
 
 
 def _beside_failing_owner(
-    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: Verdict
+    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: Assessment
 ) -> _Step:
     """Watch an owner whose speaker is absent or whose kernel is in doubt, and be ready for it."""
     owner, can_keep = record.node, is_able(record.node, election.verdict)
@@ -180,7 +180,7 @@ def _beside_failing_owner(
     # A speaker that is only unheard may be answering the first successor's probes.
     is_gone = verdict.has_ended or not verdict.has_veto or verdict.health >= Health.FAILING
     is_next = await_turn(ctx, ev, line) if first and is_failing and is_gone else first == ctx.node
-    if not (is_next and may_acquire(ctx, ev)):
+    if not (is_next and await_start(ctx, ev)):
         return _Step(Standby())
     # The owner's consent would pass over the veto of a node that has announced already.
     may_ask = not can_keep and verdict.is_member and ev.announcement.contradiction is None
@@ -195,8 +195,11 @@ def _beside_failing_owner(
 
 
 def _watch(
-    ctx: Context, ev: Evaluation, verdict: Verdict, segments: list[tuple[Port, Port]]
-) -> Verdict:
+    ctx: Context,
+    ev: Evaluation,
+    verdict: Assessment,
+    segments: list[tuple[NodeInterface, NodeInterface]],
+) -> Assessment:
     """Gather this node's own evidence on the owner, and return the verdict with it."""
     owner = verdict.node
     ev.dependencies.append(EchoTarget(owner))
@@ -206,8 +209,12 @@ def _watch(
         ev.dependencies.append(SpeakerPing(owner))
     # An echo that is lost on this node's own interface says nothing about the owner's.
     failed = ev.view.fitness.failed.get(ctx.node, ())
-    ips = [ip for ip in ev.announcement.addresses if not any(card.serves([ip]) for card in failed)]
-    served = (port.address_beside(ip) for _, port in segments for ip in ips)
+    ips = [
+        ip
+        for ip in ev.announcement.addresses
+        if not any(interface.serves([ip]) for interface in failed)
+    ]
+    served = (interface.address_beside(ip) for _, interface in segments for ip in ips)
     targets = [EchoTarget(owner, ip) for ip in served if ip is not None]
     ev.dependencies += targets
     return ctx.evidence.with_health(verdict, targets, now=ev.now)
@@ -216,18 +223,18 @@ def _watch(
 def _take_over(
     ctx: Context,
     ev: Evaluation,
-    verdict: Verdict,
+    verdict: Assessment,
     rule: InterfaceRule,
-    segments: list[tuple[Port, Port]],
+    segments: list[tuple[NodeInterface, NodeInterface]],
 ) -> TakingOver | Provisional | Owning:
     """Run the checks before a takeover, which begin shortly before the owner counts as dead."""
-    owner, ports = verdict.node, ctx.links.admitted(rule, ev.announcement.ip)
+    owner, interfaces = verdict.node, ctx.own_interfaces.admitted(rule, ev.announcement.ip)
     is_grace_over, finding = ev.now >= verdict.grace_end, Finding.CHECKING
-    if segments or not _is_locating(ctx, ev, owner, ports):
+    if segments or not _is_locating(ctx, ev, owner, interfaces):
         finding = ctx.takeovers.check(
             owner,
             ev,
-            ports=ports,
+            interfaces=interfaces,
             is_segment_alone=not is_grace_over and verdict.kernel is Health.ANSWERING,
             vetoes=_vetoes(ctx, ev, verdict, segments),
         )
@@ -238,7 +245,7 @@ def _take_over(
         if finding is Finding.FREE_WITHOUT_WITNESS and not has_failed(ctx, ev, rule):
             return Provisional(owner)
     reason = f"{verdict.reason}, but {finding.value}"
-    return TakingOver(owner, reason, tuple(port.name for port in ports))
+    return TakingOver(owner, reason, tuple(interface.name for interface in interfaces))
 
 
 def _succession(
@@ -254,7 +261,7 @@ def _succession(
     succession = ctx.cluster.elect(ev, without={owner, *silent}, also=unheard)
     keeper = owner if is_able(owner, election.verdict) else None
     urgency = Urgency.NOW if is_due else Urgency.IN_RESERVE
-    first = next_node(ctx, ev, succession, keeper=keeper, urgency=urgency)
+    first = plan_move(ctx, ev, succession, keeper=keeper, urgency=urgency)
     line = [*dict.fromkeys(filter(None, (first, *succession.verdict.order[:SUCCESSORS])))]
     awaited = [name for name in line if name in unheard]
     for name in awaited:
@@ -264,7 +271,7 @@ def _succession(
 
 
 def _stand_in(
-    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: Verdict
+    ctx: Context, ev: Evaluation, record: Record, election: Judgement, verdict: Assessment
 ) -> StandIn | None:
     """Return how to answer with the owner's MAC address while its speaker does not.
 
@@ -289,21 +296,26 @@ def _stand_in(
     )
 
 
-def _is_locating(ctx: Context, ev: Evaluation, owner: NodeName, ports: list[Port]) -> bool:
+def _is_locating(
+    ctx: Context, ev: Evaluation, owner: NodeName, interfaces: list[NodeInterface]
+) -> bool:
     """Probe for an owner's unpublished MAC address; return whether the probe is pending."""
     if owner in ctx.claims or owner in ctx.replica.facts:
         return False
-    targets = [ProbeTarget(port.name, ev.announcement.ip) for port in ports]
+    targets = [ProbeTarget(interface.name, ev.announcement.ip) for interface in interfaces]
     ev.dependencies += targets
     for target in targets:
         if mac := ctx.prober[target].answer:
-            ctx.claims[owner] = Claim(owner, target.interface, mac, ev.now)
+            ctx.claims[owner] = PeerAnnouncement(owner, target.interface, mac, ev.now)
             return False
     return any(ctx.prober[target].is_pending for target in targets)
 
 
 def _vetoes(
-    ctx: Context, ev: Evaluation, verdict: Verdict, segments: list[tuple[Port, Port]]
+    ctx: Context,
+    ev: Evaluation,
+    verdict: Assessment,
+    segments: list[tuple[NodeInterface, NodeInterface]],
 ) -> list[tuple[str, MacAddress]]:
     """Return the hosts whose reply would forbid a takeover, each with the interface to probe on."""
     vetoes = [(own.name, other.mac) for own, other in segments]
@@ -318,8 +330,8 @@ def _vetoes(
 
 def _shared_segments(
     ctx: Context, election: Judgement, owner: NodeName, ip: IPAddress
-) -> list[tuple[Port, Port]]:
+) -> list[tuple[NodeInterface, NodeInterface]]:
     """Return pairs of this node's and the owner's interface, those in the subnet of `ip` first."""
     rule = interfaces_of(election.advertisements, owner)
-    pairs = ctx.cluster.shared_segments([*ctx.links.ports.values()], owner, rule, ip)
+    pairs = ctx.cluster.shared_segments([*ctx.own_interfaces.by_name.values()], owner, rule, ip)
     return sorted(pairs, key=lambda pair: pair[1].address_beside(ip) is None)

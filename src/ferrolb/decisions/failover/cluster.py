@@ -14,7 +14,7 @@ from ferrolb.decisions.announce import judge
 from ferrolb.decisions.election import address_text, digest
 from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.model import InterfaceRule
-from ferrolb.protocols.records import answering_ports
+from ferrolb.protocols.records import answering_interfaces
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.speakers import Speakers
     from ferrolb.model import IPAddress, IPNetwork, MacAddress, NodeName
-    from ferrolb.protocols.records import Facts, Port
+    from ferrolb.protocols.records import Facts, NodeInterface
 
 NEIGHBOURS: Final = 2
 """How many speakers ping each announcing node to detect its failure.
@@ -121,30 +121,39 @@ class Cluster:
         if self._by_mac is None:
             published = self._facts.items()
             self._by_mac = {known: name for name, facts in published for known in facts.macs}
-            self._by_mac |= {port.mac: name for name, facts in published for port in facts.ports}
+            self._by_mac |= {
+                interface.mac: name for name, facts in published for interface in facts.interfaces
+            }
         return self._by_mac.get(mac) or self._look_up(mac)
 
     def shared_segments(
-        self, ports: Sequence[Port], node: NodeName, rule: InterfaceRule, ip: IPAddress
-    ) -> Iterator[tuple[Port, Port]]:
+        self,
+        interfaces: Sequence[NodeInterface],
+        node: NodeName,
+        rule: InterfaceRule,
+        ip: IPAddress,
+    ) -> Iterator[tuple[NodeInterface, NodeInterface]]:
         """Pair own interfaces with those on the same segment by which `node` answers for `ip`."""
-        others, usable = self._ports(node), answering_ports(ports, InterfaceRule(), ip)
-        for other in answering_ports(others, rule, ip):
+        others, usable = (
+            self._interfaces(node),
+            answering_interfaces(interfaces, InterfaceRule(), ip),
+        )
+        for other in answering_interfaces(others, rule, ip):
             there = _segments(other, others)
-            yield from ((own, other) for own in usable if there & _segments(own, ports))
+            yield from ((own, other) for own in usable if there & _segments(own, interfaces))
 
-    def neighbours(self, port: Port) -> Iterator[EchoTarget]:
-        """Yield other nodes on `port`'s segment with an address there, running speakers first."""
-        local = [own.ip for own in port.addresses]  # each node may have the same local bridge
+    def neighbours(self, interface: NodeInterface) -> Iterator[EchoTarget]:
+        """Yield other nodes with an address on an interface's segment, running speakers first."""
+        local = [own.ip for own in interface.addresses]  # each node may have the same local bridge
         running, others = self._speakers.running, self._facts.keys() - {self._node}
         for name in (*sorted(others & running), *sorted(others - running)):
-            found = (other.address_beside(ip) for other in self._ports(name) for ip in local)
+            found = (other.address_beside(ip) for other in self._interfaces(name) for ip in local)
             if address := next((ip for ip in found if ip is not None and ip not in local), None):
                 yield EchoTarget(name, address)
 
-    def neighbour(self, port: Port) -> IPAddress | None:
+    def neighbour(self, interface: NodeInterface) -> IPAddress | None:
         """Return the address of the first of the `neighbours`, or None."""
-        return next((each.address for each in self.neighbours(port)), None)
+        return next((each.address for each in self.neighbours(interface)), None)
 
     def watches(self, owner: NodeName) -> bool:
         """Return whether this speaker is one of the two that monitor `owner` by ICMP echoes."""
@@ -154,23 +163,23 @@ class Cluster:
         """Return the speakers that monitor `owner`, if this one is not among them."""
         return [*islice(self._speakers.after(owner), NEIGHBOURS)]
 
-    def stand_ins_before(self, owner: NodeName, port: Port) -> int:
+    def stand_ins_before(self, owner: NodeName, interface: NodeInterface) -> int:
         """Count the speakers that precede this one as stand-ins for `owner`, up to `NEIGHBOURS`.
 
         A stand-in answers ARP and NDP for a node whose speaker is absent. Only speakers that share
-        a segment with this node's interface `port` are counted.
+        a segment with this node's interface `interface` are counted.
         """
-        if (owner, port.name) not in self._stands_in:
+        if (owner, interface.name) not in self._stands_in:
             before = (
                 name
                 for name in self._speakers.after(owner)
-                if any(port.segments & other.segments for other in self._ports(name))
+                if any(interface.segments & other.segments for other in self._interfaces(name))
             )
-            self._stands_in[owner, port.name] = len([*islice(before, NEIGHBOURS)])
-        return self._stands_in[owner, port.name]
+            self._stands_in[owner, interface.name] = len([*islice(before, NEIGHBOURS)])
+        return self._stands_in[owner, interface.name]
 
-    def _ports(self, node: NodeName) -> Sequence[Port]:
-        return self._facts[node].ports if node in self._facts else ()
+    def _interfaces(self, node: NodeName) -> Sequence[NodeInterface]:
+        return self._facts[node].interfaces if node in self._facts else ()
 
     def _is_returning(self, node: NodeName | None) -> bool:
         return node is not None and node in self._facts and self._facts[node].is_returning
@@ -187,14 +196,16 @@ def _demoted(election: Judgement, nodes: frozenset[NodeName]) -> Judgement:
     return replace(election, verdict=replace(ranking, order=order, placing=placing))
 
 
-def _segments(port: Port, ports: Sequence[Port]) -> frozenset[IPNetwork | str]:
+def _segments(
+    interface: NodeInterface, interfaces: Sequence[NodeInterface]
+) -> frozenset[IPNetwork | str]:
     """Return the subnets that identify the network segment of an interface.
 
     They include those of the node's other interfaces on that segment. Interface names are used in
     place of missing subnets.
     """
-    if not port.group:
-        return port.segments
-    twins = [twin for twin in ports if twin.group == port.group]
+    if not interface.group:
+        return interface.segments
+    twins = [twin for twin in interfaces if twin.group == interface.group]
     known = [twin for twin in twins if twin.addresses] or twins
-    return port.segments.union(*(twin.segments for twin in known))
+    return interface.segments.union(*(twin.segments for twin in known))

@@ -11,11 +11,11 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.evidence import Evidence
     from ferrolb.decisions.failover.first_use import FirstUse
     from ferrolb.decisions.failover.groups import Groups
-    from ferrolb.decisions.failover.links import Links
+    from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
     from ferrolb.decisions.failover.pending import Pending
     from ferrolb.decisions.failover.plan import Plan
     from ferrolb.decisions.failover.prober import Prober
-    from ferrolb.decisions.failover.states import Claim
+    from ferrolb.decisions.failover.states import PeerAnnouncement
     from ferrolb.decisions.failover.takeovers import Takeovers
     from ferrolb.model import NodeName
     from ferrolb.protocols.records import Replica
@@ -30,7 +30,7 @@ class Context:
     replica: Replica
     evidence: Evidence
     cluster: Cluster
-    links: Links
+    own_interfaces: OwnInterfaces
     prober: Prober
     plan: Plan
     takeovers: Takeovers
@@ -52,5 +52,5 @@ class Context:
     """The nodes whose `GossipPort` has accepted."""
     was_alone: bool = False
     """Whether the gossip has lost all other speakers, and none has sent its records since."""
-    claims: dict[NodeName, Claim] = field(default_factory=dict)
+    claims: dict[NodeName, PeerAnnouncement] = field(default_factory=dict)
     """Where owners were last heard that have published no interfaces, being outside the gossip."""

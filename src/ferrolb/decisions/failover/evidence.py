@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Set
 
     from ferrolb.decisions.failover.speakers import Speakers
-    from ferrolb.decisions.failover.watch import Watch
+    from ferrolb.decisions.failover.watch import EchoMonitor
     from ferrolb.model import NodeName
     from ferrolb.protocols.records import Facts
 
@@ -44,7 +44,7 @@ class Presence(Enum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Verdict:
+class Assessment:
     """Whether a node can keep its addresses, and why not."""
 
     node: NodeName
@@ -77,7 +77,9 @@ class Verdict:
 class Evidence:
     """Judges other nodes. `now` is monotonic seconds."""
 
-    def __init__(self, speakers: Speakers, watch: Watch, facts: Mapping[NodeName, Facts]) -> None:
+    def __init__(
+        self, speakers: Speakers, watch: EchoMonitor, facts: Mapping[NodeName, Facts]
+    ) -> None:
         self._speakers = speakers
         self._watch = watch
         self._facts = facts
@@ -116,13 +118,13 @@ class Evidence:
 
     def verdict(
         self, node: NodeName, segments: Iterable[EchoTarget] = (), *, now: float
-    ) -> Verdict:
+    ) -> Assessment:
         """Judge a node, and its addresses on the serving `segments` if its speaker is absent."""
         speakers, kernel = self._speakers, self._watch.health(EchoTarget(node))
         if node in speakers.running:
             if kernel is Health.ANSWERING:
-                return Verdict(node=node)
-            return Verdict(node=node, kernel=kernel, health=kernel, reason=_unreached(node))
+                return Assessment(node=node)
+            return Assessment(node=node, kernel=kernel, health=kernel, reason=_unreached(node))
         grace_end, cause = speakers.grace_end(node, now=now), speakers.why_no_grace(node)
         if node in self._facts and self._facts[node].is_shutting_down:
             grace_end, cause = -inf, "its kubelet has stopped"
@@ -136,7 +138,7 @@ class Evidence:
             reason += ", and its node does not answer on the address's segment"
         elif now >= grace_end:
             reason += f", and {cause or 'its restart grace is over'}"
-        return Verdict(
+        return Assessment(
             node=node,
             speaker=presence,
             is_member=node in speakers.members,
@@ -147,8 +149,8 @@ class Evidence:
         )
 
     def with_health(
-        self, verdict: Verdict, segments: Iterable[EchoTarget], *, now: float
-    ) -> Verdict:
+        self, verdict: Assessment, segments: Iterable[EchoTarget], *, now: float
+    ) -> Assessment:
         """Judge a node again, unless it has lost its addresses whatever its health is."""
         is_final = verdict.grace_end == -inf
         return verdict if is_final else self.verdict(verdict.node, segments, now=now)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.groups import Groups
     from ferrolb.decisions.failover.prober import Prober
     from ferrolb.model import IPAddress, MacAddress, NodeName
-    from ferrolb.protocols.records import Port
+    from ferrolb.protocols.records import NodeInterface
 
 NEIGHBOURS: Final = 3
 """How many nearby addresses are also probed when a host answers for a Service's new address.
@@ -44,11 +44,11 @@ class FirstUse:
         self._node_at = node_at
 
     def check(
-        self, ev: Evaluation, ports: Callable[[IPAddress], Sequence[Port]]
+        self, ev: Evaluation, interfaces: Callable[[IPAddress], Sequence[NodeInterface]]
     ) -> tuple[Occupied, ...]:
         """Probe a Service's new addresses by ARP or NDP; return those that outside hosts use."""
         for ip in [ip for ip in ev.announcement.addresses if ip in ev.announcement.unchecked]:
-            targets = [ProbeTarget(port.name, ip) for port in ports(ip)]
+            targets = [ProbeTarget(interface.name, ip) for interface in interfaces(ip)]
             is_open = any(self._prober[target].is_pending for target in targets)
             for target in targets:
                 mac = self._prober[target].answer

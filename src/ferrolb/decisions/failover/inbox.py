@@ -6,16 +6,22 @@ from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.failover.actions import AnnounceAgain, Answer, CheckApi, ReadMarks, Withdraw
+from ferrolb.decisions.failover.actions import (
+    AnnounceAgain,
+    Answer,
+    CheckApi,
+    ReadMetadata,
+    Withdraw,
+)
 from ferrolb.decisions.failover.dependencies import Owner, Takeover
 from ferrolb.decisions.failover.requests import ClientRequest, Requests
 from ferrolb.decisions.failover.states import (
     Asking,
-    Claim,
     Elected,
     HandoverRequest,
     Leaving,
     Owning,
+    PeerAnnouncement,
     consent_of,
 )
 from ferrolb.protocols.records import (
@@ -36,7 +42,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.context import Context
     from ferrolb.decisions.failover.dependencies import Dependencies
     from ferrolb.decisions.failover.speakers import Speakers
-    from ferrolb.decisions.failover.watch import Watch
+    from ferrolb.decisions.failover.watch import EchoMonitor
     from ferrolb.model import IPAddress, MacAddress, NodeName
     from ferrolb.protocols.records import Entry
 
@@ -47,7 +53,7 @@ class Inbox:
     """Records ARP and NDP frames and speakers' messages, and queues the affected Services."""
 
     def __init__(
-        self, ctx: Context, dependencies: Dependencies, speakers: Speakers, watch: Watch
+        self, ctx: Context, dependencies: Dependencies, speakers: Speakers, watch: EchoMonitor
     ) -> None:
         self._ctx, self._groups, self._pending = ctx, ctx.groups, ctx.pending
         self._dependencies = dependencies
@@ -60,7 +66,7 @@ class Inbox:
 
     def on_client(self, interface: str, client: IPAddress, *, now: float) -> None:
         """Note a host that asks for an address, and so can show that this node is connected."""
-        if self._ctx.links.on_client(interface, client):
+        if self._ctx.own_interfaces.on_client(interface, client):
             self._pending.must_review = True
         for owner in self._ctx.takeovers.on_client(interface, now=now):
             self._pending.decide_again(self._dependencies.users(Takeover(owner)))
@@ -137,9 +143,9 @@ class Inbox:
                 self._pending.decide_again((announcement.key,))
             elif node is not None:
                 announcement.unchecked.discard(ip)
-                self._on_claim(announcement, ip, Claim(node, interface, mac, now))
+                self._on_claim(announcement, ip, PeerAnnouncement(node, interface, mac, now))
 
-    def _on_claim(self, announcement: Announcement, ip: IPAddress, claim: Claim) -> None:
+    def _on_claim(self, announcement: Announcement, ip: IPAddress, claim: PeerAnnouncement) -> None:
         """Handle another node's gratuitous ARP or NDP, which is a handover or may be a conflict."""
         group, state = self._groups.of(announcement), announcement.state
         if (record := group.record) is not None:
@@ -186,7 +192,7 @@ class Inbox:
                     ctx.took_at[node] = now
                 self._groups.on_record(ip, now=now)
             case FactsChanged(is_mark_alone=is_mark_alone):
-                self._pending.add(ReadMarks())
+                self._pending.add(ReadMetadata())
                 ctx.cluster.on_macs_changed()
                 if not is_mark_alone:
                     self.on_cluster_changed()
@@ -211,8 +217,8 @@ class Inbox:
     def _on_complete(self) -> None:
         """End the waits for another speaker's records."""
         ctx = self._ctx
-        if ctx.links.is_catching_up:
-            ctx.links.on_caught_up()
+        if ctx.own_interfaces.is_catching_up:
+            ctx.own_interfaces.on_caught_up()
             self._pending.must_review = True
         if ctx.was_alone and not ctx.is_plain:
             # Another node may have announced meanwhile, and have ended before it could say so.

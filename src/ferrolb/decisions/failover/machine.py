@@ -85,7 +85,7 @@ from ferrolb.decisions.failover.evidence import Evidence
 from ferrolb.decisions.failover.first_use import FirstUse
 from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
-from ferrolb.decisions.failover.links import Links
+from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
 from ferrolb.decisions.failover.pending import Pending
 from ferrolb.decisions.failover.plain_rule import by_plain_rule
 from ferrolb.decisions.failover.plan import Plan
@@ -103,7 +103,7 @@ from ferrolb.decisions.failover.states import (
     describe,
 )
 from ferrolb.decisions.failover.takeovers import Takeovers
-from ferrolb.decisions.failover.watch import Health, Watch
+from ferrolb.decisions.failover.watch import EchoMonitor, Health
 from ferrolb.protocols.records import (
     Facts,
     Reached,
@@ -125,7 +125,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.speakers import Speaker
     from ferrolb.model import Endpoints, IPAddress, MacAddress, NodeName, Service, ServiceKey
     from ferrolb.protocols.arp_ndp import ArpBudget
-    from ferrolb.protocols.records import Port
+    from ferrolb.protocols.records import NodeInterface
 
 RECORDS_S: Final = 10.0
 """Longest time that a starting speaker waits to learn from the others who owns each address."""
@@ -173,8 +173,8 @@ class Ownership:
         )
         self._speakers = Speakers(node, grace_s=grace_s, shortens_hangs=shortens_hangs)
         self._cluster: Cluster = Cluster(node, self._speakers, self._replica.facts, node_at=node_at)
-        self._links = Links()
-        self._watch = Watch(failover_s=failover_s)
+        self._own_interfaces = OwnInterfaces()
+        self._watch = EchoMonitor(failover_s=failover_s)
         self._prober = Prober(budget, addresses_of=self._addresses_of)
         self._plan = Plan()
         self._pending = Pending()
@@ -184,7 +184,7 @@ class Ownership:
         self._takeovers = Takeovers(
             node,
             cluster=self._cluster,
-            links=self._links,
+            own_interfaces=self._own_interfaces,
             evidence=evidence,
             watch=self._watch,
             prober=self._prober,
@@ -195,7 +195,7 @@ class Ownership:
             replica=self._replica,
             evidence=evidence,
             cluster=self._cluster,
-            links=self._links,
+            own_interfaces=self._own_interfaces,
             prober=self._prober,
             plan=self._plan,
             takeovers=self._takeovers,
@@ -218,7 +218,7 @@ class Ownership:
         """
         self.has_excess_facts = False
         """Whether this node's interface list and gossip metadata are too large to publish."""
-        self._mark = b""
+        self._metadata = b""
         self._is_shutting_down = False
         self._unsettled: dict[ServiceKey, Announcement] = {}
         self._macs: frozenset[MacAddress] = frozenset()
@@ -389,8 +389,10 @@ class Ownership:
         """Probe once by ARP or NDP whether another host also has an address announced here."""
         for announcement in self._groups.having(ip):
             if announcement.answering:
-                for port in self._links.admitted(announcement.answering.interfaces, ip):
-                    self._prober.send_once(Probe(port.name, ip, None), now=now)
+                for interface in self._own_interfaces.admitted(
+                    announcement.answering.interfaces, ip
+                ):
+                    self._prober.send_once(Probe(interface.name, ip, None), now=now)
 
     def on_joined(self, *, now: float) -> None:
         """Start the time limit for learning from other speakers who owns each address.
@@ -446,20 +448,20 @@ class Ownership:
 
     # Events of this node and of the gossip
 
-    def set_ports(
-        self, ports: Iterable[Port], gateways: Mapping[str, IPAddress], *, now: float
+    def set_interfaces(
+        self, interfaces: Iterable[NodeInterface], gateways: Mapping[str, IPAddress], *, now: float
     ) -> None:
         """Set this node's usable interfaces, and their gateways by interface name."""
-        self._links.set_ports(ports, gateways, now=now)
+        self._own_interfaces.set_interfaces(interfaces, gateways, now=now)
         self._inbox.on_cluster_changed()
 
     def set_macs(self, macs: frozenset[MacAddress]) -> None:
         """Set this node's MAC addresses, by which speakers recognize its ARP and NDP frames."""
         self._macs, self._pending.must_review = macs, True
 
-    def set_mark(self, mark: bytes) -> None:
+    def set_metadata(self, metadata: bytes) -> None:
         """Set the metadata that this speaker sends to the others along with its interface list."""
-        self._mark, self._pending.must_review = mark, True
+        self._metadata, self._pending.must_review = metadata, True
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
         """Update which speakers run from the gossip's member list, which includes this one."""
@@ -609,22 +611,22 @@ class Ownership:
 
     def _review_deadline(self) -> float:
         oldest = self._replica.facts[self._node].oldest_protocol
-        return min(self._links.next_deadline(), self._oldest.until(oldest))
+        return min(self._own_interfaces.next_deadline(), self._oldest.until(oldest))
 
     def _review(self, now: float) -> None:
         """Update what this speaker tells others about its interfaces, and which nodes it pings.
 
         Also update the set of interfaces on which it must not answer or announce for now.
         """
-        was_catching_up = self._links.is_catching_up
-        targets = self._links.pending_probes(
+        was_catching_up = self._own_interfaces.is_catching_up
+        targets = self._own_interfaces.pending_probes(
             is_answered=lambda target: self._prober[target].answer is not None,
             neighbour=self._cluster.neighbour,
             now=now,
         )
-        if self._links.is_catching_up and not was_catching_up:
+        if self._own_interfaces.is_catching_up and not was_catching_up:
             self._replica.catch_up(self._peers, now=now)
-        self._publish(is_returning=bool(targets) or self._links.is_catching_up, now=now)
+        self._publish(is_returning=bool(targets) or self._own_interfaces.is_catching_up, now=now)
         known = self._replica.facts
         if self._pending.must_review:
             members = (name for name in (self._node, *self._speakers.members) if name in known)
@@ -634,7 +636,7 @@ class Ownership:
             self._watched = sorted(filter(self._cluster.watches, self._owners - {self._node}))
         self._dependencies.set(None, (*targets, *map(EchoTarget, self._watched)))
         self._pending.must_review = False
-        muted = self._links.muted if self._peers and not self.is_plain else frozenset()
+        muted = self._own_interfaces.muted if self._peers and not self.is_plain else frozenset()
         if muted != self._ctx.muted:
             self._ctx.muted = muted
             self._pending.add(Mute(muted))
@@ -642,20 +644,22 @@ class Ownership:
     def _publish(self, *, is_returning: bool, now: float) -> None:
         before = self._replica.facts[self._node]
         facts = Facts(
-            ports=self._links.published(),
+            interfaces=self._own_interfaces.published(),
             is_returning=is_returning,
             oldest_protocol=self._oldest.at(now),
             is_shutting_down=self._is_shutting_down,
-            mark=self._mark,
+            metadata=self._metadata,
             macs=self._macs,
         )
         self.has_excess_facts = not fits(facts)
         if self.has_excess_facts:
-            facts = replace(facts, ports=before.ports, mark=before.mark, macs=before.macs)
+            facts = replace(
+                facts, interfaces=before.interfaces, metadata=before.metadata, macs=before.macs
+            )
         if facts != before:
             self._replica.publish(facts, now=now)
             self._cluster.on_macs_changed()
-        if facts != replace(before, mark=facts.mark, macs=facts.macs):
+        if facts != replace(before, metadata=facts.metadata, macs=facts.macs):
             self._inbox.on_cluster_changed()
 
     def _follow(self, key: ServiceKey, addresses: tuple[IPAddress, ...]) -> Announcement | None:

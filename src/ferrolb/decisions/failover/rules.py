@@ -20,12 +20,12 @@ from ferrolb.decisions.failover.steps import (
     ASK_S,
     DISPUTE_S,
     announce,
+    await_start,
     consent,
     has_failed,
     is_able,
     leave,
-    may_acquire,
-    next_node,
+    plan_move,
     stand_by,
     take,
 )
@@ -92,12 +92,12 @@ def _without_moved(
 
 
 def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announce | Withhold:
-    first = next_node(ctx, ev, election, keeper=None)
+    first = plan_move(ctx, ev, election, keeper=None)
     # A starting speaker need not see the other Services first, if they cannot change this result.
     is_independent = election.verdict.placing is None and not is_shared(ev.service)
     is_early = first == ctx.node and is_independent and ctx.has_reported and not ctx.is_leaving
     line = line_of(first, election.verdict.order if ctx.has_api else ())
-    if not ((is_early or may_acquire(ctx, ev)) and await_turn(ctx, ev, line, extra_s=TURN_S)):
+    if not ((is_early or await_start(ctx, ev)) and await_turn(ctx, ev, line, extra_s=TURN_S)):
         return stand_by(ctx, ev, election)
     decision = announce(ctx, ev, election, Owning("it was elected, and no node had the address"))
     # If the probes take long, the record tells the next node that this one has acted.
@@ -111,7 +111,7 @@ def _as_owner(
 ) -> Announce | Withhold:
     state, ranking = ev.announcement.state, election.verdict
     can_keep = is_able(ctx.node, ranking)
-    better = next_node(ctx, ev, election, keeper=ctx.node if can_keep else None)
+    better = plan_move(ctx, ev, election, keeper=ctx.node if can_keep else None)
 
     def agrees(request: HandoverRequest) -> bool:
         is_same_group = request.ask.group in (0, ev.group.checksum)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Ask, Record
 
 
-class Claim(NamedTuple):
+class PeerAnnouncement(NamedTuple):
     """A gratuitous ARP or NDP frame in which another node has announced an address."""
 
     node: NodeName
@@ -85,7 +85,7 @@ class Owning:
     """The record names this node."""
 
     reason: str = "the speakers' record names it"
-    rival: Claim | None = None
+    rival: PeerAnnouncement | None = None
     """Another node that announces the address too."""
     rounds: int = 0
     """How often the rival has answered a probe since."""
@@ -125,14 +125,14 @@ class Elected:
 
     outbid_since: float = inf
     """Since when the record has named another node."""
-    rival: Claim | None = None
+    rival: PeerAnnouncement | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Deferring:
     """This node is elected by a view that may be old, and leaves the address to a rival."""
 
-    rival: Claim
+    rival: PeerAnnouncement
 
 
 State: TypeAlias = (

@@ -65,8 +65,11 @@ def failback_s(ranking: NodeVerdicts) -> float:
     return ranking.failback_s if ranking.placing is None else ranking.placing.failback_s
 
 
-def may_acquire(ctx: Context, ev: Evaluation) -> bool:
-    """Return whether this speaker takes addresses: it has seen every Service, and is staying."""
+def await_start(ctx: Context, ev: Evaluation) -> bool:
+    """Return whether this speaker takes addresses: it has seen every Service, and is staying.
+
+    Until it has seen them, the evaluation is made to depend on that.
+    """
     if not ctx.has_decided:
         ev.dependencies.append(Started())
     return ctx.has_decided and not ctx.is_leaving
@@ -75,11 +78,11 @@ def may_acquire(ctx: Context, ev: Evaluation) -> bool:
 def has_failed(ctx: Context, ev: Evaluation, rule: InterfaceRule) -> bool:
     """Return whether this node has no interface for a Service, or one that it used is down."""
     ips, failed = ev.announcement.addresses, ev.view.fitness.failed.get(ctx.node, ())
-    is_down = any(card.serves(ips) and not card.lacks_ndp for card in failed)
-    return is_down or not ctx.links.admitted(rule, *ips)
+    is_down = any(interface.serves(ips) and not interface.lacks_ndp for interface in failed)
+    return is_down or not ctx.own_interfaces.admitted(rule, *ips)
 
 
-def next_node(
+def plan_move(
     ctx: Context,
     ev: Evaluation,
     election: Judgement,
@@ -87,9 +90,9 @@ def next_node(
     keeper: NodeName | None,
     urgency: Urgency = Urgency.NONE,
 ) -> NodeName | None:
-    """Return the node that the address should move to, failback delay aside; None if it stays.
+    """Enter the address in the placement plan, and return its next node; None if it stays.
 
-    `keeper` is the owner, or None if the address has no node that can keep it.
+    The failback delay is not considered. `keeper` is the owner, or None if no node can keep it.
     """
     ranking, placing = election.verdict, election.verdict.placing
     if placing is None:
@@ -114,7 +117,9 @@ def announce(
     """Enter a state that answers, for the addresses that no other host uses; else `Probing`."""
     announcement = ev.announcement
     decision = election.announce(announcement.addresses, ctx.node)
-    occupied = ctx.first_use.check(ev, lambda ip: ctx.links.admitted(decision.interfaces, ip))
+    occupied = ctx.first_use.check(
+        ev, lambda ip: ctx.own_interfaces.admitted(decision.interfaces, ip)
+    )
     if free := tuple(ip for ip in announcement.addresses if ip not in announcement.unchecked):
         announcement.enter(state)
         announcement.stand_in = None

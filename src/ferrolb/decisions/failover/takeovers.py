@@ -27,11 +27,11 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.cluster import Cluster
     from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.evidence import Evidence
-    from ferrolb.decisions.failover.links import Links
+    from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
     from ferrolb.decisions.failover.prober import Prober
-    from ferrolb.decisions.failover.watch import Watch
+    from ferrolb.decisions.failover.watch import EchoMonitor
     from ferrolb.model import MacAddress, NodeName
-    from ferrolb.protocols.records import Port
+    from ferrolb.protocols.records import NodeInterface
 
 WITNESS_S: Final = 0.05
 """How long a takeover waits for a witness, if this node knows no gateway and no third node."""
@@ -91,15 +91,15 @@ class Takeovers:
         node: NodeName,
         *,
         cluster: Cluster,
-        links: Links,
+        own_interfaces: OwnInterfaces,
         evidence: Evidence,
-        watch: Watch,
+        watch: EchoMonitor,
         prober: Prober,
     ) -> None:
         self._node = node
         self._cluster = cluster
         self._evidence = evidence
-        self._links = links
+        self._own_interfaces = own_interfaces
         self._watch = watch
         self._prober = prober
         self._checks: dict[NodeName, _Checks] = {}
@@ -143,7 +143,7 @@ class Takeovers:
         owner: NodeName,
         ev: Evaluation,
         *,
-        ports: Sequence[Port],
+        interfaces: Sequence[NodeInterface],
         is_segment_alone: bool,
         vetoes: Iterable[tuple[str, MacAddress]],
     ) -> Finding:
@@ -152,7 +152,7 @@ class Takeovers:
         Args:
             owner: the node that has the address.
             ev: the current evaluation of the Service, to which the needed probes are added.
-            ports: the interfaces through which this node would announce.
+            interfaces: the interfaces through which this node would announce.
             is_segment_alone: whether the owner is unreachable only on the address's segment. Other
                 nodes are then pinged there, because their gossip may take another network.
             vetoes: pairs of local interface and MAC address to probe; a reply forbids the takeover.
@@ -167,7 +167,7 @@ class Takeovers:
             if was_vetoed and all(result.answer is None for result in results):
                 checks = self._checks[owner] = _Checks(ev.now)  # it may be this node's link now
         if checks.witnessed_at is None:
-            self._seek_witness(owner, ev, ports, is_segment_alone=is_segment_alone)
+            self._seek_witness(owner, ev, interfaces, is_segment_alone=is_segment_alone)
         if checks.witnessed_at is None and not ev.wait_until(_without_witness_at(checks)):
             return Finding.NO_WITNESS
         since = checks.since if checks.witnessed_at is None else checks.witnessed_at
@@ -180,18 +180,23 @@ class Takeovers:
         return Finding.FREE_WITHOUT_WITNESS if checks.witnessed_at is None else Finding.FREE
 
     def _seek_witness(
-        self, owner: NodeName, ev: Evaluation, ports: Sequence[Port], *, is_segment_alone: bool
+        self,
+        owner: NodeName,
+        ev: Evaluation,
+        interfaces: Sequence[NodeInterface],
+        *,
+        is_segment_alone: bool,
     ) -> None:
         """Probe gateways and clients, and ping other nodes, to show that this one is connected."""
         checks, evidence, both = self._checks[owner], self._evidence, {self._node, owner}
-        names = [port.name for port in ports]
-        hosts = ((name, host) for name in names for host in self._links.witnesses(name))
+        names = [interface.name for interface in interfaces]
+        hosts = ((name, host) for name in names for host in self._own_interfaces.witnesses(name))
         probed = [ProbeTarget(name, host, checks.since) for name, host in hosts]
         if any(self._prober[target].answer for target in probed):
             self._on_witness(owner, ev.now)
             return
         others = evidence.working() - both
-        nearby = (each for port in ports for each in self._cluster.neighbours(port))
+        nearby = (each for interface in interfaces for each in self._cluster.neighbours(interface))
         targets = nearby if is_segment_alone else map(EchoTarget, sorted(others))
         pinged = [*islice((each for each in targets if each.node in others), WITNESSES)]
         # These nodes may be shutting down, so only an answer means something.
@@ -204,7 +209,7 @@ class Takeovers:
         checks.pinged = checks.pinged.union(pinged)
         checks.counts_any_echo |= not (is_segment_alone and (probed or pinged))
         checks.was_cut_off |= bool(failed or lost) and all(failed)
-        checks.knows_others |= bool(pinged or lost or self._links.gateways.keys() & names)
+        checks.knows_others |= bool(pinged or lost or self._own_interfaces.gateways.keys() & names)
 
     def _on_witness(self, owner: NodeName, now: float) -> None:
         checks = self._checks[owner]

@@ -95,7 +95,7 @@ class _Watched:
         self.has_echo = False
 
 
-class Watch:
+class EchoMonitor:
     """Schedules ICMP echoes to nodes, and rates their health. `now` is monotonic seconds."""
 
     def __init__(self, *, failover_s: float) -> None:

@@ -24,7 +24,7 @@ def group_of(obj: JsonObject) -> str:
     return text_at(obj, "apiVersion").rpartition("/")[0]
 
 
-def is_slip(written: str, meant: str) -> bool:
+def is_typo(written: str, meant: str) -> bool:
     """Return whether an API group is a typo for `meant`, and not another project's group.
 
     Other projects have kinds named like ours: Knative's Service, Calico's BGPPeer. Their groups are

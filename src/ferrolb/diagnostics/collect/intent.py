@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.collect.documents import parse_documents
-from ferrolb.diagnostics.collect.groups import group_of, is_slip
+from ferrolb.diagnostics.collect.groups import group_of, is_typo
 from ferrolb.diagnostics.collect.inputs import (
     MAX_INPUT_BYTES,
     build_kustomization,
@@ -190,7 +190,7 @@ def _problem(obj: JsonObject) -> str:
         if not text_at(obj, *field.split(".")):
             return f"has no {field}"
     group, meant = group_of(obj), _NAMES.get(kind.strip().lower())
-    if meant and (kind, group) != (meant.kind, meant.group) and is_slip(group, meant.group):
+    if meant and (kind, group) != (meant.kind, meant.group) and is_typo(group, meant.group):
         is_known = group.lower() in ("", meant.group)
         unknown = "" if is_known else f"has the unknown API group {quote_short(group)}: it "
         return f"{unknown}needs kind {meant.kind} and apiVersion {meant.api_version}"

@@ -39,7 +39,7 @@ class Extract(Generic[V]):
 
 
 @dataclass(frozen=True, slots=True)
-class Watch(Generic[T]):
+class WatchedKind(Generic[T]):
     """A kind to watch, with its namespace, its decoder and the cache to fill."""
 
     resource: kube.Resource
@@ -54,7 +54,7 @@ class Cluster:
     def __init__(self, namespace: str, resources: Iterable[kube.Resource]) -> None:
         """Create the caches, with one for each of `resources` in MetalLB's `namespace`."""
         self.namespace: Final = namespace
-        self.watches: Final[dict[str, Watch[Any]]] = {}
+        self.watches: Final[dict[str, WatchedKind[Any]]] = {}
         """The caches that the caller must keep current, by kind."""
         self._is_changed = True
         self._gaps: object = None
@@ -81,7 +81,7 @@ class Cluster:
     ) -> kube.Cache[T]:
         """Register a Kubernetes kind to be watched, and return the cache for its objects."""
         cache: kube.Cache[T] = kube.Cache()
-        self.watches[resource.kind] = Watch(resource, namespace, cache, decode)
+        self.watches[resource.kind] = WatchedKind(resource, namespace, cache, decode)
         return cache
 
     def next_snapshot(self, outdated: Collection[kube.Resource]) -> Snapshot | None:

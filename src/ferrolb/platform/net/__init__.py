@@ -32,14 +32,14 @@ from ferrolb.platform.net.expiring_addresses import (
 from ferrolb.platform.net.frames import FrameDriver, FrameHealth, FrameObserver, SocketFailure
 from ferrolb.platform.net.gossip import GossipBindError, GossipDriver
 from ferrolb.platform.net.groups import GroupMemberships, GroupReport
-from ferrolb.platform.net.links import (
-    Link,
+from ferrolb.platform.net.interfaces import (
+    KernelInterface,
     interface_names,
     interfaces_down,
     interfaces_for,
     node_macs,
 )
-from ferrolb.platform.net.monitor import LinkMonitor
+from ferrolb.platform.net.monitor import InterfaceMonitor
 from ferrolb.platform.net.neighbours import (
     addresses_of,
     default_gateways,
@@ -49,7 +49,7 @@ from ferrolb.platform.net.neighbours import (
 from ferrolb.platform.net.node_settings import forwards_ipv4, is_wireless, read_rp_filter
 from ferrolb.platform.net.own_addresses import (
     answered_by_kernel,
-    answers_for_other_links,
+    answers_for_other_interfaces,
     read_arp_ignore,
 )
 from ferrolb.platform.net.packet import (
@@ -109,8 +109,8 @@ __all__ = [
     "GroupMemberships",
     "GroupReport",
     "InterfaceGoneError",
-    "Link",
-    "LinkMonitor",
+    "InterfaceMonitor",
+    "KernelInterface",
     "MissingCapabilityError",
     "NetError",
     "NetlinkError",
@@ -129,7 +129,7 @@ __all__ = [
     "aes_gcm",
     "answered_by_kernel",
     "answering_loop",
-    "answers_for_other_links",
+    "answers_for_other_interfaces",
     "connections_of",
     "count_connections",
     "default_gateways",

@@ -1,4 +1,4 @@
-"""Follows the kernel's links and addresses: subscribes, reads all once, then changes only."""
+"""Follows the kernel's interfaces and addresses: subscribes, reads all once, then changes only."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import socket
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.net.errors import NetlinkError
-from ferrolb.platform.net.links import Link, LinkTable
+from ferrolb.platform.net.interfaces import InterfaceTable, KernelInterface
 from ferrolb.platform.net.netlink import (
     RTMGRP_IPV4_IFADDR,
     RTMGRP_IPV6_IFADDR,
@@ -35,32 +35,32 @@ MAX_DATAGRAMS: Final = 64
 """The most netlink datagrams read at once, so that a flood does not delay ARP and NDP replies."""
 
 RESTART_S: Final = 0.05
-"""Pause before links and addresses are dumped again; it bounds the work in a storm of changes."""
+"""Pause before interfaces are dumped again; it bounds the work in a storm of changes."""
 
 _DUMPS: Final = (MessageType.GET_LINK, MessageType.GET_ADDRESS)
 _GROUPS: Final = RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR
 _KERNEL: Final = 0
 
 
-class LinkMonitor:
-    """Calls `on_change` with all links: once they are known, and once for each batch of changes."""
+class InterfaceMonitor:
+    """Calls `on_change` with all interfaces: once they are known, and for each batch of changes."""
 
-    def __init__(self, on_change: Callable[[Mapping[int, Link]], None]) -> None:
+    def __init__(self, on_change: Callable[[Mapping[int, KernelInterface]], None]) -> None:
         self._on_change = on_change
-        self._table = LinkTable()
-        self._links: Mapping[int, Link] = {}
+        self._table = InterfaceTable()
+        self._interfaces: Mapping[int, KernelInterface] = {}
         self._sequence = 0
         self._dumps_left: list[MessageType] = []
         self.restarts = 0
-        """How often all links and addresses had to be dumped again, as after a lost message."""
+        """How often all interfaces had to be dumped again, as after a lost message."""
 
     @property
-    def links(self) -> Mapping[int, Link]:
-        """The links by index, as last reported."""
-        return self._links
+    def by_index(self) -> Mapping[int, KernelInterface]:
+        """The interfaces by index, as last reported."""
+        return self._interfaces
 
     async def run(self) -> None:
-        """Follow the links until cancelled."""
+        """Follow the interfaces until cancelled."""
         while True:
             await self._follow()
             self.restarts += 1
@@ -68,7 +68,7 @@ class LinkMonitor:
             await asyncio.sleep(RESTART_S)
 
     async def _follow(self) -> None:
-        """Dump all links and addresses, then follow changes; return when a message was lost.
+        """Dump all interfaces and addresses, then follow changes; return when a message was lost.
 
         Each call opens a new socket: the old one may still have half a dump queued, and would
         refuse another.
@@ -127,14 +127,14 @@ class LinkMonitor:
             sock.send(encode_dump_request(self._dumps_left[0], sequence=self._sequence))
 
     def _notify(self, *, is_new_reading: bool) -> None:
-        """Call `on_change` if the links have changed, or were all read anew from the kernel.
+        """Call `on_change` if the interfaces have changed, or were all read anew from the kernel.
 
-        In the latter case, a link that looks unchanged may have been recreated with the same index.
+        In the latter case, one that looks unchanged may have been recreated with the same index.
         """
-        links = self._table.links()
-        if links != self._links or is_new_reading:
-            self._links = links
-            self._on_change(links)
+        interfaces = self._table.interfaces()
+        if interfaces != self._interfaces or is_new_reading:
+            self._interfaces = interfaces
+            self._on_change(interfaces)
 
 
 def _open_socket() -> socket.socket:

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from ferrolb.model import IPAddress
-    from ferrolb.platform.net.links import Link
+    from ferrolb.platform.net.interfaces import KernelInterface
     from ferrolb.protocols.arp_ndp import Interface
 
 _SETTINGS: Final = Path("/proc/sys/net/ipv4/conf")
@@ -35,34 +35,34 @@ def read_arp_ignore(interface: str) -> int:
         return min(_ONLY_ITS_OWN)
 
 
-def answers_for_other_links(interface: str) -> bool:
+def answers_for_other_interfaces(interface: str) -> bool:
     """Return whether an interface answers ARP for the addresses of other interfaces."""
     return read_arp_ignore(interface) not in {*_ONLY_ITS_OWN, _NEVER}
 
 
 def answered_by_kernel(
-    links: Mapping[int, Link],
-    interfaces: Mapping[int, Interface],
+    interfaces: Mapping[int, KernelInterface],
+    usable: Mapping[int, Interface],
     *,
     arp_ignore: Callable[[str], int] = read_arp_ignore,
 ) -> dict[IPAddress, str]:
     """Return the node's addresses for which its kernel answers ARP or NDP on these interfaces.
 
-    Each maps to the name of the link that has it. IPv4 addresses count even on a link that is down,
+    Each maps to the name of its interface. IPv4 addresses count even on one that is down,
     such as kube-proxy's `kube-ipvs0`. For IPv6, an interface answers only for its own addresses.
     """
     settings = {
         interface.index: arp_ignore(interface.name)
-        for interface in interfaces.values()
+        for interface in usable.values()
         if interface.has_arp
     }
     found: dict[IPAddress, str] = {}
-    for link in links.values():
-        has_arp = _answers_for(link.index, settings.items())
-        has_ndp = link.index in interfaces and interfaces[link.index].has_ndp
-        for ip in link.addresses:
+    for interface in interfaces.values():
+        has_arp = _answers_for(interface.index, settings.items())
+        has_ndp = interface.index in usable and usable[interface.index].has_ndp
+        for ip in interface.addresses:
             if has_arp if ip.version == 4 else has_ndp:
-                found.setdefault(ip, link.name)
+                found.setdefault(ip, interface.name)
     return found
 
 

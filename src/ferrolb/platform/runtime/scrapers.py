@@ -48,7 +48,7 @@ _UNAUTHORIZED: Final = Page(
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Verdict:
+class _CachedReview:
     refusal: Page | None
     """The error response for this scraper; None if it may read."""
     since: float
@@ -61,8 +61,8 @@ class ScrapersOnly:
         self._app = app
         self._client = client
         self._questions = asyncio.Semaphore(_MAX_QUESTIONS)
-        self._allowed: dict[bytes, _Verdict] = {}
-        self._refused: dict[bytes, _Verdict] = {}
+        self._allowed: dict[bytes, _CachedReview] = {}
+        self._refused: dict[bytes, _CachedReview] = {}
         """The cached refusals of scrapers' tokens, by a hash of the token, the oldest first."""
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -100,7 +100,7 @@ class ScrapersOnly:
         _remember(
             self._allowed if refusal is None else self._refused,
             key,
-            _Verdict(refusal=refusal, since=now),
+            _CachedReview(refusal=refusal, since=now),
         )
         return refusal
 
@@ -114,7 +114,7 @@ class ScrapersOnly:
         return Page(body=text.encode(), status=403)
 
 
-def _remember(known: dict[bytes, _Verdict], key: bytes, verdict: _Verdict) -> None:
+def _remember(known: dict[bytes, _CachedReview], key: bytes, verdict: _CachedReview) -> None:
     if len(known) >= _MAX_KNOWN:
         del known[next(iter(known))]
     known[key] = verdict

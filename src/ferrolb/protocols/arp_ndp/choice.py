@@ -107,7 +107,7 @@ class InterfaceChoice:
         """Return an interface's priority for answering ARP or NDP for an address; higher wins.
 
         It decides among interfaces on one segment. Other nodes predict the winner with
-        `records.answering_ports`, which must use the same order.
+        `records.answering_interfaces`, which must use the same order.
         """
         interface = responder.interface
         is_inside = any(ip in subnet for subnet in interface.subnets)

@@ -96,7 +96,11 @@ class Reach:
                 failed: it has become the port of a bridge, for example.
         """
         before = self._working
-        self._working = {card.name: card for card in working if not is_virtual_router(card.mac)}
+        self._working = {
+            interface.name: interface
+            for interface in working
+            if not is_virtual_router(interface.mac)
+        }
         self._down = down.keys()
         for name, interface in before.items():
             if name in down or name not in existing:
@@ -157,20 +161,20 @@ class Reach:
         an IPv6 pool, it counts if it is in that of an IPv4 pool, or if no other can do NDP.
         """
         used = [c for c in self._working.values() if c.subnets or self._requested.get(c.name)]
-        able = [card for card in used if card.has_ndp]
+        able = [interface for interface in used if interface.has_ndp]
         if len(able) == len(used) or not is_pooled(_ALL_IPV6):
             return
-        served = {net for card in able for net in card.subnets if is_pooled(net)}
+        served = {net for interface in able for net in interface.subnets if is_pooled(net)}
         serves_ipv6 = any(net.version == 6 for net in served)
-        for card in (card for card in used if not card.has_ndp):
-            pooled = sorted(filter(is_pooled, card.subnets - served), key=str)
+        for interface in (interface for interface in used if not interface.has_ndp):
+            pooled = sorted(filter(is_pooled, interface.subnets - served), key=str)
             networks = [net for net in pooled if net.version == 6]
             if not able or (pooled and not networks and not serves_ipv6):
                 networks = [_ALL_IPV6]
             if networks:
                 yield FailedInterface(
-                    name=card.name,
-                    segments=frozenset(segments_of(card)),
+                    name=interface.name,
+                    segments=frozenset(segments_of(interface)),
                     networks=tuple(networks),
                     lacks_ndp=True,
                 )

@@ -26,7 +26,13 @@ from ferrolb.protocols.records.entries import (
     decode_message,
     encode_message,
 )
-from ferrolb.protocols.records.facts import Facts, Port, answering_ports, decode_facts, encode_facts
+from ferrolb.protocols.records.facts import (
+    Facts,
+    NodeInterface,
+    answering_interfaces,
+    decode_facts,
+    encode_facts,
+)
 from ferrolb.protocols.records.replica import FactsChanged, Replica, fits
 
 __all__ = [
@@ -41,15 +47,15 @@ __all__ = [
     "Facts",
     "FactsChanged",
     "Message",
+    "NodeInterface",
     "Ping",
-    "Port",
     "Reached",
     "Record",
     "Replica",
     "Silent",
     "Stopped",
     "Withdrawn",
-    "answering_ports",
+    "answering_interfaces",
     "decode_facts",
     "decode_message",
     "encode_facts",

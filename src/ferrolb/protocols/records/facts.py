@@ -25,7 +25,7 @@ _SHUTTING_DOWN: Final = 8
 
 
 @dataclass(frozen=True, kw_only=True)
-class Port:
+class NodeInterface:
     """A working interface of a node."""
 
     name: str
@@ -33,7 +33,7 @@ class Port:
     addresses: tuple[IPv4Interface | IPv6Interface, ...] = ()
     """The node's own addresses with their prefix lengths, without link-local ones."""
     group: int = 0
-    """A number that the node's ports on one segment have in common; 0 if this is the only one."""
+    """A number shared by the node's interfaces on one segment; 0 if this is the only one."""
 
     @cached_property
     def segments(self) -> frozenset[IPNetwork | str]:
@@ -44,25 +44,31 @@ class Port:
         return frozenset(own.network for own in self.addresses) or frozenset({self.name})
 
     def address_beside(self, ip: IPAddress) -> IPAddress | None:
-        """Return the node's own address in the subnet of `ip`; None if the port has none."""
+        """Return the node's own address in the subnet of `ip`; None if it has none."""
         return next((own.ip for own in self.addresses if ip in own.network), None)
 
 
-def answering_ports(ports: Iterable[Port], rule: InterfaceRule, ip: IPAddress) -> list[Port]:
+def answering_interfaces(
+    interfaces: Iterable[NodeInterface], rule: InterfaceRule, ip: IPAddress
+) -> list[NodeInterface]:
     """Return the interfaces on which a node answers ARP or NDP for an address: one per segment.
 
     It is the choice that the node's `arp_ndp.Announcer` makes.
     """
 
-    def rank(port: Port) -> tuple[bool, bool]:
-        return rule.is_named(port.name), port.address_beside(ip) is not None
+    def rank(interface: NodeInterface) -> tuple[bool, bool]:
+        return rule.is_named(interface.name), interface.address_beside(ip) is not None
 
-    best: dict[int | str, Port] = {}
-    for port in ports:
-        if rule.is_named(port.name) if is_virtual_router(port.mac) else rule.admits(port.name):
-            segment = port.group or port.name
-            if segment not in best or rank(port) > rank(best[segment]):
-                best[segment] = port
+    best: dict[int | str, NodeInterface] = {}
+    for interface in interfaces:
+        if (
+            rule.is_named(interface.name)
+            if is_virtual_router(interface.mac)
+            else rule.admits(interface.name)
+        ):
+            segment = interface.group or interface.name
+            if segment not in best or rank(interface) > rank(best[segment]):
+                best[segment] = interface
     return [*best.values()]
 
 
@@ -70,7 +76,7 @@ def answering_ports(ports: Iterable[Port], rule: InterfaceRule, ip: IPAddress) -
 class Facts:
     """What a speaker tells the others about its node: interfaces, MACs and failover state."""
 
-    ports: tuple[Port, ...] = ()
+    interfaces: tuple[NodeInterface, ...] = ()
     """The node's working interfaces; of several on one segment, the preferred one comes first."""
     is_returning: bool = False
     """An interface's link has come back up, and no host has answered through it since."""
@@ -78,7 +84,7 @@ class Facts:
     """The speaker is leaving, and the kubelet has stopped before it."""
     oldest_protocol: int = len(_SAW_PROTOCOL)
     """The lowest protocol of a speaker in the gossip, or of one that may only be restarting."""
-    mark: bytes = b""
+    metadata: bytes = b""
     """The speaker's complete gossip metadata, used to elect the owners of layer-2 addresses.
 
     The gossip itself carries only the first 512 bytes.
@@ -92,17 +98,17 @@ def encode_facts(facts: Facts) -> bytes:
     writer = Writer()
     flags = facts.is_returning * _RETURNING | facts.is_shutting_down * _SHUTTING_DOWN
     writer.u8(flags | _SAW_PROTOCOL.get(facts.oldest_protocol, 0))
-    writer.u16(len(facts.ports))
-    for port in facts.ports:
-        write_name(port.name, writer)
-        writer.put(port.mac)
-        writer.u16(port.group)
-        writer.u16(len(port.addresses))
-        for own in port.addresses:
+    writer.u16(len(facts.interfaces))
+    for interface in facts.interfaces:
+        write_name(interface.name, writer)
+        writer.put(interface.mac)
+        writer.u16(interface.group)
+        writer.u16(len(interface.addresses))
+        for own in interface.addresses:
             write_address(own.ip, writer)
             writer.u8(own.network.prefixlen)
-    writer.u32(len(facts.mark))
-    writer.put(facts.mark)
+    writer.u32(len(facts.metadata))
+    writer.put(facts.metadata)
     writer.u16(len(facts.macs))
     writer.put(b"".join(sorted(facts.macs)))
     return writer.data()
@@ -118,8 +124,8 @@ def decode_facts(data: bytes) -> Facts:
     flags = reader.u8()
     seen = (protocol for protocol, flag in _SAW_PROTOCOL.items() if flags & flag)
     return Facts(
-        ports=tuple(_read_port(reader) for _ in range(reader.u16())),
-        mark=reader.take(reader.u32()),
+        interfaces=tuple(_read_interface(reader) for _ in range(reader.u16())),
+        metadata=reader.take(reader.u32()),
         macs=frozenset(MacAddress(reader.take(6)) for _ in range(reader.u16())),
         is_returning=bool(flags & _RETURNING),
         is_shutting_down=bool(flags & _SHUTTING_DOWN),
@@ -127,12 +133,12 @@ def decode_facts(data: bytes) -> Facts:
     )
 
 
-def _read_port(reader: Reader) -> Port:
+def _read_interface(reader: Reader) -> NodeInterface:
     name, mac, group = read_name(reader), MacAddress(reader.take(6)), reader.u16()
     if mac[0] & 1:
-        raise WireError("a port has the MAC address of a group")
+        raise WireError("an interface has the MAC address of a group")
     pairs = [(read_address(reader), reader.u8()) for _ in range(reader.u16())]
     if any(length > ip.max_prefixlen for ip, length in pairs):
         raise WireError("a prefix is longer than its address")
     addresses = tuple(ip_interface(f"{ip}/{length}") for ip, length in pairs)
-    return Port(name=name, mac=mac, addresses=addresses, group=group)
+    return NodeInterface(name=name, mac=mac, addresses=addresses, group=group)

@@ -78,7 +78,7 @@ class FactsChanged:
 
     node: NodeName
     is_mark_alone: bool = False
-    """Whether only the speaker's gossip metadata (`mark`) or its node's MAC addresses changed."""
+    """Whether only the speaker's gossip metadata or its node's MAC addresses changed."""
 
 
 class _Stored(NamedTuple):
@@ -371,7 +371,7 @@ class Replica:
             return ()
         self.facts[node], self._versions[node] = facts, part.version
         is_mark_alone = before is not None and facts == replace(
-            before, mark=facts.mark, macs=facts.macs
+            before, metadata=facts.metadata, macs=facts.macs
         )
         return () if facts == before else (FactsChanged(node, is_mark_alone),)
 

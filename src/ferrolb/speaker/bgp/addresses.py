@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from ipaddress import IPv4Address
 
     from ferrolb.model import IPAddress, NodeName
-    from ferrolb.platform.net import Link
+    from ferrolb.platform.net import KernelInterface
 
 
 class NodeAddresses:
@@ -19,12 +19,12 @@ class NodeAddresses:
 
     def __init__(self, node: NodeName) -> None:
         self._node = node
-        self.links: Mapping[int, Link] = {}
+        self.interfaces: Mapping[int, KernelInterface] = {}
         self.of_node: tuple[IPAddress, ...] = ()
 
-    def set_links(self, links: Mapping[int, Link]) -> None:
+    def set_interfaces(self, interfaces: Mapping[int, KernelInterface]) -> None:
         """Store the node's current interfaces."""
-        self.links = links
+        self.interfaces = interfaces
 
     def set_of_node(self, addresses: tuple[IPAddress, ...]) -> None:
         """Store the addresses that the Node's status lists."""
@@ -35,8 +35,12 @@ class NodeAddresses:
 
         The list is empty if no interface has that address.
         """
-        link = self._link_with(local)
-        return [] if link is None else rank_addresses(local, link.preferred(), of_node=self.of_node)
+        interface = self._interface_with(local)
+        return (
+            []
+            if interface is None
+            else rank_addresses(local, interface.preferred(), of_node=self.of_node)
+        )
 
     def identifier(self) -> IPv4Address:
         """Return the router ID for sessions whose interface has no IPv4 address.
@@ -44,7 +48,7 @@ class NodeAddresses:
         It is an IPv4 address from the Node's status, or else a hash of the node's name. Addresses
         on a local interface are preferred, because nodes behind NAT may share an external one.
         """
-        ranked = sorted(self.of_node, key=lambda ip: self._link_with(ip) is None)
+        ranked = sorted(self.of_node, key=lambda ip: self._interface_with(ip) is None)
         return node_identifier(self._node, ranked)
 
     def is_replaced(self, local: IPAddress, *, router: IPAddress) -> bool:
@@ -52,10 +56,12 @@ class NodeAddresses:
 
         Without a replacement the address may return, as after a DHCP renewal, and TCP continues.
         """
-        if local.is_link_local or local.is_loopback or self._link_with(local) is not None:
+        if local.is_link_local or local.is_loopback or self._interface_with(local) is not None:
             return False
-        subnets = (subnet for link in self.links.values() for subnet in link.subnets)
+        subnets = (subnet for interface in self.interfaces.values() for subnet in interface.subnets)
         return any(local in subnet or router in subnet for subnet in subnets)
 
-    def _link_with(self, ip: IPAddress) -> Link | None:
-        return next((link for link in self.links.values() if ip in link.addresses), None)
+    def _interface_with(self, ip: IPAddress) -> KernelInterface | None:
+        return next(
+            (interface for interface in self.interfaces.values() if ip in interface.addresses), None
+        )

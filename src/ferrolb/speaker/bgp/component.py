@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.config import BgpConfig
     from ferrolb.model import IPAddress, ServiceKey
     from ferrolb.platform.kube import Change, NodeObject, RawObject
-    from ferrolb.platform.net import LinkMonitor
+    from ferrolb.platform.net import InterfaceMonitor
     from ferrolb.protocols.bgp import Peer
     from ferrolb.speaker.bgp.router import Router
     from ferrolb.speaker.members.component import OtherSpeakers
@@ -53,7 +53,7 @@ class Bgp:
     def __init__(
         self,
         shared: Shared,
-        links: LinkMonitor,
+        monitor: InterfaceMonitor,
         speakers: OtherSpeakers,
         *,
         wake_all: Callable[[], None],
@@ -65,7 +65,7 @@ class Bgp:
         """
         options = shared.options
         self._shared = shared
-        self._links = links
+        self._monitor = monitor
         self._wake_all = wake_all
         self._reload = reload
         self._backend_changed = asyncio.Event()
@@ -99,7 +99,7 @@ class Bgp:
             has_frr_k8s=lambda: not shared.watches.frr_configurations.is_absent,
         )
         self.bfd: Final = self._native.bfd
-        self._frr = FrrBackend(shared, links, changed=self._on_backend, reload=reload)
+        self._frr = FrrBackend(shared, monitor, changed=self._on_backend, reload=reload)
         self._backend = self._frr if options.is_frr_k8s else self._native
         self._routes = RouteAnnouncer(shared, self._backend, self._reports)
         self._peer_events = PeerEvents(shared.watches.bgp_peers, shared.recorder)
@@ -187,10 +187,10 @@ class Bgp:
         remark = self.configuration.remark
         return status_lines(self._shared.node, remark, self.routers(), now=now, bfd=self.bfd)
 
-    def links_changed(self) -> None:
+    def interfaces_changed(self) -> None:
         """Tell the BGP backends that the node's interfaces or their addresses have changed."""
-        self._frr.links_changed()
-        self._native.set_links(self._links.links)
+        self._frr.interfaces_changed()
+        self._native.set_interfaces(self._monitor.by_index)
 
     def _will_return(self) -> bool:
         """Return whether a stopping speaker is probably just restarting, while its node stays up.

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ferrolb.model import BgpPeer, IPAddress, Route, ServiceKey
     from ferrolb.platform.kube import Change, FrrNodeStateObject, RawObject
-    from ferrolb.platform.net import LinkMonitor
+    from ferrolb.platform.net import InterfaceMonitor
     from ferrolb.speaker.shared import Shared
 
 _KEPT: Final = "; until this is fixed, routers keep their old routes"
@@ -37,7 +37,7 @@ class FrrBackend:
     def __init__(
         self,
         shared: Shared,
-        links: LinkMonitor,
+        monitor: InterfaceMonitor,
         *,
         changed: Callable[[], None],
         reload: Callable[[], None],
@@ -48,7 +48,7 @@ class FrrBackend:
         the result of `faults` may have.
         """
         self._shared = shared
-        self._links = links
+        self._monitor = monitor
         self._changed = changed
         self._reload = reload
         self._configurations = shared.watches.frr_configurations
@@ -89,7 +89,7 @@ class FrrBackend:
         """
         if config != self._config:
             self._config = config
-            self.links_changed()
+            self.interfaces_changed()
             self._frr.reconsider()
             self._changed()
         self._frr.touch()
@@ -102,11 +102,13 @@ class FrrBackend:
             self._routes.pop(key, None)
         self._frr.touch()
 
-    def links_changed(self) -> None:
+    def interfaces_changed(self) -> None:
         """Check which source addresses of BGPPeers the node has."""
         wanted = {peer.source_address for peer in self._config.peers} - {None}
-        links = self._links.links.values() if wanted else ()
-        sources = frozenset(ip for link in links for ip in link.addresses if ip in wanted)
+        interfaces = self._monitor.by_index.values() if wanted else ()
+        sources = frozenset(
+            ip for interface in interfaces for ip in interface.addresses if ip in wanted
+        )
         if sources != self._sources:
             self._sources = sources
             self._frr.reconsider()

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.config import BgpConfig
     from ferrolb.model import BfdProfile, BgpPeer, IPAddress, NodeName, Route, ServiceKey
-    from ferrolb.platform.net import BgpSession, Link
+    from ferrolb.platform.net import BgpSession, KernelInterface
 
 DRAIN_S: Final = 0.5
 """At shutdown, the time between marking routes with GRACEFUL_SHUTDOWN and withdrawing them.
@@ -118,9 +118,9 @@ class NativeBgp:
                 self._table.rename(name, peer.name)
                 router.rename(peer, partial(self._table.routes_of, peer.name))
 
-    def set_links(self, links: Mapping[int, Link]) -> None:
+    def set_interfaces(self, interfaces: Mapping[int, KernelInterface]) -> None:
         """Use these interfaces for next hops and unnumbered peers."""
-        self._addresses.set_links(links)
+        self._addresses.set_interfaces(interfaces)
         self._follow_addresses()
         if any(peer.interface for peer in self._peers.values()):
             self._changed.set()
@@ -198,8 +198,10 @@ class NativeBgp:
     def _apply(self, group: asyncio.TaskGroup) -> None:
         """End the BGP sessions of removed or changed peers, and start the missing ones."""
         named = {peer.interface for peer in self._peers.values() if peer.interface}
-        links = {link.name: link for link in self._addresses.links.values()}
-        self._discovery.follow({name: links.get(name) for name in named}, group)
+        interfaces = {
+            interface.name: interface for interface in self._addresses.interfaces.values()
+        }
+        self._discovery.follow({name: interfaces.get(name) for name in named}, group)
         for name, router in list(self._routers.items()):
             is_same = self._peers.get(name) == router.peer
             addresses = self._addresses_of(router.peer)

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ipaddress import IPv6Address
 
     from ferrolb.model import IPAddress
-    from ferrolb.platform.net import Link
+    from ferrolb.platform.net import KernelInterface
 
 INTERVAL_S: Final = 4.0
 """Seconds between router advertisements, and between solicitations while there is no connection.
@@ -33,7 +33,7 @@ class Discovery:
         *,
         is_connected: Callable[[str], bool],
         changed: Callable[[], None],
-        open_socket: Callable[[Link], DiscoverySocket] = DiscoverySocket,
+        open_socket: Callable[[KernelInterface], DiscoverySocket] = DiscoverySocket,
     ) -> None:
         """Create the router discovery; it searches no interface until `follow` is called.
 
@@ -44,7 +44,7 @@ class Discovery:
         self._is_connected = is_connected
         self._changed = changed
         self._open_socket = open_socket
-        self._links: Mapping[str, Link | None] = {}
+        self._interfaces: Mapping[str, KernelInterface | None] = {}
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._addresses: dict[str, IPv6Address] = {}
         self._problems: dict[str, str] = {}
@@ -53,49 +53,53 @@ class Discovery:
         # interfaces on which the first solicitation may still be answered
         self._waiting: set[str] = set()
 
-    def address(self, interface: str) -> IPv6Address | None:
+    def address(self, name: str) -> IPv6Address | None:
         """Return the link-local address of the BGP router on an interface; None if unknown."""
-        return self._addresses.get(interface)
+        return self._addresses.get(name)
 
-    def addresses(self, interface: str) -> tuple[IPAddress, ...]:
+    def addresses(self, name: str) -> tuple[IPAddress, ...]:
         """Return the addresses to try: the link-local one, then the other end of a /30 or /31.
 
         FRR on such a subnet sends router advertisements, but accepts only the IPv4 connection.
         """
-        link, six = self._links.get(interface), self.address(interface)
-        if link is None or not link.has_carrier:
+        interface, six = self._interfaces.get(name), self.address(name)
+        if interface is None or not interface.has_carrier:
             return ()
-        if six is None and interface in self._waiting and not self._is_connected(interface):
+        if six is None and name in self._waiting and not self._is_connected(name):
             return ()
-        return tuple(ip for ip in (six, other_end(link.preferred())) if ip is not None)
+        return tuple(ip for ip in (six, other_end(interface.preferred())) if ip is not None)
 
-    def problem(self, interface: str) -> str:
+    def problem(self, name: str) -> str:
         """Return why no router was found on an interface; empty while one may still answer."""
-        cause = _obstacle(self._links.get(interface)) or self._problems.get(interface, "")
-        return cause and f"interface {quote_short(interface)} {cause}"
+        cause = _obstacle(self._interfaces.get(name)) or self._problems.get(name, "")
+        return cause and f"interface {quote_short(name)} {cause}"
 
-    def follow(self, links: Mapping[str, Link | None], group: asyncio.TaskGroup) -> None:
+    def follow(
+        self, interfaces: Mapping[str, KernelInterface | None], group: asyncio.TaskGroup
+    ) -> None:
         """Search for BGP routers on exactly these interfaces; a missing one maps to None."""
-        before, self._links = self._links, links
+        before, self._interfaces = self._interfaces, interfaces
         for name in list(self._tasks):
-            if _identity(links.get(name)) != _identity(before[name]):
+            if _identity(interfaces.get(name)) != _identity(before[name]):
                 self._tasks.pop(name).cancel()
                 self._addresses.pop(name, None)
                 self._problems.pop(name, None)
                 self._waiting.discard(name)
-        for name, link in links.items():
-            if link is not None and not _obstacle(link) and name not in self._tasks:
+        for name, interface in interfaces.items():
+            if interface is not None and not _obstacle(interface) and name not in self._tasks:
                 self._waiting.add(name)
-                self._tasks[name] = group.create_task(self._run(link), name=f"router on {name}")
+                self._tasks[name] = group.create_task(
+                    self._run(interface), name=f"router on {name}"
+                )
 
-    async def _run(self, link: Link) -> None:
+    async def _run(self, interface: KernelInterface) -> None:
         while True:
             try:
-                with closing(self._open_socket(link)) as sock:
-                    await self._search(link.name, sock)
+                with closing(self._open_socket(interface)) as sock:
+                    await self._search(interface.name, sock)
             except OSError as error:
-                self._report(link.name, f"cannot send router advertisements: {error.strerror}")
-                self._stop_waiting(link.name)
+                self._report(interface.name, f"cannot send router advertisements: {error.strerror}")
+                self._stop_waiting(interface.name)
             await asyncio.sleep(INTERVAL_S)
 
     async def _search(self, name: str, sock: DiscoverySocket) -> None:
@@ -135,14 +139,20 @@ class Discovery:
         self._changed()
 
 
-def _obstacle(link: Link | None) -> str:
-    if link is None:
+def _obstacle(interface: KernelInterface | None) -> str:
+    if interface is None:
         return "does not exist"
-    if not link.has_carrier:
+    if not interface.has_carrier:
         return "is down"
-    return "" if link.link_local else "has no IPv6 link-local address"
+    return "" if interface.link_local else "has no IPv6 link-local address"
 
 
-def _identity(link: Link | None) -> object:
+def _identity(interface: KernelInterface | None) -> object:
     """Return the properties of an interface whose change ends its unnumbered BGP session."""
-    return link and (link.index, link.incarnation, link.has_carrier, link.link_local, link.mac)
+    return interface and (
+        interface.index,
+        interface.incarnation,
+        interface.has_carrier,
+        interface.link_local,
+        interface.mac,
+    )

@@ -16,14 +16,14 @@ from ferrolb.decisions.config import MAX_FACTS, ConnectionFacts
 from ferrolb.decisions.connections import (
     LEASE_S,
     Carried,
+    ForwardingInterface,
     Offer,
     Passing,
     Peers,
-    Port,
     buckets_of,
     filtered,
     offer_word,
-    own_ports,
+    own_interfaces,
     passing_for,
     unreachable,
 )
@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import View
     from ferrolb.decisions.config import Condition
     from ferrolb.model import IPAddress, NodeName
-    from ferrolb.platform.net import Link
+    from ferrolb.platform.net import KernelInterface
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.members.membership import Members
     from ferrolb.speaker.shared import Shared
@@ -123,7 +123,7 @@ class Connections:
         return self._carried.addresses
 
     def touch(self) -> None:
-        """Schedule an nftables update: speakers, links or announced Services have changed."""
+        """Schedule an nftables update: speakers, interfaces or announced Services have changed."""
         self._kernel.touch()
 
     def reconcile(self, key: ServiceKey, view: View | None) -> None:
@@ -164,28 +164,31 @@ class Connections:
             await self._kernel.run(self._update)
 
     async def _update(self) -> None:
-        links = {link.name for link in self._interfaces.links.values()}
-        obstacle = self._fault or await self._proxy.obstacle(links)
-        now, ports = self._shared.now(), self._ports()
+        known = {interface.name for interface in self._interfaces.by_index.values()}
+        obstacle = self._fault or await self._proxy.obstacle(known)
+        now, interfaces = self._shared.now(), self._forwarding_interfaces()
         routed = (ip for key in self._routed() for ip in self._addresses.get(key, ()))
         self._carried.on_announced((*self._announced(), *routed), now=now)
         if (members := self._members) is not None:
-            self._peers.on_members(members.metadata.working_marks, now=now)
+            self._peers.on_members(members.metadata.of_working_peers, now=now)
             if self._peers.absent:
                 self._has_absent.set()
-        self._report(obstacle, ports)
+        self._report(obstacle, interfaces)
         if obstacle:
             self._offer(None)
             if self._kernel.written is not None:
                 await self._kernel.apply((Passing(), self._kernel.written[1]))
             return
-        offer = Offer(buckets=buckets_of(self._carried.addresses), ports=ports)
+        offer = Offer(buckets=buckets_of(self._carried.addresses), interfaces=interfaces)
         passing = passing_for(
-            self._shared.node, self._every_address(), ports=ports, offers=self._peers.offers
+            self._shared.node,
+            self._every_address(),
+            interfaces=interfaces,
+            offers=self._peers.offers,
         )
         if self._kernel.written is not None:  # a node without rules would break the chain
             self._offer(offer)
-        versions = frozenset(ip.version for port in ports for ip in port.ips)
+        versions = frozenset(ip.version for interface in interfaces for ip in interface.ips)
         await self._kernel.apply((passing, versions))
         if (error := self._kernel.error) is None:
             self._offer(offer)
@@ -198,14 +201,14 @@ class Connections:
             word = "" if offer is None else offer_word(offer)
             self._members.metadata.publish_offer(word, is_urgent=bool(self._buckets & ~before))
 
-    def _report(self, obstacle: str, ports: tuple[Port, ...]) -> None:
+    def _report(self, obstacle: str, interfaces: tuple[ForwardingInterface, ...]) -> None:
         self._facts = facts = ConnectionFacts(
             carried=self._carried.connections,
             obstacle=obstacle,
             has_seen_traffic=self._rules.has_seen_traffic and self._kernel.is_in_force,
-            nodes_filtered=tuple(sorted(self._filtered(ports))[:MAX_FACTS]),
+            nodes_filtered=tuple(sorted(self._filtered(interfaces))[:MAX_FACTS]),
             nodes_without=tuple(sorted(self._peers.lacking)[:MAX_FACTS]),
-            nodes_elsewhere=tuple(sorted(unreachable(ports, self._peers.offers))[:MAX_FACTS]),
+            nodes_elsewhere=tuple(sorted(unreachable(interfaces, self._peers.offers))[:MAX_FACTS]),
         )
         if obstacle:
             self._warn("connections are not kept on this node", obstacle)
@@ -221,23 +224,27 @@ class Connections:
             self.condition = condition
             self._changed()
 
-    def _filtered(self, ports: tuple[Port, ...]) -> frozenset[NodeName]:
+    def _filtered(self, interfaces: tuple[ForwardingInterface, ...]) -> frozenset[NodeName]:
         """Return the nodes whose forwarded client packets a strict `rp_filter` would drop here.
 
         That depends on which interfaces lead to the clients. They are assumed to be in the subnets
         of the Services' addresses, or else behind the default gateway.
         """
-        links, several = self._interfaces.links, ports if len(ports) > 1 else ()
-        strict = [port.index for port in several if read_rp_filter(links[port.index].name) == 1]
+        known, several = self._interfaces.by_index, interfaces if len(interfaces) > 1 else ()
+        strict = [
+            interface.index
+            for interface in several
+            if read_rp_filter(known[interface.index].name) == 1
+        ]
         if not strict:
             return frozenset()
         routed, to_clients = {ip for ip in self._every_address() if ip.version == 4}, set[int]()
-        for port in ports:
-            if near := {ip for subnet in port.subnets for ip in routed if ip in subnet}:
-                to_clients.add(port.index)
+        for interface in interfaces:
+            if near := {ip for subnet in interface.subnets for ip in routed if ip in subnet}:
+                to_clients.add(interface.index)
                 routed -= near
         to_clients.update(default_gateways() if routed else ())
-        return filtered(ports, self._peers.offers, strict=strict, to_clients=to_clients)
+        return filtered(interfaces, self._peers.offers, strict=strict, to_clients=to_clients)
 
     def _warn(self, message: str, reason: str, nodes: tuple[str, ...] = ()) -> None:
         if (message, reason) not in self._logged:
@@ -268,7 +275,9 @@ class Connections:
         return await count_connections(former, own=self._own_addresses(), forgets_ended=True)
 
     def _own_addresses(self) -> list[IPAddress]:
-        return [ip for link in self._interfaces.links.values() for ip in link.addresses]
+        return [
+            ip for interface in self._interfaces.by_index.values() for ip in interface.addresses
+        ]
 
     async def _probe_absent(self) -> None:
         while await self._has_absent.wait():
@@ -296,22 +305,24 @@ class Connections:
     def _every_address(self) -> list[IPAddress]:
         return [ip for ips in self._addresses.values() for ip in ips]
 
-    def _ports(self) -> tuple[Port, ...]:
-        links = (self._interfaces.links[index] for index in self._interfaces.usable)
+    def _forwarding_interfaces(self) -> tuple[ForwardingInterface, ...]:
+        known = (self._interfaces.by_index[index] for index in self._interfaces.usable)
         own = None if self._members is None else self._members.address_of(self._shared.node)
-        return own_ports(map(_port, links), main=None if own is None else own.ip)
+        return own_interfaces(map(_describe, known), main=None if own is None else own.ip)
 
 
-def _port(link: Link) -> Port:
-    """Return an interface as a `Port`, with one IP address of each family.
+def _describe(interface: KernelInterface) -> ForwardingInterface:
+    """Return an interface as a `ForwardingInterface`, with one IP address of each family.
 
     That is the oldest address that has a subnet. IPv6 falls back to the link-local address.
     """
-    ips: dict[int, IPAddress] = {} if link.link_local is None else {6: link.link_local}
+    ips: dict[int, IPAddress] = {} if interface.link_local is None else {6: interface.link_local}
     ips |= {
         address.version: address.ip
-        for address in link.preferred()[::-1]
-        if address.network in link.subnets
+        for address in interface.preferred()[::-1]
+        if address.network in interface.subnets
     }
     ordered = tuple(ips[version] for version in sorted(ips))
-    return Port(mac=link.mac, ips=ordered, index=link.index, subnets=link.subnets)
+    return ForwardingInterface(
+        mac=interface.mac, ips=ordered, index=interface.index, subnets=interface.subnets
+    )

@@ -29,7 +29,7 @@ from ferrolb.model import array_at, text_at
 from ferrolb.platform.kube import contents
 from ferrolb.platform.net import REJOIN_S
 from ferrolb.protocols.gossip import DropReason, Transport
-from ferrolb.speaker.facts.links import LinkFacts, observe_links
+from ferrolb.speaker.facts.interfaces import InterfaceSettings, read_interface_settings
 from ferrolb.speaker.facts.onsets import Onsets
 from ferrolb.speaker.facts.publication import Publication
 from ferrolb.speaker.facts.sessions import SessionObserver
@@ -55,7 +55,7 @@ Sampling keeps this work out of failover and ARP replies.
 """
 
 SETTINGS_S: Final = 10.0
-"""Seconds between two readings of the links' sysctls, whose changes the kernel does not report."""
+"""Seconds between readings of the interfaces' sysctls, whose changes the kernel does not report."""
 
 UNREACHED_S: Final = 3.0
 UNREACHED_PER_MEMBER_S: Final = 0.25
@@ -97,8 +97,8 @@ class Facts:
         self._sessions = SessionObserver(bgp.routers, bgp.bfd, shared.now)
         self._started = _wall()
         self._publication = Publication()
-        self._links = LinkFacts()
-        self._read_links: object = None
+        self._settings = InterfaceSettings()
+        self._read_for: object = None
         self._read_at = 0.0
         self._unreadable: Onsets[int, float] = Onsets()
         self._missing: Onsets[NodeName, float] = Onsets()
@@ -122,7 +122,7 @@ class Facts:
             await asyncio.sleep(SAMPLE_S)
 
     def _sample(self, connections: Connections | None) -> NodeFacts:
-        options, wall, links = self._shared.options, _wall(), self._link_facts()
+        options, wall, settings = self._shared.options, _wall(), self._interface_settings()
         return NodeFacts(
             node=options.node_name,
             pod=options.pod_name,
@@ -134,11 +134,11 @@ class Facts:
             ignores_exclude_label=options.ignores_exclude_label,
             is_frr_k8s=options.is_frr_k8s,
             gossip=self._gossip(),
-            has_ipvs=links.has_ipvs,
-            lacks_strict_arp=links.lacks_strict_arp,
+            has_ipvs=settings.has_ipvs,
+            lacks_strict_arp=settings.lacks_strict_arp,
             has_other_bgp_listener=self._sessions.has_other_listener,
-            interfaces=links.interfaces,
-            filtering_interfaces=links.filtering_interfaces,
+            interfaces=settings.interfaces,
+            filtering_interfaces=settings.filtering_interfaces,
             lost_interfaces=tuple(sorted(self._layer2.services.lost_interfaces())),
             awaited=self._layer2.fitness.awaited or "",
             unreached=self._unreached(),
@@ -156,7 +156,7 @@ class Facts:
             contested=self._layer2.rivals.addresses(),
             sessions=self._sessions.facts(wall),
             connections=None if connections is None else connections.facts(),
-            routing=links.routing,
+            routing=settings.routing,
             replies=self._replies.facts(),
             questions=tuple(
                 QuestionFacts(address=address, asked=asked, answered=answered)
@@ -166,17 +166,17 @@ class Facts:
             ),
         ).limited()
 
-    def _link_facts(self) -> LinkFacts:
+    def _interface_settings(self) -> InterfaceSettings:
         now = self._shared.now()
-        if self._interfaces.links is not self._read_links or now - self._read_at >= SETTINGS_S:
+        if self._interfaces.by_index is not self._read_for or now - self._read_at >= SETTINGS_S:
             named = {
                 text_at(name)
                 for advertisement in contents(self._shared.watches.l2_advertisements)
                 for name in array_at(advertisement, "spec", "interfaces")
             }
-            self._links = observe_links(self._interfaces, named)
-            self._read_links, self._read_at = self._interfaces.links, now
-        return self._links
+            self._settings = read_interface_settings(self._interfaces, named)
+            self._read_for, self._read_at = self._interfaces.by_index, now
+        return self._settings
 
     def _gossip(self) -> GossipFacts | None:
         gossip, members = self._shared.options.gossip, self._members

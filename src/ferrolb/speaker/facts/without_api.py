@@ -30,16 +30,16 @@ class SpeakersWithoutApi:
         self._members = members
         self._onsets: Onsets[NodeName, float] = Onsets()
         follow_speakers_without_api(
-            shared.registry, lambda: self._lacking(members.metadata.working_marks)
+            shared.registry, lambda: self._lacking(members.metadata.of_working_peers)
         )
 
     def report(self) -> tuple[NodeName, ...]:
         """Keep a Warning on each Node that this speaker has to report, and return their names."""
-        marks, now = self._members.metadata.working_marks, self._shared.now()
-        lacking = self._lacking(marks) if self._members.metadata.report.has_api else []
+        by_node, now = self._members.metadata.of_working_peers, self._shared.now()
+        lacking = self._lacking(by_node) if self._members.metadata.report.has_api else []
         onsets = self._onsets.observe(lacking, now)
         lasting = [name for name, since in onsets.items() if now - since >= PATIENCE_S]
-        reported = tuple(lasting[:MAX_FACTS]) if lasting and self._is_reporter(marks) else ()
+        reported = tuple(lasting[:MAX_FACTS]) if lasting and self._is_reporter(by_node) else ()
         events = [
             (node_subject(node), speaker_lacks_api(name))
             for name in reported
@@ -49,13 +49,17 @@ class SpeakersWithoutApi:
             get_logger().warning("another speaker lacks the API server", message=note.message)
         return reported
 
-    def _lacking(self, marks: Mapping[NodeName, bytes]) -> list[NodeName]:
+    def _lacking(self, by_node: Mapping[NodeName, bytes]) -> list[NodeName]:
         nodes = self._shared.watches.nodes
-        return sorted(name for name in marks if lacks_api(marks[name]) and nodes.get(("", name)))
+        return sorted(
+            name for name in by_node if lacks_api(by_node[name]) and nodes.get(("", name))
+        )
 
-    def _is_reporter(self, marks: Mapping[NodeName, bytes]) -> bool:
+    def _is_reporter(self, by_node: Mapping[NodeName, bytes]) -> bool:
         """Return whether no speaker with an earlier name is known to report."""
         return not any(
-            name < self._shared.node and protocol_of(mark) >= API_REPORTS and not lacks_api(mark)
-            for name, mark in marks.items()
+            name < self._shared.node
+            and protocol_of(metadata) >= API_REPORTS
+            and not lacks_api(metadata)
+            for name, metadata in by_node.items()
         )

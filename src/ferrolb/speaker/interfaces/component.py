@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.net import (
     FrameDriver,
-    Link,
-    LinkMonitor,
+    InterfaceMonitor,
+    KernelInterface,
     default_gateways,
     interface_names,
     interfaces_down,
@@ -16,7 +16,7 @@ from ferrolb.platform.net import (
     node_macs,
 )
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget, Claimed, Interface
-from ferrolb.protocols.records import Port
+from ferrolb.protocols.records import NodeInterface
 from ferrolb.speaker.files import excluded_errors, read_excluded
 from ferrolb.speaker.interfaces.announcer import AnnouncerHandle
 from ferrolb.speaker.interfaces.frames import FrameObserver
@@ -36,19 +36,19 @@ class Interfaces:
         self,
         shared: Shared,
         *,
-        links_changed: Callable[[], None],
+        interfaces_changed: Callable[[], None],
         claimed: Callable[[Claimed], bool],
     ) -> None:
-        """Create the link monitor and the ARP and NDP responder, without opening sockets yet.
+        """Create the monitor and the ARP and NDP responder, without opening sockets yet.
 
         `claimed` is called when another host's ARP or NDP frame says that it has an address that is
         announced here. It returns whether this node gives the address up.
         """
         options = shared.options
-        self._links_changed = links_changed
+        self._interfaces_changed = interfaces_changed
         self._excluded = read_excluded(options.exclude_file)
         self.file_errors: Final = excluded_errors(self._excluded, namespace=options.namespace)
-        self.monitor: Final = LinkMonitor(self._on_links)
+        self.monitor: Final = InterfaceMonitor(self._on_interfaces)
         self.budget: Final = ArpBudget()
         self.announcer: Final = Announcer(refresh_s=float(options.refresh_s), budget=self.budget)
         self.frames: Final = FrameDriver(
@@ -62,53 +62,57 @@ class Interfaces:
             changed=self.frames.announce,
         )
         self.handover: Final = Handover(self.announcer)
-        self.links: Mapping[int, Link] = {}
+        self.by_index: Mapping[int, KernelInterface] = {}
         self.usable: Mapping[int, Interface] = {}
-        """The links that are not excluded and can send frames now."""
+        """The interfaces that are not excluded and can send frames now."""
 
     def interface_names(self) -> frozenset[str]:
         """Return the interfaces that are not excluded, whether up or not."""
-        return frozenset(interface_names(self.links, self._excluded))
+        return frozenset(interface_names(self.by_index, self._excluded))
 
-    def ports(self) -> tuple[list[Port], dict[str, IPAddress]]:
-        """Return a `Port` for each usable interface, and the default gateways by interface name."""
+    def describe(self) -> tuple[list[NodeInterface], dict[str, IPAddress]]:
+        """Return the usable interfaces, and the default gateways by interface name."""
         twins, gateways = self.announcer.twins, default_gateways()
-        links = [self.links[index] for index in twins.places]
+        interfaces = [self.by_index[index] for index in twins.places]
         numbers = {
             group: number
             for number, group in enumerate(sorted({*twins.groups.values()}, key=min), 1)
         }
         groups = {index: numbers[group] for index, group in twins.groups.items()}
         return (
-            [_port(link, groups.get(link.index, 0)) for link in links],
-            {link.name: gateways[link.index] for link in links if link.index in gateways},
+            [_describe(interface, groups.get(interface.index, 0)) for interface in interfaces],
+            {
+                interface.name: gateways[interface.index]
+                for interface in interfaces
+                if interface.index in gateways
+            },
         )
 
     def macs(self) -> frozenset[MacAddress]:
         """Return the MAC addresses that other nodes may see in this node's ARP and NDP replies."""
-        return node_macs(self.links, self._excluded)
+        return node_macs(self.by_index, self._excluded)
 
-    def is_excluded(self, link: Link) -> bool:
-        """Return whether the speaker's file of interfaces not to announce on matches this link."""
-        return not interface_names({link.index: link}, self._excluded)
+    def is_excluded(self, interface: KernelInterface) -> bool:
+        """Return whether the speaker's file of interfaces not to announce on matches this one."""
+        return not interface_names({interface.index: interface}, self._excluded)
 
     async def run(self) -> None:
         """Track the node's interfaces and answer ARP and NDP requests, until cancelled."""
         async with asyncio.TaskGroup() as group:
-            group.create_task(self.monitor.run(), name="links")
+            group.create_task(self.monitor.run(), name="interfaces")
             group.create_task(self.frames.run(), name="frames")
 
-    def _on_links(self, links: Mapping[int, Link]) -> None:
-        self.links, self.usable = links, interfaces_for(links, self._excluded)
+    def _on_interfaces(self, interfaces: Mapping[int, KernelInterface]) -> None:
+        self.by_index, self.usable = interfaces, interfaces_for(interfaces, self._excluded)
         self.frames.set_interfaces(self.usable)
         self.announcer.reach.follow(
             self.usable.values(),
-            down=interfaces_down(links, self._excluded),
-            existing={link.name for link in links.values()},
+            down=interfaces_down(interfaces, self._excluded),
+            existing={interface.name for interface in interfaces.values()},
         )
-        self._links_changed()
+        self._interfaces_changed()
 
 
-def _port(link: Link, group: int) -> Port:
-    addresses = tuple(own for own in link.preferred() if own.network in link.subnets)
-    return Port(name=link.name, mac=link.mac, addresses=addresses, group=group)
+def _describe(interface: KernelInterface, group: int) -> NodeInterface:
+    addresses = tuple(own for own in interface.preferred() if own.network in interface.subnets)
+    return NodeInterface(name=interface.name, mac=interface.mac, addresses=addresses, group=group)

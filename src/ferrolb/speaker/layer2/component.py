@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.announce import addresses_of, service_key
 from ferrolb.model import BadAddress, NodeName, parse_address
 from ferrolb.platform.kube import NodeOwner, ServiceStatusWriter, announced_service_from
-from ferrolb.speaker.layer2.cards import Cards
 from ferrolb.speaker.layer2.conflicts import Conflicts
 from ferrolb.speaker.layer2.fitness import FitnessReporter
 from ferrolb.speaker.layer2.leftovers import Leftovers
 from ferrolb.speaker.layer2.services import ServiceAnnouncer
+from ferrolb.speaker.layer2.twins import TwinInterfaces
 from ferrolb.speaker.layer2.unannounced import UnannouncedReporter
 from ferrolb.speaker.reports import Reports
 from ferrolb.speaker.rival_reports import RivalReports
@@ -100,11 +100,11 @@ class Layer2:
             users=self.services.users_of,
             is_speaker=speakers.is_node,
         )
-        self.cards: Final = Cards(
+        self.twins: Final = TwinInterfaces(
             shared,
             interfaces,
             users=self.services.users_of,
-            twins_changed=speakers.failover.follow_ports,
+            twins_changed=speakers.failover.follow_interfaces,
         )
         """The detector of this node's interfaces that are on the same Ethernet segment.
 
@@ -207,7 +207,7 @@ class Layer2:
 
     def set_view(self, view: View) -> None:
         """Decide and report by this snapshot of pools, advertisements, nodes and speakers."""
-        self.cards.rank()
+        self.twins.rank()
         self.services.set_view(view)
         self._unannounced.set_view(view)
         self.fitness.set_view(view)
@@ -229,12 +229,12 @@ class Layer2:
         """Check again whether any node announces a Service whose endpoints have changed."""
         self._unannounced.on_endpoints(key)
 
-    def on_links(self) -> bool:
+    def on_interfaces(self) -> bool:
         """Apply the node's changed interfaces; return whether to decide all Services again."""
         interfaces = self._interfaces
-        self.cards.rank()
+        self.twins.rank()
         self.fitness.publish()
-        self._leftovers.set_links(interfaces.links, interfaces.usable)
+        self._leftovers.set_interfaces(interfaces.by_index, interfaces.usable)
         usable = frozenset(interface.name for interface in interfaces.usable.values())
         return self.services.set_interfaces(interfaces.interface_names(), usable=usable)
 

@@ -112,7 +112,10 @@ class FitnessReporter:
             )
         before, self._failed = self._failed, report.failed
         self._speakers.publish_report(report)
-        for name in sorted({card.name for card in self._failed} - {card.name for card in before}):
+        for name in sorted(
+            {interface.name for interface in self._failed}
+            - {interface.name for interface in before}
+        ):
             get_logger().warning("an interface that served addresses has failed", interface=name)
 
     async def start(self) -> None:
@@ -145,7 +148,7 @@ class FitnessReporter:
 
     async def _look(self, *, is_at_rest: bool = False) -> None:
         reporter, node = self._reporter, self._shared.watches.nodes.get(("", self._shared.node))
-        self._speakers.failover.follow_ports()  # the gateway may have changed
+        self._speakers.failover.follow_interfaces()  # the gateway may have changed
         proxy = await self._proxy(node)
         self._has_kubelet = self._has_kubelet or await self._find_kubelet()
         if not is_at_rest or self._is_decisive(Awaited.PODS):
@@ -193,7 +196,11 @@ class FitnessReporter:
 
     async def _proxy(self, node: NodeObject | None) -> Proxy:
         """Return the health of the service proxy, sought on loopback and the Node's addresses."""
-        own = {str(ip) for link in self._interfaces.links.values() for ip in link.addresses}
+        own = {
+            str(ip)
+            for interface in self._interfaces.by_index.values()
+            for ip in interface.addresses
+        }
         host = await find_proxy(["127.0.0.1", *(own.intersection(node.addresses) if node else ())])
         if host is None:
             return Proxy.ABSENT

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import View
     from ferrolb.model import EventNote, IPAddress, NodeName, Service
     from ferrolb.platform.kube import AnnouncedServiceObject, Cache, Change, EndpointIndex
-    from ferrolb.platform.net import Link
+    from ferrolb.platform.net import KernelInterface
     from ferrolb.platform.reconcile import EventSubject, Recorder
     from ferrolb.protocols.arp_ndp import Interface
 
@@ -68,15 +68,15 @@ class Leftovers:
     ) -> None:
         """Create the check for Service addresses that are configured on this node's interfaces.
 
-        It reports nothing until `set_links` and `set_view` have been called.
+        It reports nothing until `set_interfaces` and `set_view` have been called.
         """
         self._arp_ignore = arp_ignore
         self._node = node
         self._services = services
         self._endpoints = endpoints
         self._recorder = recorder
-        self._links: Mapping[int, Link] = {}
-        self._interfaces: Mapping[int, Interface] = {}
+        self._interfaces: Mapping[int, KernelInterface] = {}
+        self._usable: Mapping[int, Interface] = {}
         self._view: View | None = None
         self._own: frozenset[str] = frozenset()
         self._logged: set[tuple[IPAddress, str]] = set()
@@ -84,13 +84,15 @@ class Leftovers:
         self.reported: dict[IPAddress, str] = {}
         """Each Service address reported as configured on this node, with its interface."""
 
-    def set_links(self, links: Mapping[int, Link], interfaces: Mapping[int, Interface]) -> None:
+    def set_interfaces(
+        self, interfaces: Mapping[int, KernelInterface], usable: Mapping[int, Interface]
+    ) -> None:
         """Set this node's network interfaces, and schedule a search for Service addresses on them.
 
-        `links` are all of them; `interfaces` are those on which clients' ARP or NDP requests are
+        `interfaces` are all of them; `usable` are those on which clients' ARP or NDP requests are
         answered.
         """
-        self._links, self._interfaces = links, interfaces
+        self._interfaces, self._usable = interfaces, usable
         self._changed.set()
 
     def set_view(self, view: View, *, own: frozenset[str]) -> None:
@@ -143,7 +145,7 @@ class Leftovers:
 
     def _of_pools(self, view: View) -> dict[IPAddress, str]:
         """Return the pool addresses that this node's kernel answers for, with their interfaces."""
-        answered = answered_by_kernel(self._links, self._interfaces, arp_ignore=self._arp_ignore)
+        answered = answered_by_kernel(self._interfaces, self._usable, arp_ignore=self._arp_ignore)
         return {
             ip: name
             for ip, name in answered.items()

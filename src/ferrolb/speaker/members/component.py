@@ -115,11 +115,11 @@ class OtherSpeakers:
             left=self._on_left,
             received=self._on_datagram,
             described=self._on_described,
-            whole_mark=self._whole_mark,
+            full_metadata=self._full_metadata,
         )
         members = Members(shared.client, shared.options, shared.options.gossip, callbacks)
         shared.metrics.follow_gossip(members=members.count, drops=lambda: self._drops(members))
-        shared.watches.nodes.subscribe(members.discovery.on_node)
+        shared.watches.nodes.subscribe(members.on_node)
         return members
 
     async def run(self) -> None:
@@ -132,14 +132,14 @@ class OtherSpeakers:
                     self.members.discovery.follow_address(self._is_local), name="own address"
                 )
 
-    def on_links(self) -> None:
+    def on_interfaces(self) -> None:
         """Tell failover and the gossip that the node's interfaces or addresses have changed."""
-        self.failover.follow_ports()
+        self.failover.follow_interfaces()
         if self.members is not None:
-            self.members.discovery.on_links()
+            self.members.discovery.on_interfaces()
 
     def _is_local(self, ip: IPAddress) -> bool:
-        return any(ip in link.addresses for link in self._interfaces.links.values())
+        return any(ip in interface.addresses for interface in self._interfaces.by_index.values())
 
     async def find(self) -> None:
         """List the other speakers' Pods and join them, until cancelled."""
@@ -291,12 +291,12 @@ class OtherSpeakers:
         refused = self._machine.refused
         return {**members.drops(), **({"records": refused} if refused else {})}
 
-    def _whole_mark(self, name: NodeName) -> bytes:
+    def _full_metadata(self, name: NodeName) -> bytes:
         facts = self._machine.facts.get(name)
-        return b"" if facts is None else facts.mark
+        return b"" if facts is None else facts.metadata
 
-    def _on_described(self, mark: bytes) -> None:
-        self._machine.set_mark(mark)
+    def _on_described(self, metadata: bytes) -> None:
+        self._machine.set_metadata(metadata)
         self.failover.act()
 
     def _on_datagram(self, data: bytes) -> None:

@@ -31,7 +31,6 @@ if TYPE_CHECKING:
 
     from ferrolb.model import IPAddress
     from ferrolb.platform.kube import ApiClient, Change, NodeObject, PodObject
-    from ferrolb.speaker.members.membership import Members
     from ferrolb.speaker.options import GossipOptions, SpeakerOptions
 
 JOIN_PATIENCE_S: Final = 2.0
@@ -64,12 +63,12 @@ class Discovery:
         options: SpeakerOptions,
         gossip: GossipOptions,
         *,
-        members: Members,
+        is_fast: bool,
         membership: Membership,
         driver: GossipDriver,
     ) -> None:
         self._client, self._options, self._gossip = client, options, gossip
-        self._members, self._membership, self._driver = members, membership, driver
+        self._membership, self._driver = membership, driver
         self._peers: tuple[SocketAddress, ...] = ()
         self.nodes: dict[SocketAddress, NodeName] = {}
         """The node of each listed Pod, by the Pod's gossip address."""
@@ -80,7 +79,7 @@ class Discovery:
         self._rejoin = Rejoin(
             self._driver,
             peers=self._absent_peers,
-            interval_s=QUICK_REJOIN_S if members.is_fast else REJOIN_S,
+            interval_s=QUICK_REJOIN_S if is_fast else REJOIN_S,
         )
         self.has_address = asyncio.Event()
         if not gossip.bind_address.is_unspecified:
@@ -109,20 +108,16 @@ class Discovery:
                 await asyncio.sleep(PEERS_REFRESH_S)
                 await self._list_peers()
 
-    def on_node(self, change: Change[NodeObject]) -> None:
-        """Note a Node's changed addresses, so that the gossip can follow a renumbered node."""
+    def on_node(self, change: Change[NodeObject], used: SocketAddress | None) -> None:
+        """Note a Node's changed addresses, to follow its speaker away from the `used` one."""
         name, old, new = NodeName(change.key.name), change.old, change.new
         if new is None:
             self._renumbering.forget(name)
-        elif (
-            old is not None
-            and old.addresses != new.addresses
-            and (used := self._members.address_of(name))
-        ):
+        elif old is not None and old.addresses != new.addresses and used:
             self._renumbering.on_node(name, used.ip, old=old.addresses, new=new.addresses)
-            self.on_links()
+            self.on_interfaces()
 
-    def on_links(self) -> None:
+    def on_interfaces(self) -> None:
         """Schedule a check whether the gossip must move to another address of this node."""
         self._is_renumbered.set()
 
@@ -146,8 +141,9 @@ class Discovery:
         self._rejoin.poke()
 
     def _absent_peers(self) -> Iterator[SocketAddress]:
+        members = {member.name for member in self._membership.members}
         for peer in self._peers:
-            if self._members.get(name := self.nodes[peer]) is None:
+            if (name := self.nodes[peer]) not in members:
                 ips = (peer.ip, *self._renumbering.successors(name, peer.ip))
                 yield from (SocketAddress(ip, peer.port) for ip in ips)
 

@@ -18,7 +18,7 @@ from ferrolb.decisions.failover import (
     NodeSilent,
     Ownership,
     Probe,
-    ReadMarks,
+    ReadMetadata,
     Send,
     Speaker,
     Withdraw,
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import Announce, View, Withhold
     from ferrolb.decisions.failover import Action, StandIn
     from ferrolb.model import Endpoints, IPAddress, MacAddress, NodeName, Service, ServiceKey
-    from ferrolb.protocols.records import Port
+    from ferrolb.protocols.records import NodeInterface
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.members.membership import Members
     from ferrolb.speaker.shared import Shared
@@ -106,7 +106,7 @@ class Failover:
         self._timer = Timer(self.act)
         self._placements: dict[ServiceKey, tuple[IPAddress | None, bool]] = {}
         self._is_scheduled = False
-        self._ports: object = None
+        self._published: object = None
         self._macs: object = None
         interfaces.announcer.set_listener(self)
 
@@ -148,15 +148,15 @@ class Failover:
         self.machine.check_held(ip, now=now())
         self.act_soon()
 
-    def follow_ports(self) -> None:
+    def follow_interfaces(self) -> None:
         """Pass this node's interfaces, MAC addresses and gateways to the failover state machine."""
         if (macs := self._interfaces.macs()) != self._macs:
             self._macs = macs
             self.machine.set_macs(macs)
             self.act_soon()
-        if (ports := self._working_ports()) != self._ports:
-            self._ports = ports
-            self.machine.set_ports(*ports, now=now())
+        if (interfaces := self._working_interfaces()) != self._published:
+            self._published = interfaces
+            self.machine.set_interfaces(*interfaces, now=now())
             self.act()
             if self.machine.has_excess_facts:
                 get_logger().warning("too many interfaces to tell the other speakers: exclude some")
@@ -212,12 +212,12 @@ class Failover:
         if (deadline := self.machine.next_deadline()) < inf:
             self._timer.set_no_later_than(deadline)
 
-    def _working_ports(self) -> tuple[list[Port], dict[str, IPAddress]]:
-        ports, gateways = self._interfaces.ports()
+    def _working_interfaces(self) -> tuple[list[NodeInterface], dict[str, IPAddress]]:
+        interfaces, gateways = self._interfaces.describe()
         if self._members is not None and (own := self._members.address_of(self._node)):
-            lost = self._gossip_interface.unaddressed(self._interfaces.links.values(), own.ip)
-            ports = [port for port in ports if port.name != lost]
-        return ports, gateways
+            lost = self._gossip_interface.unaddressed(self._interfaces.by_index.values(), own.ip)
+            interfaces = [interface for interface in interfaces if interface.name != lost]
+        return interfaces, gateways
 
     def _act_as_scheduled(self) -> None:
         self._is_scheduled = False
@@ -231,9 +231,9 @@ class Failover:
             case Send(node, data, is_tcp):
                 if self._members is not None:
                     self._members.send(node, data, is_tcp=is_tcp)
-            case ReadMarks():
+            case ReadMetadata():
                 if self._members is not None:
-                    self._members.on_whole_marks()
+                    self._members.on_full_metadata()
             case Decide(keys):
                 self._on.wake(keys and [*map(service_key, keys)])
             case Probe(interface, ip, mac, is_ordinary):

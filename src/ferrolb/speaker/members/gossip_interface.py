@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ferrolb.model import IPAddress
-    from ferrolb.platform.net import Link
+    from ferrolb.platform.net import KernelInterface
 
 
 class GossipInterface:
@@ -23,16 +23,18 @@ class GossipInterface:
     def __init__(self) -> None:
         self._index: int | None = None
 
-    def unaddressed(self, links: Collection[Link], ip: IPAddress) -> str | None:
+    def unaddressed(self, interfaces: Collection[KernelInterface], ip: IPAddress) -> str | None:
         """Return the interface's name if it has lost `ip`, and has no other subnet of that family.
 
         A node that has got another address can forward traffic, and its gossip will follow.
         """
-        for link in links:
-            if ip in link.addresses:
-                self._index = link.index
+        for interface in interfaces:
+            if ip in interface.addresses:
+                self._index = interface.index
                 return None
-        former = next((link for link in links if link.index == self._index), None)
+        former = next(
+            (interface for interface in interfaces if interface.index == self._index), None
+        )
         if former is None or any(subnet.version == ip.version for subnet in former.subnets):
             return None
         return former.name

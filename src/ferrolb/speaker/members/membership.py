@@ -14,6 +14,7 @@ from ferrolb.decisions.election import (
     shortened,
 )
 from ferrolb.decisions.failover import Speaker
+from ferrolb.model import NodeName
 from ferrolb.platform.net import (
     GossipBindError,
     GossipDriver,
@@ -45,8 +46,8 @@ from ferrolb.speaker.members.settings import read_keyring, read_settings, uses_f
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
 
-    from ferrolb.model import IPAddress, NodeName
-    from ferrolb.platform.kube import ApiClient
+    from ferrolb.model import IPAddress
+    from ferrolb.platform.kube import ApiClient, Change, NodeObject
     from ferrolb.protocols.gossip import Event, GossipSettings, Member, Transport
     from ferrolb.speaker.options import GossipOptions, SpeakerOptions
 
@@ -90,7 +91,7 @@ class MemberCallbacks:
 
     The gossip itself truncates long metadata, so the full text must be sent separately.
     """
-    whole_mark: Callable[[NodeName], bytes]
+    full_metadata: Callable[[NodeName], bytes]
     """Returns a member's full gossip metadata; empty if that has not been received.
 
     The gossip truncates long metadata, so speakers send the full text in their failover messages.
@@ -127,14 +128,19 @@ class Members:
         self.grace_s = gossip.restart_grace_s if self.is_fast else 0.0
         """Seconds that a node keeps its addresses without a speaker; 0 without fast failover."""
         self.metadata: Final = GossipMetadata(
-            self, options, peers_prefer=gossip.peers_prefer, full_copy=on.whole_mark
+            self, options, peers_prefer=gossip.peers_prefer, full_copy=on.full_metadata
         )
         keyring = read_keyring(gossip)
         self.is_encrypted = keyring is not None
         self._membership = self._make_membership(settings, bind, keyring)
         self._driver = GossipDriver(self._membership, on_event=self._on_event, bind=bind)
         self.discovery: Final = Discovery(
-            client, options, gossip, members=self, membership=self._membership, driver=self._driver
+            client,
+            options,
+            gossip,
+            is_fast=self.is_fast,
+            membership=self._membership,
+            driver=self._driver,
         )
 
     def _make_membership(
@@ -180,7 +186,7 @@ class Members:
         self._driver.wake()
         self._on.described(metadata)
 
-    def on_whole_marks(self) -> None:
+    def on_full_metadata(self) -> None:
         """Handle a change in the separately sent full copy of a member's gossip metadata.
 
         The copies matter only if some member's metadata is truncated; then `changed` is scheduled.
@@ -229,15 +235,18 @@ class Members:
 
     def address_of(self, name: NodeName) -> SocketAddress | None:
         """Return the gossip IP and port of a current or former member; None if unknown."""
-        member = self.get(name) or self.former.get(name)
+        member = self._find(name) or self.former.get(name)
         return None if member is None else member.address
+
+    def on_node(self, change: Change[NodeObject]) -> None:
+        """Let the discovery follow a renumbered node."""
+        self.discovery.on_node(change, self.address_of(NodeName(change.key.name)))
 
     def is_present(self, name: NodeName) -> bool:
         """Return whether a node's speaker is a member, and not suspected."""
-        return (member := self.get(name)) is not None and member.state is MemberState.ALIVE
+        return (member := self._find(name)) is not None and member.state is MemberState.ALIVE
 
-    def get(self, name: NodeName) -> Member | None:
-        """Return a current member by its name."""
+    def _find(self, name: NodeName) -> Member | None:
         if (members := self._membership.members) is not self._indexed:
             self._indexed, self._by_name = members, {member.name: member for member in members}
         return self._by_name.get(name)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Protocol
 
 from ferrolb.decisions.connections import STARTING, with_offer
 from ferrolb.decisions.election import (
@@ -17,7 +17,7 @@ from ferrolb.decisions.election import (
     knows_draining,
     knows_preferences,
     lost_interfaces,
-    reads_long_marks,
+    reads_full_metadata,
     reports_of,
     shortened,
     with_lost,
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ferrolb.model import Fitness, NodeName
-    from ferrolb.speaker.members.membership import Members
+    from ferrolb.protocols.gossip import Member
     from ferrolb.speaker.options import SpeakerOptions
 
 _LOST_WORDS: Final = (
@@ -39,12 +39,30 @@ _LOST_WORDS: Final = (
 )
 
 
+class Gossip(Protocol):
+    """What carries the metadata."""
+
+    is_fast: bool
+    former: dict[NodeName, Member]
+
+    @property
+    def current(self) -> tuple[Member, ...]:
+        """The members alive or suspect."""
+
+    @property
+    def suspects(self) -> frozenset[NodeName]:
+        """The members that may be dead."""
+
+    def publish(self, metadata: bytes, *, is_urgent: bool) -> None:
+        """Send this speaker's metadata."""
+
+
 class GossipMetadata:
     """Publishes this speaker's metadata, and reads that of the current members."""
 
     def __init__(
         self,
-        gossip: Members,
+        gossip: Gossip,
         options: SpeakerOptions,
         *,
         peers_prefer: bool,
@@ -75,7 +93,7 @@ class GossipMetadata:
     @property
     def lost_interfaces(self) -> dict[NodeName, frozenset[str]]:
         """The interfaces that members say they cannot use, of those that advertisements name."""
-        told = ((name, lost_interfaces(mark)) for name, mark in self._by_node().items())
+        told = ((name, lost_interfaces(metadata)) for name, metadata in self._by_node().items())
         return {name: lost for name, lost in told if lost}
 
     def tell_lost(self, interfaces: frozenset[str]) -> bool:
@@ -127,8 +145,12 @@ class GossipMetadata:
     @property
     def bgp_sessions(self) -> dict[NodeName, frozenset[str]]:
         """The working BGP sessions of the members that report them."""
-        marks = self._by_node().items()
-        return {name: working_sessions(mark) for name, mark in marks if knows_draining(mark)}
+        by_node = self._by_node().items()
+        return {
+            name: working_sessions(metadata)
+            for name, metadata in by_node
+            if knows_draining(metadata)
+        }
 
     def publish_sessions(self, sessions: frozenset[str]) -> None:
         """Gossip this node's working BGP sessions."""
@@ -137,10 +159,10 @@ class GossipMetadata:
             self._describe()
 
     @property
-    def working_marks(self) -> dict[NodeName, bytes]:
+    def of_working_peers(self) -> dict[NodeName, bytes]:
         """The metadata of the other members that are not suspected."""
         out = {*self._gossip.suspects, self._node}
-        return {name: mark for name, mark in self._by_node().items() if name not in out}
+        return {name: metadata for name, metadata in self._by_node().items() if name not in out}
 
     def publish_offer(self, word: str, *, is_urgent: bool) -> None:
         """Gossip for which addresses this node may have open connections (`--keep-connections`).
@@ -154,30 +176,30 @@ class GossipMetadata:
 
     def encode(self) -> bytes:
         """Return this speaker's metadata, not yet truncated."""
-        mark = with_lost(MARK + DRAINS, self._lost)
-        return with_offer(with_report(mark, self.report, sessions=self._sessions), self._offer)
+        metadata = with_lost(MARK + DRAINS, self._lost)
+        return with_offer(with_report(metadata, self.report, sessions=self._sessions), self._offer)
 
     def _describe(self, *, is_urgent: bool = False) -> None:
         self._gossip.publish(self.encode(), is_urgent=is_urgent)
         self.warn_if_truncated()
 
-    def _reads_whole_marks(self) -> bool:
+    def _all_read_full_copies(self) -> bool:
         """Return whether all members can read the separately sent copies of truncated metadata.
 
         Otherwise no member may use those full copies, since all must elect from the same data.
         """
-        return all(reads_long_marks(member.meta) for member in self._gossip.current)
+        return all(reads_full_metadata(member.meta) for member in self._gossip.current)
 
     def _by_node(self) -> dict[NodeName, bytes]:
-        marks = {member.name: member.meta for member in self._gossip.current}
-        if any(map(is_shortened, marks.values())) and self._reads_whole_marks():
-            marks = {name: completed(marks[name], self._full_copy(name)) for name in marks}
-        return marks
+        by_node = {member.name: member.meta for member in self._gossip.current}
+        if any(map(is_shortened, by_node.values())) and self._all_read_full_copies():
+            by_node = {name: completed(by_node[name], self._full_copy(name)) for name in by_node}
+        return by_node
 
     def warn_if_truncated(self) -> None:
         """Log once when some members cannot read all of this speaker's metadata."""
-        before, mark = self._is_truncated, self.encode()
-        self._is_truncated = shortened(mark) != mark and not self._reads_whole_marks()
+        before, metadata = self._is_truncated, self.encode()
+        self._is_truncated = shortened(metadata) != metadata and not self._all_read_full_copies()
         if self._is_truncated and not before:
-            lost = set(mark.split()).difference(shortened(mark).split())
+            lost = set(metadata.split()).difference(shortened(metadata).split())
             get_logger(component="Memberlist").warning(_LOST_WORDS, left_out=len(lost))

@@ -85,7 +85,7 @@ class Replies:
         """Use these pools and advertisements for the Services that are reconciled from now on."""
         self._annotated_view = view if has_reply_annotations(view) else None
 
-    def on_links(self) -> None:
+    def on_interfaces(self) -> None:
         """Schedule an update of the rules, because the node's interfaces have changed."""
         if self._routed:
             self._routes.touch()
@@ -135,8 +135,8 @@ class Replies:
     async def _update_routes(self) -> None:
         obstacle = await self._obstacle() if self._routed else ""
         addresses = self._routed_here()
-        links = (self._interfaces.links[index] for index in self._interfaces.usable)
-        subnets = {link.name: link.subnets for link in links}
+        interfaces = (self._interfaces.by_index[index] for index in self._interfaces.usable)
+        subnets = {interface.name: interface.subnets for interface in interfaces}
         routes, unplaced = next_hops({} if obstacle else addresses, subnets)
         self._unplaced = tuple(sorted(unplaced)[:MAX_FACTS])
         self._numbers = numbers = number_hops(routes, self._numbers, capacity=self._mask.capacity)
@@ -184,14 +184,14 @@ class Replies:
         """Return the node's routable addresses, the lasting ones of each interface first."""
         return [
             ip
-            for link in self._interfaces.links.values()
-            if link.is_up and link.name not in IPVS_PROXIES
-            for ip in (*(own.ip for own in link.preferred()), *link.addresses)
+            for interface in self._interfaces.by_index.values()
+            if interface.is_up and interface.name not in IPVS_PROXIES
+            for ip in (*(own.ip for own in interface.preferred()), *interface.addresses)
             if not (ip.is_loopback or ip.is_link_local)
         ]
 
     async def _obstacle(self) -> str:
-        names = {link.name for link in self._interfaces.links.values()}
+        names = {interface.name for interface in self._interfaces.by_index.values()}
         return await self._proxy.obstacle(names) or ("" if self._has_net_admin else NO_NET_ADMIN)
 
     def _report(self, annotation: str, obstacle: str) -> None:

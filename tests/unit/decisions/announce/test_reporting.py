@@ -10,7 +10,7 @@ from tests.support.frames import interface_of
 
 from ferrolb.decisions.announce import PROXY_WAIT_S, Awaited, Pods, Proxy, Reporter, decide
 from ferrolb.decisions.election import MARK, Report, elect, fitness_of, read_report, with_report
-from ferrolb.decisions.election.marks import MAX_BYTES, shortened
+from ferrolb.decisions.election.metadata import MAX_BYTES, shortened
 from ferrolb.model import FailedInterface
 from ferrolb.protocols.arp_ndp import Reach
 

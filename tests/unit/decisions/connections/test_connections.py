@@ -10,14 +10,14 @@ from ferrolb.decisions.connections import (
     LINGER_S,
     STARTING,
     Carried,
+    ForwardingInterface,
     Hop,
     Offer,
     Peers,
-    Port,
     buckets_of,
     filtered,
     offer_word,
-    own_ports,
+    own_interfaces,
     passing_for,
     unreachable,
     with_offer,
@@ -32,11 +32,13 @@ def port(number, *texts, index=0):
     own = [ip_interface(one) for one in texts or [f"10.0.0.{number}/24"]]
     subnets = frozenset(one.network for one in own if index and not one.is_link_local)
     mac = bytes([2, 0, 0, 0, 0, number])
-    return Port(mac=mac, ips=tuple(one.ip for one in own), index=index, subnets=subnets)
+    return ForwardingInterface(
+        mac=mac, ips=tuple(one.ip for one in own), index=index, subnets=subnets
+    )
 
 
 def offer(number, *ips):
-    return Offer(buckets=buckets_of(ips), ports=(port(number),))
+    return Offer(buckets=buckets_of(ips), interfaces=(port(number),))
 
 
 def mark(number, *ips):
@@ -50,7 +52,7 @@ def way(entry, carriers_seen_by):
         here = visited[-1]
         seen = carriers_seen_by[here]
         offers = {f"n{n}": offer(n, *[IP] * (n in seen)) for n in NUMBERS if n != here}
-        passing = passing_for(f"n{here}", [IP], ports=[port(here, index=2)], offers=offers)
+        passing = passing_for(f"n{here}", [IP], interfaces=[port(here, index=2)], offers=offers)
         is_passed = len(visited) > 1 and port(visited[-2]).mac in passing.senders
         if (hop := (passing.onward if is_passed else passing.first).get(IP)) is None:
             break
@@ -76,30 +78,35 @@ def test_only_neighbours_get_packets_and_only_of_their_addresses():
     own = [port(1, "172.17.0.1/16", index=3), port(1, "10.0.0.1/24", "fe80::1/64", index=2)]
     far = (port(2, "172.17.0.1/16"), port(2, "10.0.9.2/24", "fe80::2/64"))
     offers = {
-        "n2": Offer(buckets=buckets_of([IP, OTHER]), ports=far),
-        "n3": Offer(buckets=buckets_of([IP]), ports=(port(3, "10.0.0.3/24", "fe80::3/64"),)),
+        "n2": Offer(buckets=buckets_of([IP, OTHER]), interfaces=far),
+        "n3": Offer(buckets=buckets_of([IP]), interfaces=(port(3, "10.0.0.3/24", "fe80::3/64"),)),
     }
-    passing = passing_for("n1", [IP, OTHER, SIX], ports=own, offers=offers)
+    passing = passing_for("n1", [IP, OTHER, SIX], interfaces=own, offers=offers)
     assert passing.first == {IP: Hop(ip_address("10.0.0.3"), 2), SIX: Hop(ip_address("fe80::3"), 2)}
     assert unreachable(own, offers) == {"n2"}
 
 
 def test_the_gossips_interface_is_offered_first_and_those_of_pods_never():
-    ports = [port(n, f"10.0.{n}.1/24", index=n) for n in NUMBERS]
-    chosen = own_ports([port(9, "fe80::9/64", index=9), *ports], main=ip_address("10.0.5.1"))
+    interfaces = [port(n, f"10.0.{n}.1/24", index=n) for n in NUMBERS]
+    chosen = own_interfaces(
+        [port(9, "fe80::9/64", index=9), *interfaces], main=ip_address("10.0.5.1")
+    )
     assert [one.index for one in chosen] == [5, 1, 2, 3, 4, 6]
 
 
 def test_all_ports_are_offered_and_the_first_ones_also_in_a_shortened_mark():
-    many = Offer(buckets=1, ports=tuple(map(port, range(1, 60))))
+    many = Offer(buckets=1, interfaces=tuple(map(port, range(1, 60))))
     whole, peers = with_offer(MARK, offer_word(many)), Peers(limit_s=1)
     peers.on_members({"n2": whole, "n3": shortened(whole).partition(b" <")[0]}, now=0)
-    assert (peers.offers["n2"], peers.offers["n3"].ports) == (many, many.ports[:3])
+    assert (peers.offers["n2"], peers.offers["n3"].interfaces) == (many, many.interfaces[:3])
 
 
 def test_a_strict_filter_concerns_only_nodes_that_are_not_on_the_clients_segment():
     own = [port(1, index=2), port(1, "192.0.2.101/24", index=3)]
-    offers = {"n2": offer(2), "n3": Offer(buckets=0, ports=(port(3), port(3, "192.0.2.103/24")))}
+    offers = {
+        "n2": offer(2),
+        "n3": Offer(buckets=0, interfaces=(port(3), port(3, "192.0.2.103/24"))),
+    }
     assert filtered(own, offers, strict={2, 3}, to_clients={3}) == {"n2"}
     assert not filtered(own, offers, strict={3}, to_clients={3})
 
@@ -110,7 +117,7 @@ def test_an_offer_changes_nothing_else_in_the_mark():
     assert with_offer(plain, "") == plain
 
 
-GOOD = offer_word(Offer(buckets=1, ports=()))
+GOOD = offer_word(Offer(buckets=1, interfaces=()))
 
 
 @pytest.mark.parametrize(

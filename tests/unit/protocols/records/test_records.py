@@ -16,8 +16,8 @@ from ferrolb.protocols.records import (
     Channel,
     Consent,
     Facts,
+    NodeInterface,
     Ping,
-    Port,
     Reached,
     Record,
     Replica,
@@ -54,13 +54,15 @@ ENTRIES = st.one_of(
 )
 
 
-def ports(count):
+def interfaces(count):
     def port(number):
         addresses = (
             ip_interface(f"10.{number // 256}.{number % 256}.1/24"),
             ip_interface("fd::1/64"),
         )
-        return Port(name=f"bond0.{number}", mac=b"\x02" + number.to_bytes(5), addresses=addresses)
+        return NodeInterface(
+            name=f"bond0.{number}", mac=b"\x02" + number.to_bytes(5), addresses=addresses
+        )
 
     return tuple(map(port, range(count)))
 
@@ -112,7 +114,10 @@ def test_a_datagram_has_the_entries_that_fit(sender, sequence, entries):
 
 @given(st.lists(ENTRIES, min_size=1, max_size=3), st.integers(0, 10**6), st.binary(max_size=4))
 def test_damaged_bytes_are_read_or_refused(entries, at, damage):
-    datagram, facts = encode_message("n2", 1, entries)[0], encode_facts(Facts(ports=ports(2)))
+    datagram, facts = (
+        encode_message("n2", 1, entries)[0],
+        encode_facts(Facts(interfaces=interfaces(2))),
+    )
     datagram, facts = (b[: at % len(b)] + damage + b[at % len(b) + 1 :] for b in (datagram, facts))
     with suppress(WireError):
         assert isinstance(decode_facts(facts), Facts)
@@ -149,7 +154,7 @@ def test_a_thousand_records_travel_as_a_batch():
 
 
 def test_large_facts_and_records_arrive_despite_losses():
-    speakers, facts = Speakers("n1", "n2", "n3", loss=0.3), Facts(ports=ports(200))
+    speakers, facts = Speakers("n1", "n2", "n3", loss=0.3), Facts(interfaces=interfaces(200))
     speakers["n1"].publish(facts, now=0.0)
     speakers["n1"].write(record := Record(IP, 1, "n1"), now=0.0)
     speakers.run(4)
@@ -160,16 +165,16 @@ def test_large_facts_and_records_arrive_despite_losses():
 
 def test_facts_beyond_the_limit_are_refused_aloud():
     replica = Speakers("n1")["n1"]
-    replica.publish(Facts(ports=ports(700)), now=0.0)
+    replica.publish(Facts(interfaces=interfaces(700)), now=0.0)
     with pytest.raises(WireError, match="exceed the limit"):
-        replica.publish(Facts(ports=ports(2000)), now=0.0)
-    assert len(replica.facts["n1"].ports) == 700
+        replica.publish(Facts(interfaces=interfaces(2000)), now=0.0)
+    assert len(replica.facts["n1"].interfaces) == 700
 
 
 def test_a_restarted_speaker_gets_the_records_and_replaces_its_facts():
     speakers = Speakers("n1", "n2")
     for count in (1, 2, 3):
-        speakers["n1"].publish(Facts(ports=ports(count)), now=speakers.now)
+        speakers["n1"].publish(Facts(interfaces=interfaces(count)), now=speakers.now)
     speakers["n2"].use(IP)
     speakers["n1"].write(record := Record(IP, 1, "n1"), now=speakers.now)
     speakers.run(0.1)

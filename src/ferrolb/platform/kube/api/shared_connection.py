@@ -230,22 +230,22 @@ class _Body(httpx2.AsyncByteStream):
         self._pieces: list[bytes] = []
         self._is_complete = False
         self._error: httpx2.TransportError | None = None
-        self._bell = asyncio.Event()
+        self._data_ready = asyncio.Event()
 
     def add(self, data: bytes) -> None:
         """Append received bytes to the body, and wake its reader."""
         self._pieces.append(data)
-        self._bell.set()
+        self._data_ready.set()
 
     def end(self) -> None:
         """Mark the body as complete, and wake its reader."""
         self._is_complete = True
-        self._bell.set()
+        self._data_ready.set()
 
     def fail(self, error: httpx2.TransportError) -> None:
         """Make the reader of this response raise `error`."""
         self._error = error
-        self._bell.set()
+        self._data_ready.set()
         if not self.head.done():
             self.head.set_exception(error)
 
@@ -265,10 +265,10 @@ class _Body(httpx2.AsyncByteStream):
                 await self._wait()
 
     async def _wait(self) -> None:
-        self._bell.clear()
+        self._data_ready.clear()
         try:
             async with timeout(self._silence_s):
-                await self._bell.wait()
+                await self._data_ready.wait()
         except TimeoutError as error:
             raise httpx2.ReadTimeout("silent") from error
 

@@ -187,8 +187,10 @@ class ServiceObject(msgspec.Struct, frozen=True, gc=False):
     @property
     def requested_addresses(self) -> str:
         """The text of the first field or annotation that requests addresses; "" if none does."""
-        marks = self.metadata.annotations or ServiceAnnotations()
-        listed = marks.load_balancer_ips or marks.load_balancer_ips_legacy or marks.addresses
+        annotated = self.metadata.annotations or ServiceAnnotations()
+        listed = (
+            annotated.load_balancer_ips or annotated.load_balancer_ips_legacy or annotated.addresses
+        )
         return listed or ("" if self.spec is None else self.spec.loadBalancerIP)
 
     @property

@@ -380,8 +380,8 @@ class AnnouncedServiceMeta(LabelledMeta, frozen=True, gc=False):
     @property
     def has_sharing_key(self) -> bool:
         """Whether the Service may share its address."""
-        marks = self.annotations
-        return bool(marks and (marks.allow_shared_ip or marks.allow_shared_ip_legacy))
+        annotated = self.annotations
+        return bool(annotated and (annotated.allow_shared_ip or annotated.allow_shared_ip_legacy))
 
 
 class _AnnouncedSpec(msgspec.Struct, frozen=True, gc=False):

@@ -22,7 +22,7 @@ _TABLES: Final = {4: ("udp", "udp6"), 6: ("udp6",)}
 """The socket tables in `/proc/net`, by IP version. An IPv6 socket can hold the IPv4 port too."""
 
 
-class Port(NamedTuple):
+class ListenAddress(NamedTuple):
     """The local address, interface and UDP port that a BFD listener is bound to."""
 
     local: IPAddress
@@ -34,7 +34,7 @@ class Ports:
     """Opens BFD's listening UDP sockets, and remembers which ports other programs have used."""
 
     def __init__(self) -> None:
-        self.history: PortHistory[Port] = PortHistory()
+        self.history: PortHistory[ListenAddress] = PortHistory()
 
     def open(self, route: Route, number: int) -> socket.socket:
         """Return a socket that listens on a BFD UDP port, unless another BFD daemon needs the port.
@@ -46,7 +46,7 @@ class Ports:
         Raises:
             OSError: EADDRINUSE if another program has the port, or the port is left free for one.
         """
-        port, now = Port(route.local, route.device_index, number), time.monotonic()
+        port, now = ListenAddress(route.local, route.device_index, number), time.monotonic()
         reserved = self.history.reserved(now=now)
         for version, other in sorted({(held.local.version, held.number) for held in reserved}):
             if not _has_socket(version, other):

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from ferrolb.platform.net.bfd.ports import Port, Ports
+from ferrolb.platform.net.bfd.ports import ListenAddress, Ports
 from ferrolb.protocols.bfd import ECHO_PORT
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class Receiver:
         # the handlers are by the sender's address
         self._urgent = select.epoll()
         self._max_age_s = 0.0
-        self._listeners: dict[Port, tuple[socket.socket, dict[str, Handler]]] = {}
+        self._listeners: dict[ListenAddress, tuple[socket.socket, dict[str, Handler]]] = {}
 
     def watch(
         self, sock: socket.socket, read: Callable[[], None], *, is_urgent: bool = False
@@ -68,7 +68,7 @@ class Receiver:
         Raises:
             OSError: the port is not available.
         """
-        key = Port(route.local, route.device_index, port)
+        key = ListenAddress(route.local, route.device_index, port)
         if key not in self._listeners:
             self._listeners[key] = udp, _ = self.ports.open(route, port), {}
             dispatch = partial(self._dispatch, *self._listeners[key])

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 
 
-class Pace:
+class RateLimiter:
     """A first-come, first-served rate limiter: `burst` operations at once, then `rate` a second.
 
     Operations that have to wait are released in batches of `together`.

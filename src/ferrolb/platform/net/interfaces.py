@@ -1,4 +1,4 @@
-"""Links and their addresses as rtnetlink reports them: no polling, nothing read from `/sys`.
+"""Interfaces and addresses as rtnetlink reports them: no polling, nothing read from `/sys`.
 
 `/sys/class/net` shows the network namespace of its mount, which need not be the process's own.
 """
@@ -51,7 +51,7 @@ _NOT_PREFERRED: Final = {
 """By IP version, the flags of addresses that do not work yet or will soon go."""
 
 _ON_SAME_SEGMENT: Final = frozenset({"macvlan", "macvtap", "ipvlan", "ipvtap"})
-"""Kinds of links that are on the segment of the link below them, which a VLAN is not."""
+"""Kinds of interfaces that are on the segment of the one below them, which a VLAN is not."""
 
 MAX_MACS: Final = 256
 """The most MAC addresses that a speaker tells the others about its node.
@@ -61,7 +61,7 @@ The limit bounds memory, because every speaker stores the MAC addresses of all n
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Link:
+class KernelInterface:
     """One network interface of this node."""
 
     index: int
@@ -89,9 +89,9 @@ class Link:
     assigned: tuple[AddressMessage, ...] = ()
     """All addresses as the kernel describes them, also unusable ones."""
     kind: str = ""
-    """The link type as `ip link add` names it, such as `veth`; empty for a physical card."""
+    """The link type as `ip link add` names it, such as `veth`; empty for a physical NIC."""
     base: tuple[int | None, int] | None = None
-    """Namespace id and index of the link below this one on the same segment; None if there is
+    """Namespace id and index of the interface below this one on the same segment; None if there is
     none."""
 
     def preferred(self) -> list[IPv4Interface | IPv6Interface]:
@@ -103,15 +103,15 @@ class Link:
         ]
 
 
-class LinkTable:
-    """Builds the current links and addresses from a sequence of rtnetlink messages, without I/O."""
+class InterfaceTable:
+    """Builds the current interfaces and addresses from rtnetlink messages, without I/O."""
 
     def __init__(
         self, incarnations: Mapping[int, int] = MappingProxyType({}), deaths: int = 0
     ) -> None:
-        self._links: dict[int, LinkMessage] = {}
+        self._interfaces: dict[int, LinkMessage] = {}
         self._addresses: dict[int, dict[IPAddress, AddressMessage]] = {}
-        # how many links had gone when each of them appeared, and how many have by now
+        # how many interfaces had gone when each of them appeared, and how many have by now
         self._incarnations = dict(incarnations)
         self._deaths = deaths
 
@@ -121,21 +121,23 @@ class LinkTable:
             self._apply_address(message)
         elif message.is_gone:
             self._forget(message.index)
-        elif message.is_whole:  # other changes of a link, the kernel sends in full too
-            self._links[message.index] = message
+        elif message.is_whole:  # other changes of it, the kernel sends in full too
+            self._interfaces[message.index] = message
             self._incarnations.setdefault(message.index, self._deaths)
 
-    def successor(self) -> LinkTable:
+    def successor(self) -> InterfaceTable:
         """Return an empty table to be filled from a new rtnetlink dump.
 
-        Known links keep their `Link.incarnation`, so that they are not mistaken for recreated ones.
+        Known ones keep their `incarnation`, so that they are not mistaken for recreated ones.
         """
-        known = {index: self._incarnations[index] for index in self._links}
-        return LinkTable(known, self._deaths)
+        known = {index: self._incarnations[index] for index in self._interfaces}
+        return InterfaceTable(known, self._deaths)
 
-    def links(self) -> Mapping[int, Link]:
-        """Return the links by index."""
-        return {index: self._link(message) for index, message in sorted(self._links.items())}
+    def interfaces(self) -> Mapping[int, KernelInterface]:
+        """Return the interfaces by index."""
+        return {
+            index: self._interface(message) for index, message in sorted(self._interfaces.items())
+        }
 
     def _apply_address(self, message: AddressMessage) -> None:
         if message.is_gone:
@@ -144,15 +146,15 @@ class LinkTable:
             self._addresses.setdefault(message.index, {})[message.address] = message
 
     def _forget(self, index: int) -> None:
-        if self._links.pop(index, None) is not None:
+        if self._interfaces.pop(index, None) is not None:
             self._deaths += 1
         self._incarnations.pop(index, None)
         self._addresses.pop(index, None)
 
-    def _link(self, message: LinkMessage) -> Link:
+    def _interface(self, message: LinkMessage) -> KernelInterface:
         known = self._addresses.get(message.index, {})
         usable = tuple(address for address, entry in known.items() if not entry.flags & _UNUSABLE)
-        return Link(
+        return KernelInterface(
             index=message.index,
             name=message.name,
             mac=message.mac,
@@ -173,14 +175,18 @@ class LinkTable:
         )
 
 
-def _base(link: LinkMessage) -> tuple[int | None, int] | None:
-    """Return namespace id and index of a link's parent, if both are on one Ethernet segment.
+def _base(interface: LinkMessage) -> tuple[int | None, int] | None:
+    """Return namespace id and index of the parent, if both are on one Ethernet segment.
 
     In a veth pair within this namespace, the end with the lower index counts as the parent.
     """
-    is_paired = link.kind == "veth" and link.lower_namespace is None and link.lower < link.index
-    if link.lower and (is_paired or link.kind in _ON_SAME_SEGMENT):
-        return link.lower_namespace, link.lower
+    is_paired = (
+        interface.kind == "veth"
+        and interface.lower_namespace is None
+        and interface.lower < interface.index
+    )
+    if interface.lower and (is_paired or interface.kind in _ON_SAME_SEGMENT):
+        return interface.lower_namespace, interface.lower
     return None
 
 
@@ -199,75 +205,81 @@ def _link_local(addresses: Iterable[IPAddress]) -> IPv6Address | None:
     return None
 
 
-def interface_names(links: Mapping[int, Link], excluded: NamePattern | None) -> frozenset[str]:
+def interface_names(
+    links: Mapping[int, KernelInterface], excluded: NamePattern | None
+) -> frozenset[str]:
     """Return the names of this node's interfaces, up or down, that do not match `excluded`.
 
     On this node, an L2Advertisement can select only among these interfaces.
     """
-    return frozenset(link.name for link in links.values() if not _is_excluded(link, excluded))
+    return frozenset(
+        interface.name for interface in links.values() if not _is_excluded(interface, excluded)
+    )
 
 
 def interfaces_for(
-    links: Mapping[int, Link], excluded: NamePattern | None
+    links: Mapping[int, KernelInterface], excluded: NamePattern | None
 ) -> Mapping[int, Interface]:
     """Return the interfaces that frames can be sent through at this moment, by index."""
     return {
         index: Interface(
             index=index,
-            name=link.name,
-            mac=link.mac,
-            link_local=link.link_local,
-            has_arp=link.is_broadcast,
-            has_ndp=link.link_local is not None,
-            subnets=link.subnets,
-            ipv4=next((ip for ip in link.addresses if isinstance(ip, IPv4Address)), None),
-            base=link.base,
+            name=interface.name,
+            mac=interface.mac,
+            link_local=interface.link_local,
+            has_arp=interface.is_broadcast,
+            has_ndp=interface.link_local is not None,
+            subnets=interface.subnets,
+            ipv4=next((ip for ip in interface.addresses if isinstance(ip, IPv4Address)), None),
+            base=interface.base,
         )
-        for index, link in links.items()
-        if link.is_up and link.has_carrier and _can_announce(link, excluded)
+        for index, interface in links.items()
+        if interface.is_up and interface.has_carrier and _can_announce(interface, excluded)
     }
 
 
 def interfaces_down(
-    links: Mapping[int, Link], excluded: NamePattern | None
+    interfaces: Mapping[int, KernelInterface], excluded: NamePattern | None
 ) -> Mapping[str, frozenset[IPNetwork]]:
     """Return, by name, the subnets of interfaces that are down or have no carrier.
 
     Only interfaces that could otherwise announce Service addresses are included.
     """
     return {
-        link.name: link.subnets
-        for link in links.values()
-        if not (link.is_up and link.has_carrier)
-        and _can_announce(link, excluded)
-        and not is_virtual_router(link.mac)
+        interface.name: interface.subnets
+        for interface in interfaces.values()
+        if not (interface.is_up and interface.has_carrier)
+        and _can_announce(interface, excluded)
+        and not is_virtual_router(interface.mac)
     }
 
 
-def node_macs(links: Mapping[int, Link], excluded: NamePattern | None) -> frozenset[MacAddress]:
+def node_macs(
+    interfaces: Mapping[int, KernelInterface], excluded: NamePattern | None
+) -> frozenset[MacAddress]:
     """Return the MAC addresses with which this node's kernel may answer other nodes.
 
     Interfaces that match `excluded` are included too. The exception is a veth that has no subnet
     and cannot announce addresses: it presumably leads to a Pod, and Pods come and go.
     """
     found = [
-        link.mac
-        for link in sorted(links.values(), key=lambda link: link.kind == "veth")
-        if link.is_ethernet
-        and (link.kind != "veth" or link.subnets or _can_announce(link, excluded))
+        interface.mac
+        for interface in sorted(interfaces.values(), key=lambda interface: interface.kind == "veth")
+        if interface.is_ethernet
+        and (interface.kind != "veth" or interface.subnets or _can_announce(interface, excluded))
     ]
     return frozenset([*dict.fromkeys(found)][:MAX_MACS])
 
 
-def _can_announce(link: Link, excluded: NamePattern | None) -> bool:
+def _can_announce(interface: KernelInterface, excluded: NamePattern | None) -> bool:
     return (
-        not _is_excluded(link, excluded)
-        and link.is_ethernet
-        and not link.has_master
-        and not link.is_noarp
-        and (link.is_broadcast or link.link_local is not None)
+        not _is_excluded(interface, excluded)
+        and interface.is_ethernet
+        and not interface.has_master
+        and not interface.is_noarp
+        and (interface.is_broadcast or interface.link_local is not None)
     )
 
 
-def _is_excluded(link: Link, excluded: NamePattern | None) -> bool:
-    return excluded is not None and bool(excluded.search(link.name))
+def _is_excluded(interface: KernelInterface, excluded: NamePattern | None) -> bool:
+    return excluded is not None and bool(excluded.search(interface.name))

@@ -14,19 +14,19 @@ if TYPE_CHECKING:
     from ipaddress import IPv4Interface, IPv6Interface
 
     from ferrolb.model import IPAddress
-    from ferrolb.platform.net import Link
+    from ferrolb.platform.net import KernelInterface
     from ferrolb.vip.options import VipOptions
 
 
-class Card:
+class VipInterface:
     """Follows the interface of the virtual IPs, and adds and removes them there."""
 
-    def __init__(self, options: VipOptions, links: Collection[Link]) -> None:
+    def __init__(self, options: VipOptions, interfaces: Collection[KernelInterface]) -> None:
         """Choose the interface and the node's address for the gossip, or raise `StartupError`."""
         self._options = options
-        self.node_address: Final = _node_address(options, links)
-        self.link = _choose_link(options, links)
-        is_shared = self.node_address in self.link.addresses
+        self.node_address: Final = _node_address(options, interfaces)
+        self.kernel = _choose_interface(options, interfaces)
+        is_shared = self.node_address in self.kernel.addresses
         self._versions = {self.node_address.version} if is_shared else {4, 6}
         self.own: tuple[IPv4Interface | IPv6Interface, ...] = ()
         """The node's addresses on the interface; none if it cannot serve for lack of one."""
@@ -35,15 +35,20 @@ class Card:
         self.refusal = ""
         """Why the kernel has refused the last `write`; empty if it has not."""
 
-    def follow(self, links: Collection[Link], *, now: float) -> None:
-        """Update `link` and `own`.
+    def follow(self, interfaces: Collection[KernelInterface], *, now: float) -> None:
+        """Update `kernel` and `own`.
 
         A network manager removes and adds addresses when it applies settings. So their absence
         counts only after a third of the failover time. That is before a successor's probes, which
         this node would veto while it has the virtual IPs.
         """
-        self.link = link = next((link for link in links if link.name == self.link.name), self.link)
-        own = tuple(address for address in link.preferred() if address.network in link.subnets)
+        self.kernel = interface = next(
+            (interface for interface in interfaces if interface.name == self.kernel.name),
+            self.kernel,
+        )
+        own = tuple(
+            address for address in interface.preferred() if address.network in interface.subnets
+        )
         if any(address.version in self._versions for address in own):
             self.own, self.own_until = own, inf
         elif self.own and now < self.own_until:
@@ -57,39 +62,46 @@ class Card:
         for ip in self._options.addresses:
             try:
                 if ip in held:
-                    add_address(self.link.index, ip, lifetime_s=self._options.lifetime_s)
+                    add_address(self.kernel.index, ip, lifetime_s=self._options.lifetime_s)
                 else:
-                    remove_address(self.link.index, ip)
+                    remove_address(self.kernel.index, ip)
             except OSError as error:
                 self.refusal = (
-                    f"cannot change {ip} on {self.link.name} ({error.strerror}): "
+                    f"cannot change {ip} on {self.kernel.name} ({error.strerror}): "
                     f"enable IPv{ip.version} there, or name another --interface"
                 )
 
 
-def _node_address(options: VipOptions, links: Collection[Link]) -> IPAddress:
-    listed = (ip for ip in options.peers if any(ip in link.addresses for link in links))
+def _node_address(options: VipOptions, interfaces: Collection[KernelInterface]) -> IPAddress:
+    listed = (
+        ip for ip in options.peers if any(ip in interface.addresses for interface in interfaces)
+    )
     own = next(listed, None) or source_address(SocketAddress(options.peers[0], options.gossip_port))
     if own is None:
         raise StartupError(f"no route to --peer {options.peers[0]}: name the nodes' own addresses")
     for ip in options.addresses:
-        if ip == own or any(_is_alone_in_subnet(ip, link) for link in links):
+        if ip == own or any(_is_alone_in_subnet(ip, interface) for interface in interfaces):
             raise StartupError(f"{ip} is this node's own address: choose an unused --address")
     return own
 
 
-def _is_alone_in_subnet(ip: IPAddress, link: Link) -> bool:
+def _is_alone_in_subnet(ip: IPAddress, interface: KernelInterface) -> bool:
     """Return whether an address is the interface's only one in its subnet.
 
     `vip` must not manage such an address: removing it would remove the subnet's route too.
     """
-    return any([own for own in link.addresses if own in subnet] == [ip] for subnet in link.subnets)
+    return any(
+        [own for own in interface.addresses if own in subnet] == [ip]
+        for subnet in interface.subnets
+    )
 
 
-def _choose_link(options: VipOptions, links: Collection[Link]) -> Link:
+def _choose_interface(
+    options: VipOptions, interfaces: Collection[KernelInterface]
+) -> KernelInterface:
     ip, name = options.addresses[0], options.interface or ("lo" if options.bgp_peers else None)
-    for link in links:
-        if link.name == name if name else any(ip in subnet for subnet in link.subnets):
-            return link
+    for interface in interfaces:
+        if interface.name == name if name else any(ip in subnet for subnet in interface.subnets):
+            return interface
     cause = f"there is no interface {name!r}" if name else f"no interface is in the subnet of {ip}"
     raise StartupError(f"{cause}: set --interface to the one that clients reach")

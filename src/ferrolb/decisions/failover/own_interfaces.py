@@ -15,13 +15,13 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.failover.dependencies import ProbeTarget
 from ferrolb.model import is_virtual_router
-from ferrolb.protocols.records import answering_ports
+from ferrolb.protocols.records import answering_interfaces
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
     from ferrolb.model import InterfaceRule, IPAddress, MacAddress
-    from ferrolb.protocols.records import Port
+    from ferrolb.protocols.records import NodeInterface
 
 RETURN_S: Final = 60.0
 """An interface whose carrier has returned counts as connected after so long, even if no host has
@@ -37,14 +37,14 @@ MAX_LOST: Final = 64
 """The most interfaces that are remembered after losing carrier; those of Pods never return."""
 
 
-class Links:
+class OwnInterfaces:
     """Tracks this node's interfaces, and keeps ARP and NDP off those that lost their carrier.
 
     `now` is monotonic seconds.
     """
 
     def __init__(self) -> None:
-        self.ports: dict[str, Port] = {}
+        self.by_name: dict[str, NodeInterface] = {}
         self.gateways: Mapping[str, IPAddress] = {}
         self._clients: dict[str, IPAddress] = {}  # the last that has asked through each
         self._lost: dict[str, MacAddress] = {}
@@ -52,30 +52,33 @@ class Links:
         self._returned_at: dict[str, float] = {}
         self._muted_until: dict[str, float] = {}
 
-    def set_ports(
-        self, ports: Iterable[Port], gateways: Mapping[str, IPAddress], *, now: float
+    def set_interfaces(
+        self, interfaces: Iterable[NodeInterface], gateways: Mapping[str, IPAddress], *, now: float
     ) -> None:
         """Update the interfaces that have a carrier, and note which have lost or regained it.
 
         `gateways` maps interface names to the addresses of their gateways.
         """
-        connected = self.ports.keys() - self.muted
-        before, self.ports = self.published(), {port.name: port for port in ports}
+        connected = self.by_name.keys() - self.muted
+        before, self.by_name = (
+            self.published(),
+            {interface.name: interface for interface in interfaces},
+        )
         self.gateways = gateways
-        for name in self._lost.keys() & self.ports:
-            if self._lost[name] != self.ports[name].mac:  # a new one, which may lead elsewhere
+        for name in self._lost.keys() & self.by_name:
+            if self._lost[name] != self.by_name[name].mac:  # a new one, which may lead elsewhere
                 self._clients.pop(name, None)
             if not any(twin.name in connected for twin in self._twins(name)):
                 self._returned_at[name] = now
-        lost = self._lost | {port.name: port.mac for port in before}
+        lost = self._lost | {interface.name: interface.mac for interface in before}
         self._lost = dict(
-            [entry for entry in lost.items() if entry[0] not in self.ports][-MAX_LOST:]
+            [entry for entry in lost.items() if entry[0] not in self.by_name][-MAX_LOST:]
         )
         self._returned_at = {
-            name: at for name, at in sorted(self._returned_at.items()) if name in self.ports
+            name: at for name, at in sorted(self._returned_at.items()) if name in self.by_name
         }
         self._clients = {
-            name: ip for name, ip in self._clients.items() if name in self.ports or name in lost
+            name: ip for name, ip in self._clients.items() if name in self.by_name or name in lost
         }
 
     def on_client(self, interface: str, ip: IPAddress) -> bool:
@@ -91,21 +94,27 @@ class Links:
             self._heard.add(interface)
         return is_first or interface in self._heard
 
-    def published(self) -> tuple[Port, ...]:
+    def published(self) -> tuple[NodeInterface, ...]:
         """Return the interfaces that this speaker describes to the other speakers.
 
         Each has an IP address, has received a client's ARP or NDP request, or shares its segment
         with another interface of this node.
         """
-        ports = self.ports.values()
+        interfaces = self.by_name.values()
         return tuple(
-            port for port in ports if port.addresses or port.group or port.name in self._clients
+            interface
+            for interface in interfaces
+            if interface.addresses or interface.group or interface.name in self._clients
         )
 
-    def admitted(self, rule: InterfaceRule, *ips: IPAddress) -> list[Port]:
+    def admitted(self, rule: InterfaceRule, *ips: IPAddress) -> list[NodeInterface]:
         """Return the interfaces through which this node would answer for any of these addresses."""
-        ports = (port for ip in ips for port in answering_ports(self.ports.values(), rule, ip))
-        return [*{port.name: port for port in ports}.values()]
+        interfaces = (
+            interface
+            for ip in ips
+            for interface in answering_interfaces(self.by_name.values(), rule, ip)
+        )
+        return [*{interface.name: interface for interface in interfaces}.values()]
 
     def witnesses(self, interface: str) -> list[IPAddress]:
         """Return the hosts to probe to test an interface: its gateway, and its latest client."""
@@ -116,7 +125,7 @@ class Links:
         self,
         *,
         is_answered: Callable[[ProbeTarget], bool],
-        neighbour: Callable[[Port], IPAddress | None],
+        neighbour: Callable[[NodeInterface], IPAddress | None],
         now: float,
     ) -> list[ProbeTarget]:
         """Return the probes that test whether interfaces are connected after regaining carrier.
@@ -129,7 +138,7 @@ class Links:
         for name, since in self._returned_at.items():
             if name in self._heard or name != self._asker(name):
                 continue
-            other = None if name in self.gateways else neighbour(self.ports[name])
+            other = None if name in self.gateways else neighbour(self.by_name[name])
             hosts = (*self.witnesses(name)[:1], other)
             asked = [ProbeTarget(name, host, since) for host in hosts if host]
             if asked and now < since + RETURN_S and not any(map(is_answered, asked)):
@@ -165,13 +174,13 @@ class Links:
         unanswered = min(self._returned_at.values(), default=inf) + RETURN_S
         return min((unanswered, *self._muted_until.values()))
 
-    def _twins(self, name: str) -> list[Port]:
+    def _twins(self, name: str) -> list[NodeInterface]:
         """Return the working interfaces on the segment of this one, the preferred one first."""
-        group = self.ports[name].group if name in self.ports else 0
+        group = self.by_name[name].group if name in self.by_name else 0
         return [
-            port
-            for port in self.ports.values()
-            if port.name == name or (group and port.group == group)
+            interface
+            for interface in self.by_name.values()
+            if interface.name == name or (group and interface.group == group)
         ]
 
     def _asker(self, name: str) -> str | None:

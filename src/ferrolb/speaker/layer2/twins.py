@@ -25,13 +25,13 @@ if TYPE_CHECKING:
     _User = tuple[IPAddress, ServiceKey, EventSubject]
 
 REPORT_S: Final = 1.0
-"""Seconds between two updates of the Services' events about network cards on one segment."""
+"""Seconds between two updates of the Services' events about NICs on one segment."""
 
 MAX_REPORTED: Final = 16
-"""The most Services that get an event about the same two network cards sharing a segment."""
+"""The most Services that get an event about the same two NICs sharing a segment."""
 
 
-class Cards:
+class TwinInterfaces:
     """Finds interfaces that share a segment; on a node with one interface it does nothing."""
 
     def __init__(
@@ -63,8 +63,12 @@ class Cards:
         interfaces = self._interfaces
         node = self._shared.watches.nodes.get(("", self._shared.node))
         own = frozenset(() if node is None else node.addresses)
-        links = (interfaces.links[index] for index in interfaces.usable)
-        preferred = {link.index for link in links if own.intersection(map(str, link.addresses))}
+        usable = (interfaces.by_index[index] for index in interfaces.usable)
+        preferred = {
+            interface.index
+            for interface in usable
+            if own.intersection(map(str, interface.addresses))
+        }
         interfaces.announcer.prefer(preferred, now=self._shared.now())
         self._wakes.set()
 

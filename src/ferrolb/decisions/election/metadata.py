@@ -1,8 +1,10 @@
-"""A speaker's *mark*: its gossip metadata, which says which election rules it supports.
+"""A speaker's gossip metadata, which says which election rules it supports.
 
 All speakers must elect by the same rules, or an address gets two owners or none. MetalLB up to
 0.16.1 differs from FerroLB: it ignores `preferredNodeSelectors`, and announces a shared address
 even through an advertisement that has `serviceSelectors`.
+
+Released functions keep the name `mark` for their parameter with the metadata.
 """
 
 from __future__ import annotations
@@ -61,9 +63,9 @@ def without_interfaces(mark: bytes, names: Iterable[str]) -> bytes:
     return shortened(with_lost(mark, names)).removesuffix(_MORE)
 
 
-def with_lost(mark: bytes, names: Iterable[str]) -> bytes:
+def with_lost(metadata: bytes, names: Iterable[str]) -> bytes:
     """Append the unusable interfaces to a speaker's metadata, without limiting its length."""
-    return with_words(mark, b"-", names)
+    return with_words(metadata, b"-", names)
 
 
 def lost_interfaces(mark: bytes) -> frozenset[str]:
@@ -71,26 +73,26 @@ def lost_interfaces(mark: bytes) -> frozenset[str]:
     return words(mark, b"-")
 
 
-def with_sessions(mark: bytes, sessions: Iterable[str]) -> bytes:
+def with_sessions(metadata: bytes, sessions: Iterable[str]) -> bytes:
     """Return a speaker's gossip metadata with its working BGP sessions added."""
-    return with_words(mark, b"=", sessions)
+    return with_words(metadata, b"=", sessions)
 
 
-def working_sessions(mark: bytes) -> frozenset[str]:
+def working_sessions(metadata: bytes) -> frozenset[str]:
     """Return the BGP sessions that a speaker's gossip metadata lists as working."""
-    return words(mark, b"=")
+    return words(metadata, b"=")
 
 
-def shortened(mark: bytes) -> bytes:
+def shortened(metadata: bytes) -> bytes:
     """Cut a speaker's metadata to the words that fit the gossip, adding `+more` if any are lost."""
-    if len(mark) <= MAX_BYTES:
-        return mark
-    return mark[: MAX_BYTES - len(_MORE) + 1].rpartition(b" ")[0] + _MORE
+    if len(metadata) <= MAX_BYTES:
+        return metadata
+    return metadata[: MAX_BYTES - len(_MORE) + 1].rpartition(b" ")[0] + _MORE
 
 
-def is_shortened(mark: bytes) -> bool:
+def is_shortened(metadata: bytes) -> bool:
     """Return whether a speaker's metadata was truncated to fit the gossip's size limit."""
-    return mark.endswith(_MORE)
+    return metadata.endswith(_MORE)
 
 
 def completed(short: bytes, whole: bytes) -> bytes:
@@ -105,14 +107,14 @@ def completed(short: bytes, whole: bytes) -> bytes:
     return with_words(rest, b"+", words(short, b"+"))
 
 
-def with_words(mark: bytes, sign: bytes, added: Iterable[str]) -> bytes:
+def with_words(metadata: bytes, sign: bytes, added: Iterable[str]) -> bytes:
     """Append words to a speaker's metadata, sorted and each prefixed with `sign`."""
-    return b" ".join([mark, *(sign + word.encode(errors="replace") for word in sorted(added))])
+    return b" ".join([metadata, *(sign + word.encode(errors="replace") for word in sorted(added))])
 
 
-def words(mark: bytes, sign: bytes) -> frozenset[str]:
+def words(metadata: bytes, sign: bytes) -> frozenset[str]:
     """Return the words of a speaker's gossip metadata that begin with `sign`, without it."""
-    found = mark.split(b" " + sign)[1:]
-    if not found or not knows_preferences(mark):
+    found = metadata.split(b" " + sign)[1:]
+    if not found or not knows_preferences(metadata):
         return frozenset()
     return frozenset(word.partition(b" ")[0].decode(errors="replace") for word in found)

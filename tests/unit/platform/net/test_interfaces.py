@@ -7,8 +7,8 @@ from ipaddress import IPv6Address, ip_address
 import pytest
 
 from ferrolb.model import MacAddress
-from ferrolb.platform.net import Link, interface_names, interfaces_for, node_macs
-from ferrolb.platform.net.links import LinkTable
+from ferrolb.platform.net import KernelInterface, interface_names, interfaces_for, node_macs
+from ferrolb.platform.net.interfaces import InterfaceTable
 from ferrolb.platform.net.netlink import AddressMessage, LinkMessage
 from ferrolb.protocols.arp_ndp import Interface
 
@@ -16,13 +16,13 @@ MAC = MacAddress(b"\2\0\0\0\0\2")
 UP = 0x1 | 0x2 | 0x40 | 0x10000
 FE80 = IPv6Address("fe80::2")
 ETH0 = LinkMessage(index=3, name="eth0", mac=MAC, flags=UP)
-LINK = Link(
+LINK = KernelInterface(
     index=3, name="eth0", mac=MAC, is_up=True, has_carrier=True, is_broadcast=True, link_local=FE80
 )
 
 
 def table(*messages):
-    made = LinkTable()
+    made = InterfaceTable()
     for message in messages:
         made.apply(message)
     return made
@@ -45,7 +45,7 @@ def address(text, flags=0x80, **more):
 )
 def test_the_kind_of_a_link_says_whether_it_is_on_its_cards_segment(kind, namespace, is_same):
     upper = replace(ETH0, index=4, name="upper", kind=kind, lower=3, lower_namespace=namespace)
-    interfaces = interfaces_for(table(ETH0, upper).links(), None)
+    interfaces = interfaces_for(table(ETH0, upper).interfaces(), None)
     assert (interfaces[3].stack == interfaces[4].stack) is is_same
 
 
@@ -63,12 +63,12 @@ def test_preferred_addresses_are_the_lasting_ones_oldest_first():
         address("fd00::4", flags=0x20),  # deprecated
         address("fd00::5", flags=0x40),  # tentative
         address("10.9.0.2", flags=0x01),  # secondary
-    ).links()[3]
+    ).interfaces()[3]
     assert [str(one.ip) for one in link.preferred()] == ["10.9.0.2", "fd00::2", "fd00::1"]
 
 
 def test_link_with_addresses():
-    links = table(ETH0, address("10.9.0.2"), address("fd00:9::2"), address("fe80::2")).links()
+    links = table(ETH0, address("10.9.0.2"), address("fd00:9::2"), address("fe80::2")).interfaces()
     expected = replace(LINK, addresses=tuple(map(ip_address, ("10.9.0.2", "fd00:9::2", "fe80::2"))))
     assert links == {3: replace(expected, assigned=links[3].assigned)}
 
@@ -79,24 +79,24 @@ def test_link_with_addresses():
     [(0x80, True), (0x0, True), (0x40, False), (0xC0, False), (0x48, False), (0x8, False)],
 )
 def test_a_tentative_or_duplicate_link_local_is_not_used(flags, is_usable):
-    link = table(ETH0, address("fe80::2", flags)).links()[3]
+    link = table(ETH0, address("fe80::2", flags)).interfaces()[3]
     assert link.link_local == (FE80 if is_usable else None)
 
 
 def test_the_first_usable_link_local_counts_and_the_next_when_it_goes():
     links = table(ETH0, address("fe80::1", 0x40), address("fe80::2"), address("fe80::3"))
-    assert links.links()[3].link_local == FE80
+    assert links.interfaces()[3].link_local == FE80
     links.apply(address("fe80::2", is_gone=True))
-    assert links.links()[3].link_local == ip_address("fe80::3")
+    assert links.interfaces()[3].link_local == ip_address("fe80::3")
 
 
 def test_an_index_taken_again_is_another_interface_without_the_old_addresses():
     links = table(ETH0, address("fe80::2"))
-    before = links.links()[3]
+    before = links.interfaces()[3]
     links.apply(replace(ETH0, is_gone=True))
-    assert links.links() == {}
+    assert links.interfaces() == {}
     links.apply(ETH0)
-    after = links.links()[3]
+    after = links.interfaces()[3]
     assert after.link_local is None
     assert after.incarnation != before.incarnation
 
@@ -104,21 +104,24 @@ def test_an_index_taken_again_is_another_interface_without_the_old_addresses():
 def test_a_new_reading_starts_empty_and_keeps_count_of_what_went_before():
     links = table(ETH0, replace(ETH0, is_gone=True))
     again = links.successor()
-    assert again.links() == {}
+    assert again.interfaces() == {}
     again.apply(ETH0)
-    assert again.links()[3].incarnation == 1
+    assert again.interfaces()[3].incarnation == 1
 
 
 def test_an_event_about_a_link_leaves_what_is_known_of_it():
     # a wireless card that scans: no MAC, no master, though it has both
     event = LinkMessage(index=3, name="eth0", flags=0, is_whole=False)
     port = replace(ETH0, master=9)
-    assert table(port, address("fe80::2"), event).links() == table(port, address("fe80::2")).links()
-    assert table(event).links() == {}  # what it is about will be described
+    assert (
+        table(port, address("fe80::2"), event).interfaces()
+        == table(port, address("fe80::2")).interfaces()
+    )
+    assert table(event).interfaces() == {}  # what it is about will be described
 
 
 def test_a_port_that_leaves_its_bridge_is_on_its_own_again():
-    assert not table(replace(ETH0, master=9), ETH0).links()[3].has_master
+    assert not table(replace(ETH0, master=9), ETH0).interfaces()[3].has_master
 
 
 def test_interfaces_that_are_gone_leave_nothing_behind():
@@ -134,9 +137,9 @@ def test_interfaces_that_are_gone_leave_nothing_behind():
 
 def test_messages_in_any_doubtful_order_are_taken():
     links = table(address("fe80::2", is_gone=True), replace(ETH0, is_gone=True), address("fe80::2"))
-    assert links.links() == {}
+    assert links.interfaces() == {}
     links.apply(ETH0)
-    assert links.links()[3].link_local == FE80
+    assert links.interfaces()[3].link_local == FE80
 
 
 def test_interface_of_a_usable_link():
@@ -173,8 +176,8 @@ def test_families_of_an_interface(change, arp, ndp):
 
 
 def test_no_ipv4_address_is_needed_for_arp():
-    assert table(ETH0).links()[3].addresses == ()
-    assert interfaces_for(table(ETH0).links(), None)[3].has_arp
+    assert table(ETH0).interfaces()[3].addresses == ()
+    assert interfaces_for(table(ETH0).interfaces(), None)[3].has_arp
 
 
 @pytest.mark.parametrize(

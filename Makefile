@@ -29,137 +29,38 @@ programs_of = $(HOME)/.cache/ferrolb/envtest-$(1)
 with_kubernetes = FERROLB_KUBERNETES=$(1) FERROLB_ENVTEST_DIR=$(call programs_of,$(1))
 # Runs the tests in some folders; with ARGS just `pytest ARGS`.
 run_tests = $(IN_VENV) $(if $(ARGS),$(BIN)/pytest $(ARGS),scripts/test.sh $(1))
+RUN_PYTEST = $(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rsf $(ARGS)
+LONG := FERROLB_TEST_PROFILE=long
+NODES = can-run-nodes envtest-build manifests $(IMAGE)
 
-.PHONY: help can-run-nodes setup run test test-all test-programs test-simulation test-lab test-tools test-ui coverage test-rootless test-kernel test-kernel-short test-nodes test-manifests test-kubernetes test-kubeadm test-kubeadm-long test-network-managers test-upgrades test-connections test-replies test-publish test-assignments test-observer test-switch test-oldest test-pythons envtest envtest-build cluster check mutate soak bench bench-failover profile image push publish release hooks schemas deploy docs site lock clean
+# The parts of test-all, each with what it needs (scripts/run_parts.py).
+PARTS := manifests test-programs:go,nodes test test-simulation test-lab:go,lab test-tools test-ui:browser \
+  test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubernetes:go,nodes test-kubeadm:go,nodes
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+HELP := awk -f scripts/help.awk
+SUITES := $(shell sed -nE '/@ Long suites$$/,$$s/^test-([a-z0-9-]+):.*/\1/p' Makefile)
+.PHONY: $(shell sed -nE 's/^([a-z0-9-]+):.*/\1/p' Makefile)
 
-setup: $(STAMP) ## install what the project needs into .venv (as root on Debian also missing system packages)
+##@ Start
+
+help: ## List the targets; ALL=1 describes every one
+	@$(HELP) -v all=$(ALL) Makefile
+
+setup: $(STAMP) ## Install into .venv; as root on Debian also system packages
 
 $(STAMP): pyproject.toml requirements/dev.txt requirements/kubectl.txt scripts/setup.sh
 	scripts/setup.sh $(VENV)
 	@touch $@
 
-run: $(STAMP) ## the main job: a lab, the requirement's Services, traffic, a failover; KEEP=1 stays up, MODE=bgp, API=real
+run: $(STAMP) ## Run a demo cluster with a failover; KEEP=1 MODE=bgp API=real
 	@$(IN_VENV) $(BIN)/ferrolb demo --mode $(MODE) --api $(API) $(if $(KEEP),--keep) $(ARGS)
 
-test: check ## the checks, the quick tests, and one lab with a failover; needs no Go
-	@$(call run_tests,$(QUICK))
-	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
-
-test-all: can-run-nodes ## all that CI runs, one part after the other, with the time of each (as root, needs Go)
-	@times=; for part in test-programs test test-simulation test-lab test-tools test-ui test-kernel-short envtest test-nodes test-kubernetes test-kubeadm; do \
-	  began=$$SECONDS; echo "== make $$part"; $(MAKE) --no-print-directory $$part; \
-	  times+="$$part: $$((SECONDS - began)) s\n"; \
-	done; printf "== all have passed\n$$times"
-
-test-programs: $(STAMP) envtest-build ## build or fetch every program of others that test-all needs, once (needs Go)
-	scripts/build_nodes.sh agnhost network.test kubeadm
-	$(BIN)/python -m tests.peers.build
-	scripts/fetch_tool.sh helm3
-	scripts/fetch_tool.sh helm4
-
-test-simulation: $(STAMP) ## simulated clusters and property tests, all in memory
-	@$(call run_tests,$(SIMULATIONS))
-
-test-lab: $(STAMP) ## our programs as processes, in labs and beside routers, memberlist and Helm (needs Go)
-	$(BIN)/python -m tests.peers.build
-	@$(call run_tests,$(LABS))
-
-test-tools: $(STAMP) ## the tests of dev server, lab, demo, image build, benchmarks and scripts
-	@$(call run_tests,$(TOOLS))
-
-coverage: check ## test, test-simulation, test-lab and test-tools, slower, and which branches of the code no test has been to
-	@$(IN_VENV) scripts/coverage.sh $(QUICK) tests/smoke $(SIMULATIONS) $(LABS) tests/roles $(TOOLS)
-
-test-ui: $(STAMP) ## the web page in Chromium, which it installs; writes build/screenshots
-	scripts/setup.sh $(VENV) browser
-	@$(IN_VENV) $(BIN)/pytest -q tests/ui $(ARGS)
-
-test-rootless: $(STAMP) ## the tests that make networks, without any right (root gives all of them up)
-	@$(IN_VENV) scripts/test_rootless.sh $(ARGS)
-
-test-kernel: $(STAMP) ## speakers on bonds, VLANs, Open vSwitch, IPVS and VRFs, in a guest with Debian's kernel (as root on amd64, needs Go)
-	scripts/build_envtest.sh
-	@scripts/test_kernel.sh $(ARGS)
-
-test-kernel-short: $(STAMP) ## of those only a VLAN on a card and on an LACP bond; needs no Go
-	@scripts/test_kernel.sh -k 'vlan-on-card or vlan-on-lacp'
-
-envtest-build: ## build the real API server and what real nodes need, once (needs Go)
-	scripts/build_envtest.sh
-	scripts/build_nodes.sh
-
-envtest: $(STAMP) ## the same tests on a real API server, traffic and roles included
-	scripts/build_envtest.sh
-	@$(IN_VENV) scripts/envtest.sh $(ARGS)
-
-can-run-nodes: $(STAMP) # before minutes go into building for them
-	@$(BIN)/python scripts/check_nodes.py
-
-cluster: can-run-nodes envtest-build $(IMAGE) ## a Kubernetes cluster on this machine with FerroLB installed (as root)
+cluster: can-run-nodes envtest-build $(IMAGE) ## Run real Kubernetes nodes with FerroLB installed (root, Go)
 	@$(IN_VENV) scripts/cluster.sh $(IMAGE)
 
-test-nodes: can-run-nodes envtest-build $(IMAGE) ## FerroLB as Pods on real nodes, with traffic (as root)
-	@$(IN_VENV) FERROLB_TEST_NODES=1 FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs --durations=5 tests/nodes $(ARGS)
+##@ Test
 
-test-manifests: can-run-nodes envtest-build $(IMAGE) ## MetalLB's manifests with our images, on real nodes (as root, long)
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs \
-	  tests/nodes/test_manifests.py tests/nodes/test_bgp.py tests/nodes/test_bfd.py \
-	  tests/nodes/test_from_frr_k8s.py tests/nodes/test_last_valid.py $(ARGS)
-
-test-kubernetes: can-run-nodes envtest-build $(IMAGE) ## Kubernetes' own tests of LoadBalancer Services (as root)
-	scripts/build_nodes.sh agnhost network.test
-	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
-
-test-kubeadm: can-run-nodes envtest-build $(IMAGE) ## kubeadm makes a cluster as the manual says, and the node with the API's address reboots (as root)
-	scripts/build_nodes.sh kubeadm
-	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qsx -rsf tests/kubeadm/test_short.py $(ARGS)
-
-test-kubeadm-long: can-run-nodes $(IMAGE) ## such a cluster through upgrades, power losses and new nodes (as root, long, needs micromamba); ARGS="-k reboot"
-	for version in $(BEFORE_OLDEST) $(OLDEST); do \
-	  export $(call with_kubernetes,$$version); scripts/build_envtest.sh; scripts/build_nodes.sh backend kube-scheduler kubelet kubeadm; \
-	done
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(call with_kubernetes,$(BEFORE_OLDEST)) \
-	  FERROLB_UPGRADE_DIR=$(call programs_of,$(OLDEST)) $(BIN)/pytest -vs -rsf --durations=0 tests/kubeadm/test_long.py $(ARGS)
-
-test-network-managers: $(STAMP) ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian, long)
-	@$(IN_VENV) $(BIN)/pytest -q -rs tests/network_managers $(ARGS)
-
-test-upgrades: can-run-nodes envtest-build $(IMAGE) ## from each earlier release to this one and back, under traffic (as root, long)
-	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_upgrades.py $(ARGS)
-
-test-connections: can-run-nodes envtest-build $(IMAGE) ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root, long)
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_connections.py tests/nodes/test_placement.py tests/nodes/test_busy_rollouts.py $(ARGS)
-
-test-replies: can-run-nodes envtest-build $(IMAGE) ## reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy (as root, long)
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rsf tests/lab/test_replies.py tests/nodes/test_replies.py $(ARGS)
-
-test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second registry, and install from there (as root, long)
-	scripts/setup.sh $(VENV) emulator
-	@$(IN_VENV) FERROLB_TEST_NODES=1 $(BIN)/pytest -q tests/nodes/test_publish.py $(ARGS)
-
-test-observer: can-run-nodes envtest-build $(IMAGE) ## the observers beside MetalLB from FERROLB_METALLB_DIR (as root); MINUTES=60 SEED=1 BGP=native
-	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
-	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
-
-test-assignments: $(STAMP) ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300
-	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller of MetalLB}"
-	@$(IN_VENV) FERROLB_SEQUENCES=$(or $(SEQUENCES),300) $(BIN)/pytest -qs tests/interop/test_assignments.py $(ARGS)
-
-test-switch: can-run-nodes envtest-build $(IMAGE) ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
-	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
-	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qs -rsf tests/nodes/test_switch.py $(ARGS)
-
-test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on the oldest supported Kubernetes (as root, long, needs micromamba)
-	$(call with_kubernetes,$(OLDEST)) $(MAKE) envtest test-nodes test-kubernetes test-kubeadm
-
-test-pythons: $(STAMP) ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
-	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)
-
-check: $(STAMP) ## format, lint, import contracts, types, generated files, links of the documentation
+check: $(STAMP) ## Check format, lint, imports, types, generated files and links
 	$(BIN)/ruff format --check .
 	$(BIN)/ruff check .
 	$(BIN)/lint-imports --no-logo
@@ -173,24 +74,78 @@ check: $(STAMP) ## format, lint, import contracts, types, generated files, links
 	$(BIN)/python scripts/check_docs.py
 	$(BIN)/pytest -qq --collect-only tests/contract > /dev/null # each difference of the API server is documented
 
-soak: $(STAMP) ## random faults in simulated clusters, for ten minutes; ARGS="--seconds 60" or "--speakers 1000"; STORY="..." replays one
-	@$(BIN)/python -m tests.support.soak $(ARGS) $(if $(STORY),--story "$(STORY)")
+test: check ## Run the checks, the quick tests and one lab; ARGS go to pytest
+	@scripts/fetch_manifests.sh build/manifests || echo "the tests of MetalLB's manifests are left out"
+	@$(call run_tests,$(QUICK))
+	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
 
-mutate: $(STAMP) build/mutmut/.set-up ## which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
-	@PYTHONPATH="$(CURDIR)/build/mutmut" $(BIN)/python scripts/mutate.py $(ARGS)
+test-all: $(STAMP) ## Run all of CI that this machine can, and list what it cannot
+	@$(BIN)/python scripts/run_parts.py $(PARTS)
 
-build/mutmut/.set-up: requirements/mutate.txt | $(STAMP)
-	rm -rf $(@D) build/mutate
-	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
-	@touch $@
+test-long: $(addprefix test-,$(filter $(SUITES),$(SUITE))) ## Run a suite that CI leaves out: SUITE=upgrades; lists them without
+	@$(if $(SUITE),,$(HELP) -v suites=1 Makefile)
+	@$(if $(filter-out $(SUITES),$(SUITE)),$(HELP) -v suites=1 Makefile; echo "error: unknown SUITE" >&2; exit 2)
 
-bench: $(STAMP) ## measure beside MetalLB, and write docs/benchmarks.md; resumes if restarted
+test-simulation: $(STAMP) ### simulated clusters and property tests, all in memory
+	@$(call run_tests,$(SIMULATIONS))
+
+test-lab: $(STAMP) manifests ### our programs as processes, in labs and beside routers, memberlist and Helm (needs Go)
+	$(BIN)/python -m tests.peers.build
+	@$(call run_tests,$(LABS))
+
+test-tools: $(STAMP) ### the tests of dev server, lab, demo, image build, benchmarks and scripts
+	@$(call run_tests,$(TOOLS))
+
+test-ui: $(STAMP) ### the web page in Chromium, which it installs; writes build/screenshots
+	scripts/setup.sh $(VENV) browser
+	@$(IN_VENV) $(BIN)/pytest -q tests/ui $(ARGS)
+
+test-kernel-short: $(STAMP) ### speakers on a VLAN of a NIC and of an LACP bond, in a guest; needs no Go
+	@scripts/test_kernel.sh -k 'vlan-on-card or vlan-on-lacp'
+
+envtest: $(STAMP) manifests ### the same tests on a real API server, traffic and roles included
+	scripts/build_envtest.sh
+	@$(IN_VENV) scripts/envtest.sh $(ARGS)
+
+test-nodes: $(NODES) ### FerroLB as Pods on real nodes, with traffic (as root)
+	@$(IN_VENV) FERROLB_TEST_NODES=1 FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q -rs --durations=5 tests/nodes $(ARGS)
+
+test-kubernetes: $(NODES) ### Kubernetes' own tests of LoadBalancer Services (as root)
+	scripts/build_nodes.sh agnhost network.test
+	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -q tests/nodes/test_kubernetes.py $(ARGS)
+
+test-kubeadm: $(NODES) ### kubeadm makes a cluster as the manual says, and the node with the API's address reboots (as root)
+	scripts/build_nodes.sh kubeadm
+	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qsx -rsf tests/kubeadm/test_short.py $(ARGS)
+
+test-programs: $(STAMP) envtest-build ### build or fetch every program of others that test-all needs, once (needs Go)
+	scripts/build_nodes.sh agnhost network.test kubeadm
+	$(BIN)/python -m tests.peers.build
+	scripts/fetch_tool.sh helm3
+	scripts/fetch_tool.sh helm4
+
+envtest-build: ### build the real API server and what real nodes need, once (needs Go)
+	scripts/build_envtest.sh
+	scripts/build_nodes.sh
+
+manifests: ### download MetalLB's manifests by checksum, unless FERROLB_MANIFESTS names their folder
+	@scripts/fetch_manifests.sh build/manifests
+
+can-run-nodes: $(STAMP) # before minutes go into building for them
+	@$(BIN)/python scripts/check_nodes.py
+
+has-metallb:
+	@: "$${FERROLB_METALLB_DIR:?must name a folder with the controller and speaker of MetalLB}"
+
+##@ Measure
+
+bench: $(STAMP) manifests ## Measure beside MetalLB, and write docs/benchmarks.md
 	@$(IN_VENV) $(BIN)/python -m bench $(ARGS)
 
-bench-failover: $(STAMP) ## measure failovers for three hours, into docs/long-runs.md; resumes if restarted
+bench-failover: $(STAMP) ### measure failovers for three hours, into docs/long-runs.md; resumes if restarted
 	@$(IN_VENV) $(BIN)/python -m bench.failover $(ARGS)
 
-profile: $(STAMP) build/py-spy/.set-up ## where the programs spend their time in a case of `bench`; ARGS="controller --dev-server"
+profile: $(STAMP) build/py-spy/.set-up ### where the programs spend their time in a case of `bench`; ARGS="controller --dev-server"
 	@export PATH="$(CURDIR)/build/py-spy/bin:$$PATH"; $(IN_VENV) $(BIN)/python -m bench.profiling $(ARGS)
 
 build/py-spy/.set-up: requirements/profile.txt | $(STAMP)
@@ -198,7 +153,23 @@ build/py-spy/.set-up: requirements/profile.txt | $(STAMP)
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
 	@touch $@
 
-image: $(STAMP) ## write the container image, its manifest and its chart into dist/ (on Debian; elsewhere `podman build .`); ARCH=arm64
+coverage: check manifests ### test, test-simulation, test-lab and test-tools, slower, and which branches of the code no test has been to
+	@$(IN_VENV) scripts/coverage.sh $(QUICK) tests/smoke $(SIMULATIONS) $(LABS) tests/roles $(TOOLS)
+
+soak: $(STAMP) ### random faults in simulated clusters, for ten minutes; ARGS="--seconds 60" or "--speakers 1000"; STORY="..." replays one
+	@$(BIN)/python -m tests.support.soak $(ARGS) $(if $(STORY),--story "$(STORY)")
+
+mutate: $(STAMP) build/mutmut/.set-up ### which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
+	@PYTHONPATH="$(CURDIR)/build/mutmut" $(BIN)/python scripts/mutate.py $(ARGS)
+
+build/mutmut/.set-up: requirements/mutate.txt | $(STAMP)
+	rm -rf $(@D) build/mutate
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
+	@touch $@
+
+##@ Build and release
+
+image: $(STAMP) ## Write image, manifest and chart into dist/ (Debian); ARCH=arm64
 	$(BIN)/python scripts/image.py $(if $(ARCH),--arch $(ARCH)) $(ARGS)
 
 # For targets that need an image: built when what is in it has changed, not for Debian's updates.
@@ -206,24 +177,19 @@ $(IMAGE): $(STAMP) requirements/run.txt deploy/ferrolb.yaml deploy/ferrolb-obser
   $(shell find src/ferrolb charts scripts/image* -type f -not -name '*.pyc')
 	$(BIN)/python scripts/image.py --out $@
 
-push: ## push the image that `make image` wrote (needs skopeo): REGISTRY=registry.example/net
-	@$(PYTHON) scripts/push_image.py $(if $(ARCH),dist/ferrolb-$(ARCH).tar,$(IMAGE)) "$${REGISTRY-}" $(ARGS)
-
-publish: $(STAMP) ## build, sign and push a whole release: REGISTRY=registry.example/net KEY=cosign.key; REBUILD=1
-	@$(BIN)/python scripts/publish.py "$${REGISTRY-}" "$${KEY-}" --rebuild "$${REBUILD:-0}" $(ARGS)
-
-release: ## collect changes/ into CHANGELOG.md, set the version, commit and tag: VERSION=1.2.3
-	@$(PYTHON) scripts/release.py "$${VERSION-}"
-
-hooks: $(STAMP) ## check format, lint and links before each commit in this clone
-	git config core.hooksPath scripts/hooks
-
-docs: $(STAMP) ## write the generated parts of docs/
+docs: $(STAMP) ## Write the generated parts of docs/
 	$(BIN)/python scripts/generate_conformance.py
 	$(BIN)/python scripts/generate_codes.py
 	$(BIN)/python scripts/generate_reference.py
 
-site: $(SITE_VENV)/.set-up ## build the manual as a site with search: build/site/index.html
+deploy: $(STAMP) ### write the generated files below deploy/ and charts/
+	$(BIN)/python scripts/generate_monitoring.py
+	$(BIN)/python scripts/generate_deploy.py
+
+schemas: $(STAMP) ### make the built-in schemas of the dev API server again (needs Go)
+	$(BIN)/python scripts/generate_schemas.py
+
+site: $(SITE_VENV)/.set-up ### build the manual as a site with search: build/site/index.html
 	rm -rf build/site
 	$(SITE_VENV)/bin/sphinx-build --quiet --fail-on-warning --fresh-env -c scripts/site -d build/site-cache . build/site
 	cp build/site/README.html build/site/index.html
@@ -233,14 +199,7 @@ $(SITE_VENV)/.set-up: requirements/site.txt
 	$(SITE_VENV)/bin/pip install --quiet --disable-pip-version-check --no-deps --require-hashes -r $<
 	@touch $@
 
-deploy: $(STAMP) ## write the generated files below deploy/ and charts/
-	$(BIN)/python scripts/generate_monitoring.py
-	$(BIN)/python scripts/generate_deploy.py
-
-schemas: $(STAMP) ## make the built-in schemas of the dev API server again (needs Go)
-	$(BIN)/python scripts/generate_schemas.py
-
-lock: ## resolve the dependencies again into requirements/ (needs uv)
+lock: ### resolve the dependencies again into requirements/ (needs uv)
 	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
 	  --extra dev --no-emit-package ferrolb pyproject.toml -o requirements/dev.txt
 	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
@@ -254,5 +213,57 @@ lock: ## resolve the dependencies again into requirements/ (needs uv)
 	uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
 	  requirements/profile.in -o requirements/profile.txt
 
-clean: ## remove everything that make made
+hooks: $(STAMP) ### check format, lint and links before each commit in this clone
+	git config core.hooksPath scripts/hooks
+
+push: ### push the image that `make image` wrote (needs skopeo): REGISTRY=registry.example/net
+	@$(PYTHON) scripts/push_image.py $(if $(ARCH),dist/ferrolb-$(ARCH).tar,$(IMAGE)) "$${REGISTRY-}" $(ARGS)
+
+publish: $(STAMP) ### build, sign and push a whole release: REGISTRY=registry.example/net KEY=cosign.key; REBUILD=1
+	@$(BIN)/python scripts/publish.py "$${REGISTRY-}" "$${KEY-}" --rebuild "$${REBUILD:-0}" $(ARGS)
+
+release: ### collect changes/ into CHANGELOG.md, set the version, commit and tag: VERSION=1.2.3
+	@$(PYTHON) scripts/release.py "$${VERSION-}"
+
+clean: ### remove everything that make made
 	rm -rf $(VENV) .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache .coverage .coverage.* .run dist build
+
+##@ Long suites
+# Each target test-NAME from here on is also `make test-long SUITE=NAME`. One line adds a suite.
+
+test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root)
+test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## MetalLB's manifests with our images, on real nodes (as root)
+test-network-managers: $(STAMP) ; @$(RUN_PYTEST) tests/network_managers ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian)
+test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.py ## reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy (as root)
+test-rootless: $(STAMP) ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## the tests that make networks, without any right (root gives all of them up)
+test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
+test-upgrades: $(NODES) ; @$(RUN_PYTEST) tests/nodes/test_upgrades.py ## from each earlier release to this one and back, under traffic (as root)
+test-variants: ; $(LONG) $(MAKE) -k test test-simulation test-lab test-tools envtest ## the repetitions and variants that CI leaves out (needs Go)
+
+test-assignments: has-metallb $(STAMP) ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300
+	@$(IN_VENV) FERROLB_SEQUENCES=$(or $(SEQUENCES),300) $(BIN)/pytest -qs tests/interop/test_assignments.py $(ARGS)
+
+test-kernel: $(STAMP) ## speakers on bonds, VLANs, Open vSwitch, IPVS and VRFs, in a guest with Debian's kernel (as root on amd64, needs Go)
+	scripts/build_envtest.sh
+	@scripts/test_kernel.sh $(ARGS)
+
+test-kubeadm-long: can-run-nodes $(IMAGE) ## kubeadm's cluster through upgrades, power losses and new nodes (as root, needs micromamba); ARGS="-k reboot"
+	for version in $(BEFORE_OLDEST) $(OLDEST); do \
+	  export $(call with_kubernetes,$$version); scripts/build_envtest.sh; scripts/build_nodes.sh backend kube-scheduler kubelet kubeadm; \
+	done
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) $(call with_kubernetes,$(BEFORE_OLDEST)) \
+	  FERROLB_UPGRADE_DIR=$(call programs_of,$(OLDEST)) $(BIN)/pytest -vs -rsf --durations=0 tests/kubeadm/test_long.py $(ARGS)
+
+test-observer: has-metallb $(NODES) ## the observers beside MetalLB from FERROLB_METALLB_DIR (as root); MINUTES=60 SEED=1 BGP=native
+	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
+	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
+
+test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on the oldest supported Kubernetes (as root, needs micromamba)
+	$(call with_kubernetes,$(OLDEST)) $(MAKE) envtest test-nodes test-kubernetes test-kubeadm
+
+test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second registry, and install from there (as root)
+	scripts/setup.sh $(VENV) emulator
+	@$(IN_VENV) FERROLB_TEST_NODES=1 $(BIN)/pytest -q tests/nodes/test_publish.py $(ARGS)
+
+test-pythons: $(STAMP) ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
+	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)

@@ -18,8 +18,9 @@ from tests.nodes.frr_image import write_frr_image
 from tests.nodes.metallb_manifests import wait_webhooks
 from tests.nodes.traffic import WEB_POOL
 from tests.support.cluster import service, wait_until
+from tests.support.frr_k8s_cluster import left_by_metallb
 from tests.support.lab_cluster import LabCluster
-from tests.support.metallb_published import FOLDER, MISSING
+from tests.support.metallb_published import MISSING
 from tests.support.routing import bgp_ad, peer_object
 from tests.support.scraping import scraper
 
@@ -188,9 +189,7 @@ def test_what_was_configured_for_bgp_is_left_to_frr_k8s(installed, name):
     # MetalLB's speakers wrote it while frr-k8s, which is not here, answered these webhooks
     webhooks = "frr-k8s-validating-webhook-configuration"
     installed.kubectl("delete", "validatingwebhookconfiguration", webhooks)
-    example = FOLDER / "operator" / "frr-k8s-example"
-    for file in ("input.yaml", "frrconfigurations.yaml"):
-        installed.apply((example / file).read_text(encoding="utf-8"))
+    installed.apply(*left_by_metallb("n1"))
 
     def said() -> str:
         state = installed.get("configurationstate", "speaker-n1", SYSTEM)
@@ -198,7 +197,6 @@ def test_what_was_configured_for_bgp_is_left_to_frr_k8s(installed, name):
         return "".join(c["message"] for c in conditions if c["type"] == "ferrolb.io/bgpServed")
 
     wait_until("the condition says who speaks BGP", lambda: "frr-k8s speaks BGP" in said())
-    installed.kubectl("delete", "service", "viabgp")
 
 
 @only_long

@@ -39,6 +39,21 @@ def frr_definition() -> dict[str, Any]:
     }
 
 
+def left_by_metallb(node: str) -> list[dict[str, Any]]:
+    """Return a BGPPeer, and the FRRConfiguration that MetalLB's speaker writes for it."""
+    routers = [{"asn": 64512, "neighbors": [{"address": "10.99.0.1", "asn": 64513, "port": 179}]}]
+    selector = {"matchLabels": {"kubernetes.io/hostname": node}}
+    written = metallb(
+        "FRRConfiguration", f"metallb-{node}", bgp={"routers": routers}, nodeSelector=selector
+    )
+    return [
+        metallb(
+            "BGPPeer", "router", "v1beta2", myASN=64512, peerASN=64513, peerAddress="10.99.0.1"
+        ),
+        written | {"apiVersion": "frrk8s.metallb.io/v1beta1"},
+    ]
+
+
 def metallb(kind: str, name: str, version: str = "v1beta1", **spec: Any) -> dict[str, Any]:
     """Return one of MetalLB's objects."""
     metadata = {"name": name, "namespace": NAMESPACE}

@@ -1,6 +1,7 @@
 """MetalLB's published manifests, where this machine has them: they are not part of the repository.
 
-`FERROLB_MANIFESTS` names their folder; else it is `shared/manifests` beside the checkout.
+`make manifests` downloads them, unless `FERROLB_MANIFESTS` names their folder. That folder may also
+have `operator/`, with recordings of what MetalLB's operator installs; each adds a case.
 """
 
 import os
@@ -11,9 +12,9 @@ from typing import Any, Final
 import yaml
 
 FOLDER: Final = Path(
-    os.environ.get("FERROLB_MANIFESTS") or Path(__file__).parents[3] / "shared" / "manifests"
+    os.environ.get("FERROLB_MANIFESTS") or Path(__file__).parents[2] / "build" / "manifests"
 )
-MISSING: Final = f"MetalLB's manifests are not in {FOLDER}; FERROLB_MANIFESTS names their folder"
+MISSING: Final = f"MetalLB's manifests are not in {FOLDER}: run `make manifests`"
 
 
 def published(name: str) -> list[dict[str, Any]]:

@@ -4,8 +4,10 @@ import copy
 import json
 
 import pytest
+import yaml
 from tests.support.checking import ask, codes_of
 from tests.support.cluster import advertisement, node, pool, service
+from tests.support.frr_k8s_cluster import left_by_metallb
 from tests.support.installers import ROOT, objects_in
 from tests.support.metallb_published import FOLDER, MISSING
 from tests.support.saved import ask_saved
@@ -367,7 +369,7 @@ needs_manifests = pytest.mark.skipif(not FOLDER.exists(), reason=MISSING)
 
 
 @needs_manifests
-@pytest.mark.parametrize("pattern", PUBLISHED)
+@pytest.mark.parametrize("pattern", [one for one in PUBLISHED if (FOLDER / one).parent.exists()])
 def test_published_manifests_have_exactly_their_obstacles(pattern):
     paths = sorted(FOLDER.glob(pattern))
     assert paths
@@ -378,9 +380,8 @@ def test_published_manifests_have_exactly_their_obstacles(pattern):
 @needs_manifests
 @pytest.mark.parametrize(("mode", "code"), [("frr-k8s", "works"), ("native", "sameRouter")])
 def test_metallbs_own_frr_configurations_matter_only_without_frr_k8s(tmp_path, mode, code):
-    example = FOLDER.glob("operator/frr-k8s-example/*.yaml")
-    for path in (FOLDER / f"metallb-v0.16.1-{mode}.yaml", *example):
-        (tmp_path / path.name).symlink_to(path.resolve())
+    (tmp_path / "metallb.yaml").symlink_to(FOLDER.resolve() / f"metallb-v0.16.1-{mode}.yaml")
+    (tmp_path / "bgp.yaml").write_text(yaml.safe_dump_all(left_by_metallb("n1")))
     assert check(tmp_path)["code"] == code
 
 

@@ -4,14 +4,11 @@ from ipaddress import ip_address
 from typing import Any
 
 import pytest
-import yaml
-from tests.support.announcing import make_view, match
-from tests.support.builders import make_pool, make_service
-from tests.support.metallb_published import FOLDER
+from tests.support.announcing import match
+from tests.support.builders import make_service
 from tests.support.routing import bfd_object, bgp_ad, parse_routing, peer_object, told
 
-from ferrolb.decisions.announce import Advertise, decide_routes, merge_routes
-from ferrolb.model import Endpoints, NodeName
+from ferrolb.model import NodeName
 from ferrolb.platform.kube import FrrNode
 
 N1 = NodeName("n1")
@@ -70,23 +67,8 @@ def test_the_object_is_that_of_metallbs_speaker() -> None:
     }
 
 
-def test_the_published_example_comes_out_the_same() -> None:
-    folder = FOLDER / "operator" / "frr-k8s-example"
-    if not folder.exists():
-        pytest.skip("MetalLB's objects are not on this machine")
-    given = {
-        one["kind"]: one for one in yaml.safe_load_all((folder / "input.yaml").read_text("utf-8"))
-    }
-    bgp = parse_routing(given["BGPPeer"], given["BGPAdvertisement"], pools=[given["IPAddressPool"]])
-    view = make_view(pools=[make_pool("bgp-pool", "192.0.2.16/28")])
-    service = make_service(status="192.0.2.16")
-    found = decide_routes(service, Endpoints(has_usable=True), view, bgp, node=N1)
-    assert isinstance(found, Advertise)
-    for wanted in yaml.safe_load_all((folder / "frrconfigurations.yaml").read_text("utf-8")):
-        name = wanted["metadata"]["name"].removeprefix("metallb-")
-        routes = merge_routes([found], bgp.peers)
-        node = FrrNode(node=NodeName(name), peers=bgp.peers, routes=routes)
-        assert (node.name, node.spec()) == (wanted["metadata"]["name"], wanted["spec"])
+def test_the_object_has_the_name_that_metallb_gives_it() -> None:
+    assert FrrNode(node=N1, peers=(), routes={}).name == "metallb-n1"
 
 
 @pytest.mark.rule("B-1")

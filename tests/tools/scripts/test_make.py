@@ -1,0 +1,67 @@
+"""`make help`, `make test-long`, the parts of `make test-all`, and the download of manifests."""
+
+import hashlib
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).parents[3]
+MANIFEST = "metallb-v1.2.3-frr-k8s.yaml"
+
+
+def run(*argv, cwd=ROOT, path="/usr/bin:/bin", **env):
+    env["PATH"] = str(path)
+    return subprocess.run(argv, cwd=cwd, env=env, capture_output=True, text=True, check=False)
+
+
+def test_the_help_fits_one_screen():
+    lines = run("make", "help").stdout.splitlines()
+    assert 10 < len(lines) < 24
+    assert max(map(len, lines)) <= 80
+
+
+def test_a_long_suite_is_its_earlier_target_and_an_unknown_one_lists_them():
+    earlier = run("make", "-n", "test-rootless").stdout
+    assert "test_rootless.sh" in earlier
+    assert run("make", "-n", "test-long", "SUITE=rootless").stdout.startswith(earlier)
+    unknown = run("make", "test-long", "SUITE=all")
+    assert unknown.returncode
+    assert "  kubeadm-long " in unknown.stdout
+
+
+@pytest.mark.parametrize(
+    ("first", "strict", "status", "ending"),
+    [
+        ("good", "1", 0, "== passed\ngood"),
+        ("bad", "", 1, "== FAILED\nbad"),
+        ("bad:go", "", 0, "== left out\nbad: needs Go"),
+        ("bad:go", "1", 1, "== left out\nbad: needs Go"),
+    ],
+)
+def test_no_part_stops_the_next(tmp_path, first, strict, status, ending):
+    (tmp_path / "make").symlink_to(shutil.which("make"))
+    (tmp_path / "Makefile").write_text("good: ; :\nbad: ; exit 1\nlast: ; : >ran\n")
+    argv = sys.executable, ROOT / "scripts/run_parts.py", first, "last"
+    done = run(*argv, cwd=tmp_path, path=tmp_path, FERROLB_TEST_STRICT=strict)
+    assert (done.returncode, (tmp_path / "ran").exists()) == (status, True)
+    assert ending in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("served", "named", "error"),
+    [("right", "", ""), ("wrong", "", "checksum"), ("right", "empty", "missing or changed")],
+)
+def test_a_manifest_is_kept_only_with_its_checksum(tmp_path, served, named, error):
+    script = shutil.copy(ROOT / "scripts/fetch_manifests.sh", tmp_path)
+    checksum = hashlib.sha256(b"right").hexdigest()
+    (tmp_path / "manifests.sha256").write_text(f"{checksum}  {MANIFEST}\n")
+    curl = f'[[ "$*" = */v1.2.3/config/manifests/metallb-frr-k8s.yaml ]] && printf {served}'
+    for name, text in {"go": "exit 1", "curl": curl}.items():
+        (tmp_path / name).write_text(f"#!/bin/bash\n{text}\n")
+        (tmp_path / name).chmod(0o755)
+    done = run(script, "out", cwd=tmp_path, path=f"{tmp_path}:/usr/bin", FERROLB_MANIFESTS=named)
+    assert error in done.stderr
+    assert (done.returncode == 0) == (tmp_path / "out" / MANIFEST).exists() == (not error)

@@ -535,7 +535,7 @@ spec:
                     - layer2
                     - bgp
                 addresses:
-                  description: The addresses of the pool, used in this order. Each entry is a prefix (192.0.2.0/24)
+                  description: The addresses of the pool, used in this order. Each entry is a CIDR (192.0.2.0/24)
                     or a range with both ends included (192.0.2.10-192.0.2.20). No address may be in two
                     entries or two pools of either kind.
                   type: array
@@ -617,7 +617,7 @@ spec:
                     - layer2
                     - bgp
                 addresses:
-                  description: The addresses of the pool, used in this order. Each entry is a prefix (192.0.2.0/24)
+                  description: The addresses of the pool, used in this order. Each entry is a CIDR (192.0.2.0/24)
                     or a range with both ends included (192.0.2.10-192.0.2.20). No address may be in two
                     entries or two pools of either kind.
                   type: array
@@ -1399,7 +1399,7 @@ spec:
                     - Invalid
                     - Unknown
                 errorSummary:
-                  description: All that is wrong, one problem a line; empty when the configuration is
+                  description: The first error of each reconciler; empty when the configuration is
                     valid.
                   type: string
                 conditions:
@@ -1501,7 +1501,7 @@ spec:
               properties:
                 addresses:
                   description: The addresses of the pool, IPv4 and IPv6 as you like, used in this order.
-                    Each entry is a prefix (192.0.2.0/24; a single address is 192.0.2.7/32) or a range
+                    Each entry is a CIDR (192.0.2.0/24; a single address is 192.0.2.7/32) or a range
                     with both ends included (192.0.2.10-192.0.2.20). No address may be in two entries
                     or two pools.
                   type: array

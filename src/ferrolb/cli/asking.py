@@ -53,7 +53,7 @@ _LIVE_OPTIONS: Final = (
         "--namespace",
         default="",
         callback=_namespace,
-        help="Of objects named without one. In commands that take no names: as --lb-namespace.",
+        help="The named object's namespace. Without an object, the same as --lb-namespace.",
     ),
     click.option(
         "--lb-namespace",
@@ -80,7 +80,7 @@ _OPTIONS: Final = (
         "--output",
         type=click.Choice(["text", "wide", "json", "yaml"], case_sensitive=False),
         default="text",
-        help="wide is text with nothing left out.",
+        help="wide is text with all details.",
     ),
     *_CLUSTER_OPTIONS,
     click.option(
@@ -184,7 +184,7 @@ def pipeline_options(function: Callable[..., None]) -> Callable[..., None]:
         default="error",
         show_default=True,
         callback=lambda _context, _option, value: Severity(value),
-        help="The least severity that exits with 1.",
+        help="The lowest severity that exits with 1.",
     )
     return ignore(fail_on(function))
 

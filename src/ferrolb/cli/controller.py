@@ -57,7 +57,7 @@ Examples:
     envvar="METALLB_POD_NAME",
     default="",
     show_envvar=True,
-    help="Own Pod; owns the ConfigurationState.",
+    help="This Pod; owns the ConfigurationState.",
 )
 @click.option(
     "--leader-elect",

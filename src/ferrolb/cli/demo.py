@@ -32,7 +32,7 @@ Examples:
 @api_option
 @keep_connections_option
 def command(*, keep: bool, mode: str, api: str, keep_connections: bool) -> None:
-    """Show the main job: Services get their addresses, answer, and survive faults.
+    """Run a demo cluster in which Services get addresses and survive a failover.
 
     Starts a lab in network namespaces, applies the Services of the OpenShift documentation's
     chapter on MetalLB with kubectl, and lets nodes fail under traffic. Where no lab can run, it

@@ -52,7 +52,7 @@ Examples:
     help="Directory that keeps objects, certificates and token; in memory without it.",
 )
 @click.option("--name", "names", multiple=True, help="Further name or address for the certificate.")
-@click.option("--rbac", is_flag=True, help="Let roles and bindings decide what may be done.")
+@click.option("--rbac", is_flag=True, help="Enforce RBAC.")
 @click.option("--faults", is_flag=True, help="Let requests fail as /ferrolb/faults says.")
 @click.option(
     "--pod-logs",

@@ -232,7 +232,7 @@ def up(ctx: click.Context, /, **_params: object) -> None:
 @_name_option
 @_output_option
 def down(name: str, output: str) -> None:
-    """End a lab; there need be none."""
+    """Stop a lab, if it is running."""
     from ferrolb.sandbox.lab import Lab, lab_folder
 
     with _errors_reported():

@@ -31,7 +31,7 @@ at_option: Final = click.option(
     metavar="TIME",
     help="Show what happened then, from the programs' logs: 03:14, 3:14:07, "
     '"yesterday 23:50", "2026-12-24 03:14 Europe/Berlin", 2026-12-24T02:14:07Z or "10m ago". '
-    "Without a zone it is local time. Needs the right to get pods/log, or --from with saved logs.",
+    "Without a zone it is local time. Needs permission to get pods/log, or --from with saved logs.",
 )
 
 

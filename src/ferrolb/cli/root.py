@@ -24,7 +24,7 @@ _PROGRAMS: Final[dict[str, tuple[str, str]]] = {
     "envtest": ("ferrolb.cli.envtest", "Run a real Kubernetes API server for tests."),
     "lab": ("ferrolb.cli.lab", "Run a cluster's network on this machine."),
     "bgp": ("ferrolb.cli.bgp", "Show the BGP sessions of the speaker on this node."),
-    "demo": ("ferrolb.cli.demo", "Show the main job from end to end."),
+    "demo": ("ferrolb.cli.demo", "Run a demo cluster with a failover."),
 }
 """Non-diagnostic subcommands: the module with each click `command`, and its line in the help."""
 
@@ -138,7 +138,7 @@ Examples:
 @click.option("-o", "--output", type=click.Choice(["yaml", "json"]), default="yaml")
 @click.argument("names", nargs=-1, metavar="[NAME]...")
 def crds(output: str, names: tuple[str, ...]) -> None:
-    """Print the custom resource definitions, all or those named."""
+    """Print the CustomResourceDefinitions (CRDs), all or those named."""
     from ferrolb.model.crds import crd_names, crd_text, load_crds
 
     unknown = set(names) - set(crd_names())

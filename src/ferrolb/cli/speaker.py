@@ -82,7 +82,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     envvar="METALLB_POD_NAME",
     default="",
     show_envvar=True,
-    help="Own Pod; owns what the speaker writes.",
+    help="This Pod; owns what the speaker writes.",
 )
 @click.option(
     "--health-probe-host",
@@ -102,7 +102,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     type=WholeSeconds(0, _MAX_INTERVAL_S),
     default=None,
     show_envvar=True,
-    help="Seconds between refreshes of an address on the wire, 0 = off.  [default: 240]",
+    help="Seconds between gratuitous ARP or NDP refreshes, 0 = off.  [default: 240]",
 )
 @click.option(
     "--ml-bindaddr",
@@ -150,14 +150,14 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     envvar="FRRK8S_NAMESPACE",
     default="",
     show_envvar=True,
-    help="Where frr-k8s is, with METALLB_BGP_TYPE=frr-k8s; empty: the own namespace.",
+    help="Where frr-k8s is, with METALLB_BGP_TYPE=frr-k8s; empty: this namespace.",
 )
 @click.option(
     "--frrk8s-secret-passthrough",
     is_flag=True,
     help="Let frr-k8s read the peers' passwords, from Secrets in its own namespace.",
 )
-@click.option("--ml-wan-config", is_flag=True, help="Gossip with the timing for wide networks.")
+@click.option("--ml-wan-config", is_flag=True, help="Use memberlist's WAN timing.")
 @click.option(
     "--ml-peers-prefer",
     is_flag=True,
@@ -170,8 +170,8 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     type=click.Choice(["fast", "metallb"]),
     default=None,
     show_envvar=True,
-    help="Take over from dead speakers in 0.35 s, or with MetalLB's timing.  [default: fast, or "
-    "metallb where timing of MetalLB is given]",
+    help="Detect dead nodes after --failover-time, or as MetalLB does.  [default: fast, or "
+    "metallb if memberlist's timing is configured]",
 )
 @click.option(
     "--failover-time",

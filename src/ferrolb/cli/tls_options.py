@@ -75,7 +75,7 @@ _OPTIONS: Final = (
     click.option(
         "--tls-curve-preferences",
         default="",
-        help="Numbers of curves, by comma, as 29 for X25519; the first that Python can ask for "
+        help="Comma-separated curve IDs, such as 29 for X25519; the first that Python supports "
         "is used.",
     ),
 )

@@ -36,7 +36,7 @@ Exit status: 0 after Ctrl-C, 2 if the page cannot be served.
 def command(*, asking: Asking, port: int, no_browser: bool) -> None:
     """Show problems, pools, nodes and moves on a live web page.
 
-    The page changes nothing and has your rights. It is served only to this machine, at an address
+    The page is read-only, with your permissions. It is served only to this machine, at an address
     with a random token. As for `ferrolb status`, -n names the installation's namespace.
     """
     if problem := missing_extra("ui", command="ui"):

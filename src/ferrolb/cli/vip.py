@@ -60,7 +60,7 @@ _FLAGS: Final = (
     _flag(
         "--api-timeout api_timeout_s", "After this, /readyz is asked again.", default="1s", **_TIME
     ),
-    _flag("--ca-file", "Its authority.", default="/etc/kubernetes/pki/ca.crt", **_FILE),
+    _flag("--ca-file", "Its CA certificate.", default="/etc/kubernetes/pki/ca.crt", **_FILE),
     _flag("--client-cert", "For a server that refuses anonymous requests.", **_FILE),
     _flag("--client-key", "The key of that certificate.", **_FILE),
     _flag("--failover-time failover_s", "How long a node may be silent.", default="0.3s", **_TIME),

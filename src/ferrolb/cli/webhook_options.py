@@ -23,7 +23,7 @@ _OPTIONS: Final = (
         "--webhook-mode",
         default="enabled",
         show_default=True,
-        help=f"One of {', '.join(MODES)}. The last gives no addresses: it stands beside a "
+        help=f"One of {', '.join(MODES)}. The last assigns no addresses: it stands beside a "
         "controller that does.",
     ),
     click.option(

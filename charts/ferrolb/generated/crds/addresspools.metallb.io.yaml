@@ -52,7 +52,7 @@ spec:
                     - layer2
                     - bgp
                 addresses:
-                  description: The addresses of the pool, used in this order. Each entry is a prefix (192.0.2.0/24)
+                  description: The addresses of the pool, used in this order. Each entry is a CIDR (192.0.2.0/24)
                     or a range with both ends included (192.0.2.10-192.0.2.20). No address may be in two
                     entries or two pools of either kind.
                   type: array
@@ -134,7 +134,7 @@ spec:
                     - layer2
                     - bgp
                 addresses:
-                  description: The addresses of the pool, used in this order. Each entry is a prefix (192.0.2.0/24)
+                  description: The addresses of the pool, used in this order. Each entry is a CIDR (192.0.2.0/24)
                     or a range with both ends included (192.0.2.10-192.0.2.20). No address may be in two
                     entries or two pools of either kind.
                   type: array

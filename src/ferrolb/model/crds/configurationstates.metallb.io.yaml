@@ -51,7 +51,7 @@ spec:
                     - Invalid
                     - Unknown
                 errorSummary:
-                  description: All that is wrong, one problem a line; empty when the configuration is
+                  description: The first error of each reconciler; empty when the configuration is
                     valid.
                   type: string
                 conditions:

@@ -47,7 +47,7 @@ spec:
               properties:
                 addresses:
                   description: The addresses of the pool, IPv4 and IPv6 as you like, used in this order.
-                    Each entry is a prefix (192.0.2.0/24; a single address is 192.0.2.7/32) or a range
+                    Each entry is a CIDR (192.0.2.0/24; a single address is 192.0.2.7/32) or a range
                     with both ends included (192.0.2.10-192.0.2.20). No address may be in two entries
                     or two pools.
                   type: array

@@ -49,8 +49,8 @@ NOT_READABLE = Entry(
     Severity.UNKNOWN,
     (),
     "the answer is not known: {why}",
-    meaning="Something that the answer needs may not be read, or is not published.",
-    remedy="Ask for [the roles for people](rbac.md#people).",
+    meaning="RBAC hides an object that the answer needs, or it is not published.",
+    remedy="Ask for [the troubleshooting roles](rbac.md#people).",
 )
 CAUSE_UNKNOWN = NOT_READABLE.variant("the cause is not known")
 CLASS_UNKNOWN = NOT_READABLE.variant(

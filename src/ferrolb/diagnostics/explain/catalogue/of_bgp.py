@@ -132,10 +132,10 @@ RIVAL_SESSION = Entry(
         "session per address"
     ),
     (
-        "stop that session, which is often that of the network plugin",
+        "stop that session, which is often that of the CNI plugin",
         ByHand("or set sourceAddress to a second address of the node"),
     ),
-    meaning="Another program on the node speaks BGP, often the network plugin.",
+    meaning="Another program on the node speaks BGP, often the CNI plugin.",
     remedy="Stop its session, or set `sourceAddress` to a second address.",
 )
 OTHER_BGP_PROGRAM = RIVAL_SESSION.variant(

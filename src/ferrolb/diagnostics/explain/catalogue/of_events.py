@@ -29,7 +29,7 @@ ALLOCATION_FAILED = Entry(
     (Kind.SERVICE,),
     _DATED,
     _DESCRIBE,
-    meaning="The controller refused the Service, and its rules could not be repeated.",
+    meaning="The controller refused the Service, for a reason that could not be reproduced.",
     remedy="Follow the message.",
 )
 
@@ -158,7 +158,7 @@ MAINTENANCE_UNCLEAR = Entry(
     Severity.OK,
     (Kind.NODE,),
     _DATED,
-    meaning="The node's mark for maintenance has an unknown value.",
+    meaning="`ferrolb.io/maintenance` is neither true nor false.",
     remedy="Correct it.",
 )
 
@@ -186,7 +186,7 @@ PODS_NOT_REACHED = Entry(
     (Kind.NODE,),
     _DATED,
     meaning="A starting speaker stopped waiting for the Pod network.",
-    remedy="Check the network plugin on the node.",
+    remedy="Check the CNI plugin on the node.",
 )
 
 OTHER_WARNING = Entry(

@@ -303,7 +303,7 @@ NO_ECHO = Entry(
         "gossip's port or another speaker shows that the node lives"
     ),
     ("allow ICMP echo between the nodes, without a rate limit",),
-    meaning="A firewall drops or limits ICMP echo, which weakens the watch on a node.",
+    meaning="A firewall drops or limits ICMP echo, which speakers use to detect dead nodes.",
     remedy="Allow ICMP echo between the nodes, without a rate limit.",
 )
 

@@ -249,9 +249,9 @@ OLD_DEFINITION = Entry(
     "oldDefinition",
     Severity.WARNING,
     (),
-    "MetalLB's definition stays, with which Kubernetes 1.37 rejects every new BGPPeer",
+    "MetalLB's CRD stays, and with it Kubernetes 1.37 rejects every new BGPPeer",
     (Run(),),
-    meaning="The definition of BGPPeer declares AS numbers as `int32`.",
+    meaning="The BGPPeer CRD declares AS numbers as `int32`.",
     remedy="Patch it.",
 )
 

@@ -27,9 +27,9 @@ NETWORK_UNAVAILABLE = Entry(
     Severity.ERROR,
     (Kind.NODE,),
     "the condition NetworkUnavailable is true",
-    (Run(), "repair the network plugin on that node: it sets and clears the condition"),
+    (Run(), "repair the CNI plugin on that node: it sets and clears the condition"),
     meaning="The node has the condition `NetworkUnavailable`.",
-    remedy="Repair the network plugin.",
+    remedy="Repair the CNI plugin.",
 )
 
 _SELECTORS: Final = "the nodeSelectors of {ref.kind} {ref.name:q} do not match"
@@ -88,14 +88,14 @@ STARTING = Entry(
     "the speaker on {node} has started, and its Node is not ready yet",
     ("if this lasts, check the kubelet and the service proxy of {node}",),
     meaning="The node has [just started](failover.md#when-a-node-returns), and is not ready.",
-    remedy="If this lasts, check its kubelet, service proxy and network plugin.",
+    remedy="If this lasts, check its kubelet, service proxy and CNI plugin.",
 )
 PROXY_STARTING = STARTING.variant(
     "the speaker on {node} has started, and its service proxy is not healthy yet", *STARTING.do
 )
 PODS_STARTING = STARTING.variant(
-    "the speaker on {node} has started, and has no way to the Pods of other nodes yet",
-    "if this lasts, check the network plugin of {node}",
+    "the speaker on {node} has started, and cannot reach the Pods of other nodes yet",
+    "if this lasts, check the CNI plugin of {node}",
 )
 
 NOT_ANNOUNCED_YET = Entry(
@@ -148,5 +148,5 @@ SPEAKER_LACKS_API = Entry(
         "A speaker has told the others that it cannot reach the API server. "
         "For `status` and `preflight` this is an error."
     ),
-    remedy="Check its credentials, and the node's way to the API server.",
+    remedy="Check its credentials, and the node's connection to the API server.",
 )

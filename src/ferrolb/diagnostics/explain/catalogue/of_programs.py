@@ -128,13 +128,13 @@ CONTROLLER_LACKS_RIGHT = Entry(
     "missingRight",
     Severity.ERROR,
     (Kind.CONTROLLER,),
-    "a right is missing: the controller's {message}",
+    "a permission is missing: the controller's {message}",
     (_ADD_RULE,),
-    meaning="A program's role lacks a [right](rbac.md).",
+    meaning="A program's role lacks an [RBAC permission](rbac.md).",
     remedy="Add the rule, or apply the manifest again.",
 )
 SPEAKER_LACKS_RIGHT = CONTROLLER_LACKS_RIGHT.variant(
-    "a right is missing: the speaker's {message}", _ADD_RULE, concerns=(Kind.NODE,)
+    "a permission is missing: the speaker's {message}", _ADD_RULE, concerns=(Kind.NODE,)
 )
 MAY_NOT_WRITE_STATUS = CONTROLLER_LACKS_RIGHT.variant(
     "the controller may not write the status of Services",

@@ -31,7 +31,7 @@ NOT_ROUTED = Entry(
     (Kind.OBJECT, Kind.NODE),
     "ferrolb.io/reply-via of {ref.kind} {ref.name:q} does not work: {obstacle}",
     ("remove the obstacle, or the annotation",),
-    meaning="A speaker cannot follow `ferrolb.io/reply-via`, so replies take the default route.",
+    meaning="A speaker cannot apply `ferrolb.io/reply-via`, so replies take the default route.",
     remedy="See [where it does not work](replies.md#where-it-does-not-work).",
     impairs=True,
 )
@@ -42,6 +42,6 @@ NO_PING = Entry(
     (Kind.OBJECT, Kind.NODE),
     "ferrolb.io/answer-ping of {ref.kind} {ref.name:q} does not work: {obstacle}",
     NOT_ROUTED.do,
-    meaning="A speaker cannot follow `ferrolb.io/answer-ping`. The Service's ports are unaffected.",
+    meaning="A speaker cannot apply `ferrolb.io/answer-ping`. The Service's ports are unaffected.",
     remedy=NOT_ROUTED.remedy,
 )

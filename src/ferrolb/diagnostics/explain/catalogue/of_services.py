@@ -148,7 +148,7 @@ ADDRESS_EXCLUDED = Entry(
     (Kind.SERVICE,),
     "{why}",
     _ANOTHER,
-    meaning="`ferrolb.io/exclude` of the pool has the requested address, or all.",
+    meaning="`ferrolb.io/exclude` covers the requested address, or the whole pool.",
     remedy="Request another address, or take it out of the annotation.",
 )
 ADDRESS_LEFT_OUT = ADDRESS_EXCLUDED.variant(
@@ -189,7 +189,7 @@ OLDER_SPEAKERS = Entry(
     (Kind.SERVICE,),
     "{why}",
     ("finish the upgrade of the speakers",),
-    meaning="A speaker of MetalLB or an older one cannot follow several addresses of a family.",
+    meaning="MetalLB's and outdated speakers do not support several addresses of a family.",
     remedy="Finish the upgrade.",
 )
 
@@ -375,9 +375,9 @@ BAD_SOURCE_RANGES = Entry(
     "badSourceRanges",
     Severity.WARNING,
     (Kind.SERVICE,),
-    "{ranges:qsome} in {field} is no prefix, so the wrong clients may be admitted",
-    (ByHand("write prefixes such as 192.0.2.0/24"),),
-    meaning="A source range is not a prefix.",
+    "{ranges:qsome} in {field} is not a CIDR, so the wrong clients may be admitted",
+    (ByHand("write CIDRs such as 192.0.2.0/24"),),
+    meaning="A source range is not a CIDR.",
     remedy="Write it like `192.0.2.0/24`.",
 )
 

@@ -99,7 +99,7 @@ class Reserved:
 class PoolSet:
     """The address pools in effect, plus the invalid pools and the unassignable addresses.
 
-    See rule C-17 in docs/conformance.md.
+    See rule C-17 in tests/rules.toml.
     """
 
     pools: Mapping[PoolName, Pool] = field(default_factory=lambda: MappingProxyType({}))
@@ -127,7 +127,7 @@ class PoolSet:
     def is_frozen(self) -> bool:
         """Whether Services keep addresses that are in no pool, since pools are invalid or missing.
 
-        Missing means that the IPAddressPool CRD was deleted. See rule C-17 in docs/conformance.md.
+        Missing means that the IPAddressPool CRD was deleted. See rule C-17 in tests/rules.toml.
         """
         return bool(self.invalid) or self.is_incomplete
 

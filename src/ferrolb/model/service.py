@@ -105,7 +105,7 @@ class Service:
     """The Service's `creationTimestamp`.
 
     If a starting controller finds two Services with an address that they may not share, the older
-    keeps it (C-19 in docs/conformance.md).
+    keeps it (C-19 in tests/rules.toml).
     """
     resource_version: str = ""
     is_load_balancer: bool = True

@@ -249,7 +249,7 @@ class View:
         """Return the pool of a Service's addresses; None if they are not from one of our pools.
 
         While any pool is invalid, a Service keeps addresses that lie in no valid pool. Its
-        annotation `ip-allocated-from-pool` then names the pool (C-17 in docs/conformance.md).
+        annotation `ip-allocated-from-pool` then names the pool (C-17 in tests/rules.toml).
         """
         pool = self.index.pool_of(addresses)
         if pool is not None and self._is_foreign(service, pool):

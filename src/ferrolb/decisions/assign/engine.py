@@ -112,7 +112,7 @@ class Engine:
     def duplicates_resolved(self) -> int:
         """How often a Service lost an address because another Service held it rightfully.
 
-        Rule C-19 in docs/conformance.md says which of the two keeps it.
+        Rule C-19 in tests/rules.toml says which of the two keeps it.
         """
         return self._duplicates_resolved
 
@@ -380,7 +380,7 @@ class Engine:
     def current_events(self, key: ServiceKey) -> tuple[EventNote, ...]:
         """Return a Service's current Warning events, to be sent again before they expire.
 
-        See rule C-10 in docs/conformance.md.
+        See rule C-10 in tests/rules.toml.
         """
         standing = self._known.get(key, NOTHING_KNOWN).standing_events
         return tuple(event for event in standing if event.type == EventType.WARNING)

@@ -128,7 +128,7 @@ class Validator:
         """Return whether a Service's status is another load balancer's, and is to be left alone.
 
         It is not left alone if we assigned one of its addresses to another Service (rule C-19 in
-        docs/conformance.md).
+        tests/rules.toml).
         """
         service, situation = self.request.service, self.situation
         if not (situation.leaves_foreign and service.is_load_balancer and service.ingress):

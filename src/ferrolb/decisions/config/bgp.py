@@ -46,7 +46,7 @@ class BgpConfig:
     """The advertisements that select every pool.
 
     They also apply to addresses that Services keep from a deleted pool (C-17 in
-    docs/conformance.md).
+    tests/rules.toml).
     """
     other_peers: tuple[BgpPeer, ...] = ()
     """Valid BGPPeers that select only other nodes."""

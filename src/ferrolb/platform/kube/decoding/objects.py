@@ -133,7 +133,7 @@ class LoadBalancerStatus(msgspec.Struct, frozen=True, gc=False):
 
     Ingress entries stay plain JSON because a merge patch replaces the whole list. An entry that is
     kept must be sent back with all its fields, even those of later API versions (C-27 in
-    docs/conformance.md).
+    tests/rules.toml).
     """
 
     ingress: tuple[dict[str, Any], ...] | None = None

@@ -35,7 +35,7 @@ class ConfigurationCaches:
     legacy_pools: Cache[RawObject] = field(default_factory=Cache)
     """MetalLB's legacy AddressPools; empty if their CRD is missing or RBAC forbids reading them.
 
-    See C-17 in docs/conformance.md.
+    See C-17 in tests/rules.toml.
     """
     communities: Cache[RawObject] = field(default_factory=Cache)
     l2_advertisements: Cache[RawObject] = field(default_factory=Cache)

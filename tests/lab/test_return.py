@@ -73,7 +73,9 @@ def test_a_node_draws_no_traffic_until_its_pod_network_is_there(cluster):
     cluster.lab.heal("kill", "n1")
     cluster.wait_sessions(N1)
     for subject in (("node", "n1"), ("service", "default/far")):
-        wait_until("explain says why", lambda s=subject: "no way to" in explain(cluster, *s))
+        wait_until(
+            "explain says why", lambda s=subject: "cannot reach the Pods" in explain(cluster, *s)
+        )
     cluster.assert_answering(IPS[0], "n2")
     assert cluster.nodes_leading_to(ROUTED) == {"n2"}
     cluster.lab.heal("no-overlay", "n1")

@@ -231,6 +231,7 @@ clean: ### remove everything that make made
 ##@ Long suites
 # Each target test-NAME from here on is also `make test-long SUITE=NAME`. One line adds a suite.
 
+test-cgroups: can-run-nodes envtest-build ; @unshare --mount --net $(BIN)/python -m tests.nodes.static_pod ## one node with a static Pod, on the cgroups of this machine (as root)
 test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root)
 test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## MetalLB's manifests with our images, on real nodes (as root)
 test-network-managers: $(STAMP) ; @$(RUN_PYTEST) tests/network_managers ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian)

@@ -2,6 +2,7 @@
 
 import time
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Final
 
 from bench.programs import BenchError
@@ -48,20 +49,23 @@ class ContainerUsage:
 
 
 def container_usage(lab: Lab, node: str, pid: int) -> ContainerUsage:
-    """Read the control groups of the container that a process is in; labs have version 1.
+    """Read the control groups of the container that a process is in.
 
     Raises:
         BenchError: it has ended.
     """
     files = ("cpuacct/cpuacct.usage", "memory/memory.usage_in_bytes", "memory/memory.stat")
+    if is_v2 := Path("/sys/fs/cgroup/cgroup.controllers").exists():
+        files = ("memory.current", "memory.stat", "cpu.stat")
     done = lab.exec(node, ["cat", *(f"/proc/{pid}/root/sys/fs/cgroup/{one}" for one in files)])
     if done.returncode:
         raise BenchError(f"no figures of process {pid} on {node}: {done.stderr.strip()}")
-    cpu_ns, used, *stat = done.stdout.splitlines()
-    sizes = {name: int(size) for name, size in map(str.split, stat)}
+    lines = [line.split() for line in done.stdout.splitlines()]
+    stat = {line[0]: int(line[1]) for line in lines if len(line) == 2}
+    used = int(lines[0 if is_v2 else 1][0])
     return ContainerUsage(
         at=time.monotonic(),
-        cpu_s=int(cpu_ns) / 1e9,
-        working_set_mib=(int(used) - sizes["total_inactive_file"]) / 2**20,
-        uncached_mib=(int(used) - sizes["total_cache"]) / 2**20,
+        cpu_s=stat["usage_usec"] / 1e6 if is_v2 else int(lines[0][0]) / 1e9,
+        working_set_mib=(used - stat["inactive_file" if is_v2 else "total_inactive_file"]) / 2**20,
+        uncached_mib=(used - stat["file" if is_v2 else "total_cache"]) / 2**20,
     )

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from ferrolb.sandbox.lab.nodes.cgroups import has_hierarchies
+from ferrolb.sandbox.lab.nodes.cgroups import groups_obstacle
 
 _TOOLS: Final = {
     "ip": "iproute2",
@@ -69,12 +69,9 @@ def check_real_nodes() -> list[Problem]:
     if is_rootless() or is_in_user_namespace():
         advice = "use sudo; all else of the lab works without"
         return [Problem(text="real nodes need root: containers and control groups", advice=advice)]
-    if not has_hierarchies():
-        advice = (
-            "boot a Debian 12 or Ubuntu 24.04 with systemd.unified_cgroup_hierarchy=0; "
-            "`make run` and `ferrolb lab up` work without"
-        )
-        return [Problem(text="real nodes need control groups of version 1", advice=advice)]
+    if obstacle := groups_obstacle():
+        advice = "a container needs --privileged --cgroupns=host; the rest of the lab works without"
+        return [Problem(text=f"real nodes need control groups, but {obstacle}", advice=advice)]
     packages = {
         package
         for name, package in _NODE_TOOLS.items()

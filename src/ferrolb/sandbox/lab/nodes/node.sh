@@ -7,13 +7,28 @@ set -euo pipefail
 verb=$1 disk=$2
 shift 2
 
-join() { # a control group cannot be joined from a namespace that does not show it
-  while read -r group; do echo $$ >"$group/cgroup.procs"; done <"$disk/cgroups"
+# With cgroup v2 a group has either processes or controllers for its children. So the node's
+# processes are in a leaf of its group.
+leaf=
+if [ -e /sys/fs/cgroup/cgroup.controllers ]; then leaf=init.scope; fi
+
+join() { # CHILD: a control group cannot be joined from a namespace that does not show it
+  while read -r group; do echo $$ >"$group/$1/cgroup.procs"; done <"$disk/cgroups"
+}
+
+delegate() { # + or -: gives the controllers of cgroup v2 to the node's children, or takes them
+  read -r group <"$disk/cgroups"
+  read -ra controllers <"$group/cgroup.controllers"
+  echo "${controllers[@]/#/$1}" >"$group/cgroup.subtree_control"
 }
 
 mount_cgroups() { # the node's own as the root of each hierarchy
   umount --recursive --lazy /sys # else the kubelet finds the machine's first
   mount -t sysfs sysfs /sys
+  if [ "$leaf" ]; then
+    mount -t cgroup2 cgroup2 /sys/fs/cgroup
+    return
+  fi
   mount -t tmpfs -o mode=755 cgroup /sys/fs/cgroup
   while IFS=: read -r _ controllers _; do
     [ -n "$controllers" ] || continue # version 2, without a controller
@@ -56,9 +71,18 @@ mount_disk() { # what a machine has of its own; the rest is this machine's
 
 case $verb in
 boot)
-  join
+  if [ "$leaf" ]; then delegate -; fi
+  join .
+  exec unshare --cgroup -- "$0" isolate "$disk" "$1"
+  ;;
+isolate)
+  if [ "$leaf" ]; then
+    mkdir "$(<"$disk/cgroups")/$leaf"
+    join "$leaf"
+    delegate +
+  fi
   exec nsenter --net="/run/netns/$1" -- \
-    unshare --mount --pid --fork --uts --ipc --cgroup --kill-child -- "$0" init "$disk" "$1"
+    unshare --mount --pid --fork --uts --ipc --kill-child -- "$0" init "$disk" "$1"
   ;;
 init)
   hostname "$1"
@@ -76,7 +100,7 @@ init)
   while :; do sleep 86400 & wait $! || true; done
   ;;
 enter)
-  join
+  join "$leaf"
   pid=$(<"$disk/pid")
   PATH=$disk/bin:$PATH exec nsenter --target="$pid" --all -- setpriv --pdeathsig=KILL -- "$@"
   ;;

@@ -87,3 +87,32 @@ def test_mistakes_outlast_restarts_and_status_says_when_they_would_not(tmp_path)
         said = status(cluster)
         assert f"a restart of the speaker on {N1} will end" in said
         assert "0 silent" in said
+
+
+def test_a_restarted_speaker_does_not_bring_back_what_it_withdrew_without_a_controller(tmp_path):
+    with new_world() as world:
+        cluster = World(world, tmp_path)
+        cluster.apply(frr_definition())
+        cluster.kubectl("wait", "--for=condition=established", f"crd/{DEFINITION}")
+        routing = (peer_object(), bgp_ad(), bgp_ad("summary", aggregationLength=28))
+        cluster.apply(node(N1), pool("p", "192.0.2.16/28"), *routing, service("a"), endpoints("a"))
+        controller, speaker = cluster.start_controller(), cluster.start_speaker()
+        cluster.wait_prefixes("192.0.2.16/28", "192.0.2.16/32")
+        wait_until("the versions are saved", lambda: cluster.items("secrets", OURS))
+        stop(cluster, controller)
+
+        cluster.apply(bgp_ad(ipAddressPools=["q"]))
+        cluster.wait_prefixes("192.0.2.16/28")
+        cluster.apply(bgp_ad(ipAddressPools=["q"], communities=["64512.100"]))
+        wait_report(cluster, saved=0, unsaved=1)
+        stop(cluster, speaker)
+        cluster.kubectl("delete", "frrconfigurations", "--all", OURS)
+        cluster.start_speaker()
+        wait_report(cluster, saved=0)
+        cluster.wait_prefixes("192.0.2.16/28")
+
+        cluster.start_controller()
+        wait_until(
+            "the controller drops the outdated version",
+            lambda: [len(unpack(one).versions) for one in cluster.items("secrets", OURS)] == [3],
+        )

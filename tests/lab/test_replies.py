@@ -130,6 +130,12 @@ def test_a_misspelt_value_changes_nothing_and_the_rules_go_with_the_annotations(
     assert not site.reached(IPS)
 
 
+def test_the_rules_go_with_a_deleted_advertisement(site):
+    assert site.rules("n1")
+    site.kubectl("delete", "l2advertisements", "--all", "-n=metallb-system")
+    wait_until("the rules go", lambda: not any(map(site.rules, NODES)))
+
+
 @pytest.mark.parametrize(
     "damage",
     [

@@ -11,13 +11,15 @@ from ferrolb.decisions.announce import Advertise, View, decide_routes
 from ferrolb.decisions.config import ConfigurationObjects, Passwords, field_condition
 from ferrolb.decisions.last_valid import (
     Accepted,
+    InForce,
     Keeper,
     Saved,
     earlier_condition,
     earlier_versions,
     pack,
-    restore,
+    read_unsaved,
     unpack,
+    unsaved_condition,
 )
 from ferrolb.model import Node
 
@@ -37,11 +39,16 @@ def key_of(obj: dict[str, Any]) -> tuple[str, str]:
 class Speaker:
     def __init__(self, node: str, cluster: "Cluster") -> None:
         self.node, self.cluster = node, cluster
-        versions, objects = unpack(cluster.secret).for_speakers(), cluster.configuration()
-        self.accepted = restore(versions, objects.by_ref(), Passwords(cluster.of_kind("Secret")))
+        self.versions = InForce()
 
     def load(self) -> None:
-        objects, before = self.cluster.configuration(), self.accepted
+        objects = self.cluster.configuration()
+        before = self.versions.prepare(
+            objects.by_ref(),
+            unpack(self.cluster.secret),
+            reported=read_unsaved([self.cluster.states.get(self.node)]),
+            passwords=Passwords(self.cluster.of_kind("Secret")),
+        )
         nodes = {name: Node(name=name, labels=labels) for name, labels in NODES.items()}
         pools = objects.load_pools(before.pools)
         layer2 = objects.load_advertisements(before.layer2, nodes=nodes, pools=pools)
@@ -49,10 +56,11 @@ class Speaker:
             before.bgp,
             pools=pools,
             node_labels=NODES[self.node],
-            is_frr=False,
+            is_frr=self.cluster.is_frr,
             secrets=self.cluster.of_kind("Secret"),
         )
         self.accepted = Accepted(pools.accepted, layer2.accepted, self.bgp.accepted)
+        self.versions.commit(self.accepted)
         self.view = View(pools=pools.pools, advertisements=layer2.by_pool, nodes=nodes)
         self.errors = (*pools.errors, *layer2.errors, *self.bgp.errors)
 
@@ -66,7 +74,8 @@ class Speaker:
         )
 
     def state(self) -> dict[str, Any]:
-        return state_with(field_condition(self.errors), earlier_condition(self.earlier()))
+        unsaved = unsaved_condition(self.versions.unsaved_generations(unpack(self.cluster.secret)))
+        return state_with(field_condition(self.errors), earlier_condition(self.earlier()), unsaved)
 
     def seen(self, addresses):
         """Yield what routers and neighbours see of this node; they know no names of objects."""
@@ -99,7 +108,9 @@ def state_with(*conditions) -> dict[str, Any]:
 
 
 class Cluster:
-    def __init__(self, *objects: dict[str, Any]) -> None:
+    def __init__(self, *objects: dict[str, Any], is_frr=False) -> None:
+        self.is_frr = is_frr
+        self.states: dict[str, Any] = {}
         self.objects: dict[tuple[str, str], dict[str, Any]] = {}
         self.secret: Any = None
         self.keeper = Keeper(Saved())
@@ -113,8 +124,8 @@ class Cluster:
     def configuration(self) -> ConfigurationObjects:
         return ConfigurationObjects.by_kind(self.of_kind)
 
-    def apply(self, *changes) -> None:
-        """Write objects and delete keys, before any program looks."""
+    def apply(self, *changes, missed_by=()) -> None:
+        """Write objects and delete keys, before any program looks; those in `missed_by` do not."""
         for change in deepcopy(changes):
             if isinstance(change, tuple):
                 del self.objects[change]
@@ -122,10 +133,19 @@ class Cluster:
             old = self.objects.get(key_of(change))
             uid = old["metadata"]["uid"] if old else f"{next(self._serials):05}"
             change["metadata"] |= {"uid": uid, "creationTimestamp": uid}
+            generation = old["metadata"]["generation"] if old else 0
+            generation += not old or old.get("spec") != change.get("spec")
+            change["metadata"] |= {
+                "generation": generation,
+                "resourceVersion": str(next(self._serials)),
+            }
             self.objects[key_of(change)] = change
         for speaker in self.speakers:
-            speaker.load()
-        self.save({speaker.node: speaker.state() for speaker in self.speakers})
+            if speaker.node not in missed_by:
+                speaker.load()
+                self.states[speaker.node] = speaker.state()
+        if "controller" not in missed_by:
+            self.save(self.states)
 
     def save(self, states) -> None:
         self.keeper.update(self.configuration(), nodes=NODES, states=states)
@@ -134,6 +154,7 @@ class Cluster:
     def restart(self) -> None:
         """Replace all programs; the controller comes first, and finds no report."""
         self.keeper = Keeper(unpack(self.secret))
+        self.states = {}
         self.save({})
         self.speakers = [Speaker(node, self) for node in NODES]
         self.apply()

@@ -25,9 +25,9 @@ from ferrolb.decisions.announce import (
 from ferrolb.decisions.config import (
     L2_ADVERTISEMENT_KIND,
     POOL_KIND,
-    AcceptedAdvertisements,
     Review,
 )
+from ferrolb.decisions.last_valid import Accepted, InForce
 from ferrolb.model import NodeName, PoolName, PoolSet, ServiceKey, quote
 from ferrolb.platform import clock
 from ferrolb.platform.kube import (
@@ -86,7 +86,7 @@ class CoverageReporter:
             turn=turn,
         )
         self._has_work = self._warner.has_work
-        self._accepted: AcceptedAdvertisements | None = None
+        self._versions = InForce(L2_ADVERTISEMENT_KIND)
         self._nodes = NodeIndex(watches.nodes, with_readiness=False, on_change=self._reload)
         self._view = view
         self._pools = PoolSet()
@@ -183,11 +183,11 @@ class CoverageReporter:
             self._warner.forget_all()
             return
         objects = watches.configuration_objects()
-        accepted = self._accepted or watches.restored(L2_ADVERTISEMENT_KIND).layer2
+        accepted = self._versions.prepare(objects.by_ref(), watches.saved_versions()).layer2
         config = objects.load_advertisements(accepted, nodes={})
         nodes = self._nodes.nodes(config.node_labels)
         config = config.for_nodes(nodes)
-        self._accepted = config.accepted
+        self._versions.commit(Accepted(layer2=config.accepted))
         self._view = replace(
             self._view,
             pools=self._pools,

@@ -6,7 +6,7 @@ import asyncio
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import FIELD_CONDITION, read_conditions
-from ferrolb.decisions.last_valid import EARLIER_CONDITION, Keeper, Saved, pack
+from ferrolb.decisions.last_valid import EARLIER_CONDITION, UNSAVED_CONDITION, Keeper, Saved, pack
 from ferrolb.model import NodeName
 from ferrolb.model.rbac import LAST_VALID_NAME
 from ferrolb.platform import clock
@@ -87,7 +87,7 @@ class LastValidWriter:
             {
                 condition.message
                 for condition in read_conditions(obj.content if obj else None)
-                if condition.type in (FIELD_CONDITION, EARLIER_CONDITION)
+                if condition.type in (FIELD_CONDITION, EARLIER_CONDITION, UNSAVED_CONDITION)
             }
             for obj in (change.old, change.new)
         )

@@ -10,13 +10,13 @@ from ferrolb.decisions.config import (
     COMMUNITY_KIND,
     LEGACY_POOL_KIND,
     POOL_KIND,
-    AcceptedPools,
     PoolConfig,
     definitions_condition,
     field_condition,
     pool_condition,
     remark_condition,
 )
+from ferrolb.decisions.last_valid import Accepted, InForce
 from ferrolb.model import Namespace
 from ferrolb.platform.kube import (
     CUSTOM_RESOURCE_DEFINITIONS,
@@ -114,7 +114,7 @@ class PoolReconciler:
         self._metrics = metrics
         self._signals = signals
         self._in_force = in_force
-        self._accepted: AcceptedPools | None = None
+        self._versions = InForce(POOL_KIND, LEGACY_POOL_KIND, COMMUNITY_KIND)
         self._said = ConfigurationLog(get_logger(controller="PoolReconciler"), metrics)
 
     async def reconcile(self, _key: str) -> RequeueAfter | None:
@@ -127,9 +127,9 @@ class PoolReconciler:
     def load(self) -> PoolConfig:
         """Parse the cached pools, pass them to the allocator, and return the result."""
         self._metrics.updates.inc()
-        config = self._watches.configuration_objects().load_pools(
-            self._accepted
-            or self._watches.restored(POOL_KIND, LEGACY_POOL_KIND, COMMUNITY_KIND).pools,
+        objects = self._watches.configuration_objects()
+        config = objects.load_pools(
+            self._versions.prepare(objects.by_ref(), self._watches.saved_versions()).pools,
             namespaces={
                 Namespace(obj.metadata.name): obj.metadata.labels or {}
                 for obj in self._watches.namespaces.values()
@@ -144,7 +144,7 @@ class PoolReconciler:
         config = replace(config, remarks=(*config.remarks, *webhooks))
         if self._watches.definitions.is_lost(IP_ADDRESS_POOLS):
             config = replace(config, pools=replace(config.pools, is_incomplete=True))
-        self._accepted = config.accepted
+        self._versions.commit(Accepted(pools=config.accepted))
         concerned = self._engine.set_pools(config.pools)
         self._signals.pools_touched(self._engine.pools_touched())
         self._signals.wake(sorted(concerned))

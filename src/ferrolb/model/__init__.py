@@ -53,6 +53,14 @@ from ferrolb.model.layer2 import (
     is_maintenance,
     is_virtual_router,
 )
+from ferrolb.model.lifecycle import (
+    ADVERTISEMENT_HOLD_S,
+    HOLD_S,
+    LAST_DELETION_S,
+    NEXT_DELETION_S,
+    TAKEAWAY_DELAY_S,
+    TOGETHER_S,
+)
 from ferrolb.model.names import Namespace, NodeName, ObjectRef, PoolName, ServiceKey
 from ferrolb.model.other_products import (
     OTHER_ANNOTATIONS,
@@ -61,7 +69,6 @@ from ferrolb.model.other_products import (
     OTHER_SHARING_KEYS,
 )
 from ferrolb.model.pool import (
-    TAKEAWAY_DELAY_S,
     AddressEntry,
     Pool,
     PoolSet,
@@ -95,13 +102,17 @@ __all__ = [
     "ADDRESSES_ANNOTATION",
     "ADDRESS_ASSIGNED",
     "ADDRESS_COUNT_ANNOTATION",
+    "ADVERTISEMENT_HOLD_S",
     "ANNOTATION_PREFIXES",
     "BGP_PORT",
     "CONTROL_PLANE_TAINT",
     "EXCLUDE_LABEL",
+    "HOLD_S",
+    "LAST_DELETION_S",
     "MAINTENANCE_ANNOTATION",
     "MAX_ADDRESS_COUNT",
     "MAX_EXTERNAL_IPS",
+    "NEXT_DELETION_S",
     "NO_CLASS",
     "NO_RULES",
     "OTHER_ANNOTATIONS",
@@ -110,6 +121,7 @@ __all__ = [
     "OTHER_SHARING_KEYS",
     "SOURCE_RANGES_ANNOTATION",
     "TAKEAWAY_DELAY_S",
+    "TOGETHER_S",
     "UNKNOWN_NAMESPACE",
     "AddressCondition",
     "AddressEntry",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ferrolb.model.pool_rules import NO_RULES, UNKNOWN_NAMESPACE, PoolRules, Reservation
 
@@ -14,14 +14,6 @@ if TYPE_CHECKING:
     from ferrolb.model.address import IPAddress, IPNetwork
     from ferrolb.model.names import Namespace, PoolName, ServiceKey
     from ferrolb.model.selector import LabelSelector
-
-TAKEAWAY_DELAY_S: Final = 5.0
-"""Seconds for which pools or advertisements must lack an address before a Service loses it.
-
-Many removals are temporary: `kubectl replace --force` deletes an object and creates it again within
-a second, and `kubectl apply` writes its objects one after the other. A higher value only keeps
-addresses longer after a real removal. A Service's own request, and changes to nodes or endpoints,
-are not delayed."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

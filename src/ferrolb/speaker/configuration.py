@@ -18,9 +18,11 @@ from ferrolb.decisions.config import (
 from ferrolb.decisions.last_valid import (
     Accepted,
     EarlierVersion,
+    InForce,
     earlier_condition,
     earlier_versions,
-    restore,
+    read_unsaved,
+    unsaved_condition,
 )
 from ferrolb.model import Fitness, NodeName, PoolRule, PoolSet
 from ferrolb.platform.kube import (
@@ -28,6 +30,7 @@ from ferrolb.platform.kube import (
     L2_ADVERTISEMENTS,
     NodeIndex,
     announced_service_from,
+    contents,
 )
 from ferrolb.platform.runtime import ConfigurationLog
 from ferrolb.platform.telemetry import get_logger
@@ -39,7 +42,6 @@ if TYPE_CHECKING:
         AdvertisementConfig,
         Condition,
         ConfigError,
-        ConfigurationObjects,
     )
     from ferrolb.model import IPAddress, MacAddress, PoolName
     from ferrolb.platform.kube import AnnouncedServiceObject, Change, OwnState, RequeueAfter
@@ -111,8 +113,8 @@ class ConfigurationReconciler:
         self._file_errors = file_errors
         self._used_addresses = used_addresses
         self._has_had_pools = self._has_had_advertisements = False
-        self._accepted = Accepted()
-        self._is_restored = False
+        self._versions = InForce()
+        self._unsaved: Mapping[str, int] = {}
         self._earlier: list[EarlierVersion] = []
         self.has_errors = False
         """Whether the last load found errors; only then do the saved versions matter."""
@@ -162,49 +164,49 @@ class ConfigurationReconciler:
             conditions.append(of_bgp)
         if self._earlier:
             conditions.append(earlier_condition(self._earlier))
+        if self._unsaved:
+            conditions.append(unsaved_condition(self._unsaved))
         return conditions
 
     def load(self) -> tuple[ConfigError, ...]:
         """Load and apply the cached pools, advertisements and BGP objects; return the errors."""
         self._metrics.updates.inc()
         objects = self._watches.configuration_objects()
-        before = self._accepted if self._is_restored else self._restore(objects)
+        by_ref, saved = objects.by_ref(), self._watches.saved_versions()
+        passwords = self._bgp.passwords() if self._bgp else None
+        reported = read_unsaved(contents(self._watches.own_state))
+        before = self._versions.prepare(by_ref, saved, reported=reported, passwords=passwords)
         pools = objects.load_pools(before.pools)
         self._set_pools(pools.pools)
         self._has_had_advertisements |= bool(
             self._watches.l2_advertisements or objects.legacy_pools
         )
         advertisements = objects.load_advertisements(before.layer2, nodes={}, pools=pools)
-        self._accepted = Accepted(pools.accepted, advertisements.accepted)
+        accepted = Accepted(pools.accepted, advertisements.accepted)
         self._remember_what_goes(advertisements)
         errors = (*pools.errors, *advertisements.errors, *self._file_errors)
         if self._bgp is not None:
-            errors += self._bgp.load(objects, pools)
-            self._accepted = replace(self._accepted, bgp=self._bgp.accepted)
+            errors += self._bgp.load(objects, pools, before.bgp)
+            accepted = replace(accepted, bgp=self._bgp.accepted)
             self._routed_pools = objects.routed_pools(self._bgp.accepted, pools)
-        self.has_errors, self._earlier = bool(errors), []
-        if errors:
-            self._earlier = earlier_versions(
-                self._accepted,
-                errors,
-                objects=objects.by_ref(),
-                saved=self._watches.saved_versions(),
-                passwords=self._bgp.passwords() if self._bgp else None,
-            )
+        self._versions.commit(accepted)
+        self._unsaved = self._versions.unsaved_generations(saved)
+        self._earlier = earlier_versions(
+            accepted, errors, objects=by_ref, saved=saved, passwords=passwords
+        )
+        self.has_errors = bool(errors or self._unsaved)
         self._metrics.config_unsaved.set(sum(not version.is_saved for version in self._earlier))
         self._said.loaded(errors)
         self._put(self._for_nodes(advertisements))
         return errors
 
-    def _restore(self, objects: ConfigurationObjects) -> Accepted:
-        """Add the versions that the controller has saved: at the start, or once there are any."""
-        versions = self._watches.saved_versions().for_speakers()
-        self._is_restored = bool(versions)
-        saved = restore(versions, objects.by_ref(), self._bgp.passwords() if self._bgp else None)
-        accepted = self._accepted.completed_by(saved)
-        if self._bgp is not None:
-            self._bgp.restore(accepted.bgp)
-        return accepted
+    def expire(self) -> None:
+        """Take the replaced configurations whose time is over out of the view."""
+        self._former = tuple(former for former in self._former if self._now() < former.ends_at)
+        if (before := self._view) is not None:
+            view = replace(before, former=self._former)
+            self._view = view = replace(view, fitness=self._fitness_for(view))
+            self._put_in_force(view, () if view == before else None)
 
     def nodes_changed(self) -> bool:
         """Apply the changes of the cached Nodes; return True if a full `load` is needed instead.

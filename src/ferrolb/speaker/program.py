@@ -10,6 +10,7 @@ from ferrolb.decisions.announce import node_matters
 from ferrolb.decisions.failover import StartStep, start_steps
 from ferrolb.model import ServiceKey
 from ferrolb.model.rbac import Program
+from ferrolb.platform.clock import Timer
 from ferrolb.platform.kube import (
     DEFAULT_WORKERS,
     ConfigError,
@@ -194,6 +195,7 @@ class _Speaker:
             file_errors=interfaces.file_errors,
             used_addresses=lambda: speakers.foreign_hosts(is_replaceable=True),
         )
+        self._expiry = Timer(self._expire)
         self._config_queue = QueueDriver("configuration", self._configure, observer=shared.failures)
 
     async def run(self) -> None:
@@ -431,7 +433,14 @@ class _Speaker:
         if self._configuration.has_errors:
             self._reload()
 
+    def _expire(self) -> None:
+        if not self._shared.life.is_leaving:
+            self._configuration.expire()
+            for key in self._replies.services:  # layer 2 has scheduled its own passes
+                self._shared.passes.add(key)
+
     def _on_view(self, view: View, nodes: Collection[NodeName] | None) -> None:
+        self._expiry.set(min((former.ends_at for former in view.former), default=None))
         self._layer2.set_view(view)
         self._maintenance.set_view(view)
         self._replies.set_view(view)

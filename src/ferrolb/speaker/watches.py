@@ -249,6 +249,7 @@ class Watches(ConfigurationCaches):
             "addresspools": self.legacy_pools.synced,
             "communities": self.communities.synced,
             "last valid configuration": self.last_valid.synced,
+            "own configuration state": self.own_state.synced,
             "l2advertisements": self.l2_advertisements.synced,
             "servicel2statuses": self.l2_statuses.synced,
             **of_bgp,

@@ -42,7 +42,9 @@ class Speaker:
 
     def dialled(self) -> list[str]:
         """Return the peers in force after a pass, which also says what there is to say."""
-        self.errors = self._configuration.load(self.watches.configuration_objects(), parse())
+        self.errors = self._configuration.load(
+            self.watches.configuration_objects(), parse(), self.config.accepted
+        )
         self.condition = self._configuration.condition()
         return [peer.name for peer in self.config.peers]
 

@@ -36,13 +36,7 @@ from ferrolb.decisions.announce.events import (
     several_announcers,
     speaker_lacks_api,
 )
-from ferrolb.decisions.announce.former import (
-    ADVERTISEMENT_HOLD_S,
-    HOLD_S,
-    MAX_FORMER,
-    Former,
-    remember,
-)
+from ferrolb.decisions.announce.former import MAX_FORMER, Former, remember
 from ferrolb.decisions.announce.guests import guests_of, has_guest_pools
 from ferrolb.decisions.announce.other_nodes import OtherNodes, Sessions, session_id
 from ferrolb.decisions.announce.outages import Outages
@@ -77,6 +71,7 @@ from ferrolb.decisions.announce.unannounced import (
 from ferrolb.decisions.announce.unrouted import explain_unrouted
 from ferrolb.decisions.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts, Placing
 from ferrolb.decisions.announce.view import Eligibility, View, interfaces_of
+from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S
 
 __all__ = [
     "ADVERTISEMENT_HOLD_S",

@@ -6,11 +6,11 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.decisions.announce.former import ADVERTISEMENT_HOLD_S, HOLD_S, TOGETHER_S
 from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.ranking import Subject, is_shared, own_group, rank
 from ferrolb.decisions.announce.verdict import NodeVerdicts
 from ferrolb.decisions.announce.view import interfaces_of
+from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S, TOGETHER_S
 
 if TYPE_CHECKING:
     from collections.abc import Collection

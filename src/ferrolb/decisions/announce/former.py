@@ -14,7 +14,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import TAKEAWAY_DELAY_S
+from ferrolb.model import HOLD_S, TOGETHER_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -22,24 +22,6 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce.pool_index import PoolIndex
     from ferrolb.decisions.config import AdvertisementConfig
     from ferrolb.model import Node, NodeName, PoolSet
-
-HOLD_S: Final = TAKEAWAY_DELAY_S + 1.0
-"""Seconds for which a node still announces an address whose pool is gone.
-
-This is one second longer than the controller leaves the address in the Service's status, so the
-address is reachable for as long as the status shows it.
-"""
-
-ADVERTISEMENT_HOLD_S: Final = 2.5
-"""Seconds for which a node still announces an address that has lost its L2Advertisement. A
-forced replace takes about a second; MetalLB's own test expects silence after five."""
-
-TOGETHER_S: Final = 1.0
-"""Former configurations that were replaced within this many seconds of each other expire together.
-
-Deleting several objects leaves a series of former configurations, which may elect different nodes.
-If they expired one by one, an address would move just before it is withdrawn.
-"""
 
 MAX_FORMER: Final = 16
 """Most former configurations remembered; the shortest-lived is dropped first. Equal ones count

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import FIELD_CONDITION, read_conditions, reports_error
-from ferrolb.decisions.last_valid.reports import read_earlier_versions
-from ferrolb.decisions.last_valid.restoring import restore
+from ferrolb.decisions.last_valid.in_force import InForce
+from ferrolb.decisions.last_valid.reports import read_earlier_versions, read_unsaved
 from ferrolb.decisions.last_valid.store import Saved
 from ferrolb.decisions.last_valid.versions import Accepted, uid_of
 
@@ -31,7 +31,7 @@ class Keeper:
     def __init__(self, saved: Saved) -> None:
         self.saved = saved
         self.invalid: frozenset[ObjectRef] = frozenset()
-        self._accepted: Accepted | None = None
+        self._in_force = InForce()
         self._recent: dict[ObjectRef, list[JsonObject]] = {}  # the newest first
 
     def update(
@@ -46,16 +46,21 @@ class Keeper:
 
         `nodes` has the labels of each node, and `states` the ConfigurationState of its speaker.
         """
-        current, before, last = objects.by_ref(), self._accepted, self.saved.versions
-        if before is None or any(uid_of(current.get(ref)) != uid_of(last[ref]) for ref in last):
-            before = restore(last, current)
+        current, last = objects.by_ref(), self.saved.versions
+        if any(uid_of(current.get(ref)) != uid_of(last[ref]) for ref in last):
+            self._in_force = InForce()  # a version is saved only for the UID that it came from
+        before = self._in_force.prepare(current, self.saved, reported=read_unsaved(states.values()))
         pools = objects.load_pools(before.pools)
         layer2 = objects.load_advertisements(before.layer2, nodes={})
         bgp, errors = objects.load_cluster_bgp(before.bgp, pools=pools, nodes=nodes)
         accepted = Accepted(pools.accepted, layer2.accepted, bgp)
         untouched = {ref: version for ref, version in last.items() if ref.kind in unread}
         versions = untouched | accepted.written(current)
-        self._accepted = None if untouched else accepted
+        self._in_force.commit(accepted)
+        known = {**self.saved.revisions, **self._in_force.revisions}
+        revisions = {uid: known[uid] for uid in map(uid_of, versions.values()) if uid in known}
+        if untouched:
+            self._in_force = InForce()
         self._recent = {ref: self._with_version(ref, versions[ref]) for ref in bgp.peers}
         # a speaker that restarts has no report for a while, which must not release a version
         held = {
@@ -69,9 +74,8 @@ class Keeper:
             )
         }
         held |= self._in_use(states)
-        self.saved = Saved(
-            versions, {ref: version for ref, version in held.items() if version != versions[ref]}
-        )
+        held = {ref: version for ref, version in held.items() if version != versions[ref]}
+        self.saved = Saved(versions, held, revisions)
         self.invalid = frozenset(error.object for error in (*pools.errors, *layer2.errors, *errors))
 
     def _with_version(self, ref: ObjectRef, newest: JsonObject) -> list[JsonObject]:

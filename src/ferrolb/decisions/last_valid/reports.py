@@ -7,14 +7,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import (
-    BFD_PROFILE_KIND,
-    COMMUNITY_KIND,
     MAX_CONDITION_CHARS,
     Condition,
     read_conditions,
     reports_error,
 )
-from ferrolb.decisions.last_valid.restoring import restore
+from ferrolb.decisions.last_valid.restoring import as_written, restore
 from ferrolb.decisions.last_valid.versions import ref_of
 from ferrolb.model import array_at, object_at
 
@@ -28,6 +26,12 @@ if TYPE_CHECKING:
 
 EARLIER_CONDITION: Final = "ferrolb.io/earlierVersions"
 """The type of the condition with the report, as JSON. It is absent if there is no such version."""
+
+UNSAVED_CONDITION: Final = "ferrolb.io/unsavedGenerations"
+"""The type of the condition with `InForce.unsaved_generations`, as JSON; absent without any."""
+
+_MAX_UNSAVED: Final = MAX_CONDITION_CHARS // 64
+"""So many UIDs with their generations fit into a condition."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,15 +58,12 @@ def earlier_versions(
     in_force = accepted.written(invalid)
     if not in_force:
         return []
-    referenced = {
-        ref: raw for ref, raw in objects.items() if ref.kind in (COMMUNITY_KIND, BFD_PROFILE_KIND)
-    }
-    as_written = _meanings(restore(referenced | invalid, objects, passwords), invalid)
+    current = _meanings(as_written(invalid, objects, passwords), invalid)
     restarted = _meanings(restore(saved.for_speakers(), invalid, passwords), invalid)
     return [
         EarlierVersion(ref, in_force[ref], is_saved=restarted.get(ref) == meaning)
         for ref, meaning in _meanings(accepted, invalid).items()
-        if as_written.get(ref) != meaning
+        if current.get(ref) != meaning
     ]
 
 
@@ -103,17 +104,33 @@ def earlier_condition(versions: Sequence[EarlierVersion]) -> Condition:
 
 def read_earlier_versions(state: Json) -> list[EarlierVersion]:
     """Return the report in a speaker's ConfigurationState; nothing if it is missing or damaged."""
-    messages = {condition.type: condition.message for condition in read_conditions(state)}
-    try:
-        entries = array_at(json.loads(messages.get(EARLIER_CONDITION, "[]")))
-    except (ValueError, RecursionError):
-        return []
     return [
         EarlierVersion(
             ref_of(entry), object_at(entry, "version"), is_saved=entry.get("isSaved") is True
         )
-        for entry in map(object_at, entries)
+        for entry in map(object_at, array_at(_message(state, EARLIER_CONDITION)))
     ]
+
+
+def unsaved_condition(generations: Mapping[str, int]) -> Condition:
+    """Return the report of valid generations that the controller has missed."""
+    message = json.dumps(dict(sorted(generations.items())[:_MAX_UNSAVED]))
+    return Condition(type=UNSAVED_CONDITION, is_true=True, reason="NotSaved", message=message)
+
+
+def read_unsaved(states: Iterable[Json]) -> list[tuple[str, int]]:
+    """Return the UIDs and generations that these ConfigurationStates report as not saved."""
+    reports = (object_at(_message(state, UNSAVED_CONDITION)) for state in states)
+    return [(uid, n) for report in reports for uid, n in report.items() if isinstance(n, int)]
+
+
+def _message(state: Json, condition_type: str) -> Json:
+    messages = {condition.type: condition.message for condition in read_conditions(state)}
+    try:
+        message: Json = json.loads(messages.get(condition_type, "null"))
+    except (ValueError, RecursionError):
+        return None
+    return message
 
 
 def reported_accepted(states: Sequence[Json], objects: Mapping[ObjectRef, Json]) -> Accepted:

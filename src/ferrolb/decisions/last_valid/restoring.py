@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import ChainMap
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from ferrolb.decisions import config
 from ferrolb.decisions.last_valid.versions import Accepted, uid_of
@@ -20,11 +20,14 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Container, Iterator, Mapping
 
     from ferrolb.model import BfdProfile, BgpAdvertisement, BgpPeer, Json
 
 _Draft = TypeVar("_Draft")
+
+_REFERENCED: Final = (config.COMMUNITY_KIND, config.BFD_PROFILE_KIND)
+"""The kinds that others refer to, and that are therefore read first."""
 
 
 def restore(
@@ -37,12 +40,20 @@ def restore(
     With `passwords`, a BGPPeer is left out if it had a password that can no longer be found.
     """
     reader = _Reader(passwords)
-    # what others refer to comes first
-    first = (config.COMMUNITY_KIND, config.BFD_PROFILE_KIND)
-    for ref in sorted(versions, key=lambda ref: ref.kind not in first):
+    for ref in sorted(versions, key=lambda ref: ref.kind not in _REFERENCED):
         if ref in objects and uid_of(objects[ref]) == uid_of(versions[ref]):
             reader.read(ref, versions[ref], current=objects[ref])
     return reader.accepted()
+
+
+def as_written(
+    refs: Container[ObjectRef],
+    objects: Mapping[ObjectRef, Json],
+    passwords: config.Passwords | None = None,
+) -> Accepted:
+    """Return those of the objects `refs` that are valid as they are now, conflicts aside."""
+    needed = {ref: raw for ref, raw in objects.items() if ref in refs or ref.kind in _REFERENCED}
+    return restore(needed, objects, passwords)
 
 
 class _Reader:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from itertools import accumulate
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.last_valid.versions import ref_of
+from ferrolb.decisions.last_valid.versions import Revision, ref_of, uid_of
 from ferrolb.model import array_at, object_at, text_at
 
 if TYPE_CHECKING:
@@ -34,6 +34,8 @@ class Saved:
     versions: Mapping[ObjectRef, JsonObject] = field(default_factory=dict)
     held: Mapping[ObjectRef, JsonObject] = field(default_factory=dict)
     """Earlier versions of BGPPeers that speakers still use, because they reject the newer one."""
+    revisions: Mapping[str, Revision] = field(default_factory=dict)
+    """Those of `versions`, by UID. Earlier releases neither read nor write them."""
 
     def for_speakers(self) -> dict[ObjectRef, JsonObject]:
         """Return the versions from which a speaker starts."""
@@ -53,9 +55,11 @@ def pack(saved: Saved, *, invalid: Container[ObjectRef] = ()) -> JsonObject:
     budget = MAX_JSON_BYTES
     while True:
         refs = sorted(ref for ref, total in totals.items() if total <= budget)
+        uids = (uid_of(saved.versions[ref]) for ref in refs)
         content = {
             "versions": [saved.versions[ref] for ref in refs],
             "held": [saved.held[ref] for ref in refs if ref in saved.held],
+            "revisions": {uid: saved.revisions[uid] for uid in uids if uid in saved.revisions},
         }
         text = json.dumps(content, separators=(",", ":")).encode()
         packed = zlib.compress(text, wbits=_GZIP)
@@ -75,4 +79,11 @@ def unpack(secret: Json) -> Saved:
         {ref_of(version): object_at(version) for version in array_at(content, key)}
         for key in ("versions", "held")
     )
-    return Saved(versions, held)
+    revisions = {}
+    for uid, revision in object_at(content, "revisions").items():
+        match revision:
+            case [int(generation), int(resource_version)]:
+                revisions[uid] = Revision(generation, resource_version)
+            case _:
+                pass
+    return Saved(versions, held, revisions)

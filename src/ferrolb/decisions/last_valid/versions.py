@@ -12,7 +12,7 @@ Beside `kind`, `metadata` and `spec`, a version may have:
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from ferrolb.decisions.config import (
     BFD_PROFILE_KIND,
@@ -21,12 +21,22 @@ from ferrolb.decisions.config import (
     AcceptedPools,
 )
 from ferrolb.decisions.last_valid import specs
-from ferrolb.model import ObjectRef, text_at
+from ferrolb.model import ObjectRef, object_at, text_at
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Container, Iterable, Mapping
 
     from ferrolb.model import BgpAdvertisement, Json, JsonObject
+
+_Version = TypeVar("_Version")
+
+
+class Revision(NamedTuple):
+    """Orders the versions of one UID; 0 stands for unknown."""
+
+    generation: int = 0
+    resource_version: int = 0
+    """Orders the edits of annotations, which leave the generation as it is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,21 +47,38 @@ class Accepted:
     layer2: AcceptedAdvertisements = field(default_factory=AcceptedAdvertisements)
     bgp: AcceptedBgp = field(default_factory=AcceptedBgp)
 
-    def completed_by(self, other: Accepted) -> Accepted:
-        """Return these versions, and those of `other` for the objects that have none."""
+    def get(self, ref: ObjectRef) -> object:
+        """Return an object's parsed version, or None."""
         pools, bgp = self.pools, self.bgp
+        kinds = pools.pools, pools.communities, self.layer2.l2, bgp.peers, bgp.advertisements
+        return next((kind[ref] for kind in kinds if ref in kind), bgp.bfd_profiles.get(ref))
+
+    def updated(
+        self, other: Accepted, *, replacing: Container[ObjectRef], without: Container[ObjectRef]
+    ) -> Accepted:
+        """Return these versions completed by `other`, which wins for the objects in `replacing`."""
+
+        def merge(
+            own: Mapping[ObjectRef, _Version], new: Mapping[ObjectRef, _Version]
+        ) -> dict[ObjectRef, _Version]:
+            both = {**new, **own} | {ref: new[ref] for ref in new if ref in replacing}
+            return {ref: version for ref, version in both.items() if ref not in without}
+
+        pools, bgp = self.pools, self.bgp
+        # what a replaced advertisement served says nothing about its successor
+        served = {ref: names for ref, names in bgp.served_pools.items() if not other.get(ref)}
         return Accepted(
             AcceptedPools(
-                pools={**other.pools.pools, **pools.pools},
-                communities={**other.pools.communities, **pools.communities},
+                pools=merge(pools.pools, other.pools.pools),
+                communities=merge(pools.communities, other.pools.communities),
             ),
-            replace(self.layer2, l2={**other.layer2.l2, **self.layer2.l2}),
+            replace(self.layer2, l2=merge(self.layer2.l2, other.layer2.l2)),
             replace(
                 bgp,
-                peers={**other.bgp.peers, **bgp.peers},
-                advertisements={**other.bgp.advertisements, **bgp.advertisements},
-                bfd_profiles={**other.bgp.bfd_profiles, **bgp.bfd_profiles},
-                served_pools={**other.bgp.served_pools, **bgp.served_pools},
+                peers=merge(bgp.peers, other.bgp.peers),
+                advertisements=merge(bgp.advertisements, other.bgp.advertisements),
+                bfd_profiles=merge(bgp.bfd_profiles, other.bgp.bfd_profiles),
+                served_pools=merge(served, other.bgp.served_pools),
             ),
         )
 
@@ -59,7 +86,7 @@ class Accepted:
         """Return the versions of those of these objects that have one, bound to their UIDs."""
         found: dict[ObjectRef, JsonObject] = {}
         for ref, raw in objects.items():
-            if (fields := self._fields(ref)) is not None:
+            if (fields := self.fields(ref)) is not None:
                 metadata = specs.given(
                     namespace=ref.namespace,
                     name=ref.name,
@@ -69,7 +96,8 @@ class Accepted:
                 found[ref] = {"kind": ref.kind, "metadata": metadata, **fields}
         return found
 
-    def _fields(self, ref: ObjectRef) -> JsonObject | None:
+    def fields(self, ref: ObjectRef) -> JsonObject | None:
+        """Return the written form of an object's version, without its identity."""
         if pool := self.pools.pools.get(ref):
             return specs.given(
                 spec=specs.pool_spec(pool),
@@ -115,6 +143,15 @@ def ref_of(version: Json) -> ObjectRef:
 def uid_of(raw: Json) -> str:
     """Return the UID of an object or of a written version."""
     return text_at(raw, "metadata", "uid")
+
+
+def revision_of(raw: Json) -> Revision:
+    """Return the revision of an object."""
+    generation = object_at(raw, "metadata").get("generation")
+    version = text_at(raw, "metadata", "resourceVersion")
+    return Revision(
+        generation if isinstance(generation, int) else 0, int(version) if version.isdecimal() else 0
+    )
 
 
 def _aliases(advertisements: Iterable[BgpAdvertisement]) -> JsonObject:

@@ -11,23 +11,10 @@ from __future__ import annotations
 from collections.abc import Hashable, Mapping
 from typing import Final, Generic, TypeVar
 
-from ferrolb.model import TAKEAWAY_DELAY_S
+from ferrolb.model import LAST_DELETION_S, NEXT_DELETION_S, TAKEAWAY_DELAY_S
 
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
-
-NEXT_DELETION_S: Final = 0.5
-"""Seconds that a deleted object stays in effect while others of its kind remain.
-
-Their CRD may be being deleted; a server then deletes one object every 4 ms.
-"""
-
-LAST_DELETION_S: Final = 2.0
-"""Seconds that a kind's last deleted object stays in effect, in case its CRD is being deleted.
-
-If it is, the watch fails with 404 about 1.1 s later. This is also the longest gap between two
-deletions that are attributed to the same deletion of a CRD.
-"""
 
 CAUSE_S: Final = 10.0
 """Deletions at most this long before a 404 or 410 are attributed to the deletion of the CRD.

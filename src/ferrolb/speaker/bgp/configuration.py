@@ -61,13 +61,11 @@ class BgpConfiguration:
         It says that frr-k8s holds the sessions, or which settings have no effect.
         """
 
-    def restore(self, accepted: AcceptedBgp) -> None:
-        """Take these as the last valid versions in the next `load`."""
-        self.accepted = accepted
-
-    def load(self, objects: ConfigurationObjects, pools: PoolConfig) -> tuple[ConfigError, ...]:
+    def load(
+        self, objects: ConfigurationObjects, pools: PoolConfig, before: AcceptedBgp
+    ) -> tuple[ConfigError, ...]:
         """Load and apply BGPPeers, BGPAdvertisements and related objects; return the errors."""
-        self._labels = self._node_labels()
+        self._labels, self.accepted = self._node_labels(), before
         config = replace(objects, peers=self._known_peers(objects.peers)).load_bgp(
             self.accepted,
             pools=pools,

@@ -81,6 +81,11 @@ class Replies:
             without_interface=self._unplaced,
         )
 
+    @property
+    def services(self) -> set[ServiceKey]:
+        """The Services that need rules."""
+        return {*self._routed, *self._pinged}
+
     def set_view(self, view: View) -> None:
         """Use these pools and advertisements for the Services that are reconciled from now on."""
         self._annotated_view = view if has_reply_annotations(view) else None

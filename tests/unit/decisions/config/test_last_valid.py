@@ -2,12 +2,13 @@
 
 import base64
 import gzip
+import json
 import random
 from dataclasses import fields, replace
 
 import pytest
 from tests.support.announcing import match
-from tests.support.last_valid import Cluster, key_of, made, state_with
+from tests.support.last_valid import NODES, Cluster, Speaker, key_of, made, state_with
 
 from ferrolb.decisions.config import MAX_CONDITION_CHARS
 from ferrolb.decisions.last_valid import (
@@ -119,6 +120,113 @@ def test_a_speaker_cannot_put_a_version_into_the_secret():
     cluster.save({"n1": state_with(earlier_condition([forged]))})
     assert "10.9.0.1" in stored(cluster)
     assert "10.6.6.6" not in stored(cluster)
+
+
+TYPO = told(communities=["1.2"])
+NARROW = told(ipAddressPools=["main"])
+ALIAS = made("Community", "c", communities=[{"name": "edge", "value": "1:2"}])
+
+
+def layer2(**spec):
+    return made("L2Advertisement", "l2", **spec)
+
+
+@pytest.mark.parametrize("is_secret_late", [False, True])
+@pytest.mark.parametrize(
+    ("valid", "invalid"),
+    [
+        ([NARROW], TYPO),
+        ([key_of(told()), NARROW], TYPO),
+        ([told(annotations={"ferrolb.io/med": "7"})], TYPO),
+        ([told(ipAddressPools=["main"], communities=["edge"])], key_of(ALIAS)),
+        ([peer(peerAddress="10.9.0.2")], peer(holdTime="1s")),
+        ([layer2(ipAddressPools=["main"])], layer2(nodeSelectors="typo")),
+        (
+            [layer2(annotations={"ferrolb.io/failback": "1m"})],
+            layer2(annotations={"ferrolb.io/failback": "typo"}),
+        ),
+    ],
+)
+def test_speakers_that_missed_the_last_valid_edit_follow_it(valid, invalid, is_secret_late):
+    cluster, witness = (
+        Cluster(MAIN, SMALL, ALIAS, peer(), told(localPref=1), layer2()) for _ in range(2)
+    )
+    cluster.apply(told())  # a later generation than that of an object that is created again
+    witness.apply(told(), *valid)
+    assert cluster.seen(WEB, DNS) != witness.seen(WEB, DNS)
+    secret = cluster.secret
+    cluster.apply(*valid, missed_by=NODES)
+    if is_secret_late:
+        cluster.secret = secret
+    cluster.apply(invalid)
+    cluster.apply()
+    assert cluster.seen(WEB, DNS) == witness.seen(WEB, DNS)
+    cluster.restart()
+    assert cluster.seen(WEB, DNS) == witness.seen(WEB, DNS)
+
+
+def test_no_restart_brings_back_a_route_whose_withdrawal_the_controller_missed():
+    cluster = Cluster(MAIN, SMALL, peer(), told())
+    for edit in (NARROW, TYPO):
+        cluster.apply(edit, missed_by=["controller"])
+    assert (prefixes(cluster), cluster.unsaved()) == ({f"{WEB}/32"}, {"all"})
+    for _ in range(2):
+        cluster.speakers = [Speaker(node, cluster) for node in NODES]
+        cluster.apply(missed_by=["controller"])
+        assert prefixes(cluster) == set()
+    cluster.apply()
+    cluster.restart()
+    assert prefixes(cluster) == set()
+    for edit in (NARROW, TYPO):
+        cluster.apply(edit)
+    cluster.restart()
+    assert prefixes(cluster) == {f"{WEB}/32"}
+
+
+@pytest.mark.parametrize("missed_by", [(), ["controller"], ["controller", *NODES]])
+@pytest.mark.parametrize("edits", [[told(communities=["1.1"])], [told(), NARROW]])
+def test_routes_outlast_a_gap_in_generations_that_changed_nothing_valid(edits, missed_by):
+    cluster = Cluster(MAIN, SMALL, peer(), NARROW)
+    for edit in (*edits, TYPO):
+        cluster.apply(edit, missed_by=missed_by)
+    cluster.apply()
+    cluster.restart()
+    assert prefixes(cluster) == {f"{WEB}/32"}
+
+
+def test_of_two_conflicting_edits_the_first_stays_although_the_controller_saved_the_other():
+    cluster = Cluster(peer(), peer("other", peerAddress="10.9.0.2"))
+    cluster.apply(peer("other", peerAddress="10.9.0.3"), missed_by=["controller"])
+    before = cluster.seen()
+    cluster.apply(peer(peerAddress="10.9.0.3", holdTime="9s"))
+    cluster.apply()
+    assert cluster.seen() == before
+
+
+def test_a_saved_peer_that_frr_rejects_displaces_no_session():
+    cluster = Cluster(peer(), peer("other", peerAddress="10.9.0.2"), is_frr=True)
+    before = cluster.seen()
+    for edit in (peer(myASN=5), peer(holdTime="1s")):
+        cluster.apply(edit)
+        cluster.apply()
+        assert cluster.speakers[0].errors
+        assert cluster.seen() == before
+    cluster.restart()
+    cluster.apply()
+    assert cluster.seen() == before
+
+
+@pytest.mark.parametrize("revisions", [{}, {"revisions": {"00006": ["odd"]}}])
+def test_a_secret_without_revisions_restores_but_replaces_nothing(revisions):
+    cluster = Cluster(MAIN, SMALL, peer(), told())
+    content = {key: json.loads(stored(cluster))[key] for key in ("versions", "held")} | revisions
+    packed = gzip.compress(json.dumps(content).encode())
+    cluster.secret = {"data": {DATA: base64.b64encode(packed).decode()}}
+    for edit in (NARROW, TYPO):
+        cluster.apply(edit, missed_by=["controller"])
+    assert prefixes(cluster) == {f"{WEB}/32"}
+    cluster.restart()
+    assert f"{WEB}/32" in prefixes(cluster)
 
 
 def test_every_parsed_field_is_restored():

@@ -43,7 +43,7 @@ class ConfigurationCaches:
     bgp_peers: Cache[RawObject] = field(default_factory=Cache)
     bfd_profiles: Cache[RawObject] = field(default_factory=Cache)
     own_state: Cache[RawObject] = field(default_factory=Cache)
-    """The cache of this program's ConfigurationState; start-up does not wait for it."""
+    """The cache of this program's ConfigurationState."""
     last_valid: Cache[RawObject] = field(default_factory=Cache)
     """The Secret with the last valid versions; empty if RBAC forbids reading it."""
     definitions: Definitions = field(default_factory=Definitions)

@@ -204,6 +204,22 @@ async def test_client_certificate_that_was_renewed_is_shown(authority, secure, w
     assert [name["commonName"] for name in shown] == ["one", "two", "two"]
 
 
+async def test_a_replaced_authority_is_trusted(authority, secure, write, tmp_path):
+    file = tmp_path / "replaced.crt"
+    file.write_bytes(pem(signed("former", is_authority=True)[0]))
+    cluster = {"certificate-authority": file.name, "certificate-authority-data": None}
+    path = write(secure.url, {"token": "any"}, **cluster, **{"tls-server-name": FAR})
+    access = load_access(path, environ={})
+    access.tls_source._clock = clock = Clock()
+    async with ApiClient(access) as client:
+        with pytest.raises(UnreachableError, match="certificate"):
+            await client.get(PATH)
+        for content in (pem(authority[0]), b"half"):
+            file.write_bytes(content)
+            clock.now = access.tls_source._due
+            await client.get(PATH)
+
+
 async def test_user_and_cluster_of_two_files(authority, secure, write, tmp_path):
     """Each names files beside itself."""
     for name in ("cluster", "user"):

@@ -13,8 +13,6 @@ import httpx2
 from ferrolb.platform.kube.errors import ConfigError, CredentialsError
 from ferrolb.platform.kube.login.client_tls import (
     CertificateFiles,
-    client_context,
-    read_certificate,
 )
 from ferrolb.platform.kube.login.credentials import PluginAuth, TokenAuth, TokenFileAuth
 from ferrolb.platform.kube.login.exec_plugin import ExecPlugin
@@ -43,10 +41,10 @@ AUTH_ERRORS: Final = (CredentialsError, OSError, ValueError)
 
 
 class TlsSource(Protocol):
-    """A source of renewed client certificates."""
+    """A source of renewed CAs and client certificates."""
 
     def context(self) -> ssl.SSLContext | None:
-        """Return the TLS context for a new connection, with the latest client certificate."""
+        """Return the TLS context for a new connection, with the latest certificates."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,8 +58,7 @@ class Access:
     namespace: str = ""
     """The namespace of the context or the service account, empty if none is named."""
     tls_source: TlsSource | None = field(default=None, repr=False)
-    """If set, provides the TLS context in place of `tls`, because the certificate may be
-    renewed."""
+    """If set, provides the TLS context in place of `tls`, because certificates change."""
     tls_server_name: str = ""
     """The name that the server's certificate is for, if not that of its address."""
     proxy: str = field(default="", repr=False)
@@ -137,17 +134,12 @@ def _access(login: Login, environ: Mapping[str, str], *, is_attended: bool = Fal
     is_https = server.startswith("https:")
     auth = _auth(login, environ, is_https=is_https, is_attended=is_attended)
     source: TlsSource | None = auth if isinstance(auth, PluginAuth) and user.exec else None
-    if is_https and source is None and user.client_certificate and user.client_key:
+    if is_https and source is None:
         source = CertificateFiles(cluster, user)
-    tls = None
-    if is_https:
-        tls = (
-            client_context(cluster, read_certificate(user)) if source is None else source.context()
-        )
     return Access(
         server=server,
         auth=auth,
-        tls=tls,
+        tls=None if source is None else source.context(),
         namespace=namespace,
         tls_source=source,
         tls_server_name=_tls_server_name(cluster),
@@ -207,7 +199,7 @@ def _auth(
     plugin = ExecPlugin(user.exec, cluster, environ, is_attended=is_attended)
     return PluginAuth(
         plugin.run,
-        (lambda shown: client_context(cluster, shown)) if is_https else None,
+        CertificateFiles(cluster, user).showing if is_https else None,
         is_attended=is_attended,
     )
 

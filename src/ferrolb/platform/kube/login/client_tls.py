@@ -12,6 +12,7 @@ from ferrolb.platform.kube.errors import ConfigError
 from ferrolb.platform.kube.login.key_pair import load_key_pair
 from ferrolb.platform.kube.login.kubeconfig import read_small_file
 from ferrolb.platform.telemetry import get_logger
+from ferrolb.platform.tls_client import new_client_context
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -19,8 +20,11 @@ if TYPE_CHECKING:
     from ferrolb.platform.kube.login.kubeconfig import Cluster, User
 
 REREAD_S: Final = 60.0
-"""Seconds until a token or certificate is read from its file again, as in client-go. The kubelet
+"""Seconds until a token is read from its file again, as in client-go. The kubelet
 renews a token after 80 % of its life, which is at least ten minutes."""
+
+TLS_REREAD_S: Final = 5.0
+"""The same for certificates. No request succeeds between a server's change of CA and this read."""
 
 
 class Certificate(NamedTuple):
@@ -31,7 +35,7 @@ class Certificate(NamedTuple):
 
 
 class CertificateFiles:
-    """A client certificate in files that are renewed externally, as kubelet renews its own."""
+    """The CAs and the client certificate, whose files others may replace, as the kubelet does."""
 
     def __init__(
         self, cluster: Cluster, user: User, *, clock: Callable[[], float] = time.monotonic
@@ -39,27 +43,40 @@ class CertificateFiles:
         self._cluster = cluster
         self._user = user
         self._clock = clock
-        self._due = clock() + REREAD_S
-        self._certificate = read_certificate(user)
-        self._context = client_context(cluster, self._certificate)
+        self._due = clock() + TLS_REREAD_S
+        self._error = ""
+        self._authorities, self._certificate = authority_pem(cluster), read_certificate(user)
+        self._context = _context(cluster, self._authorities, self._certificate)
 
     def context(self) -> ssl.SSLContext:
-        """Return the TLS context for a new connection, rebuilt if the certificate was renewed."""
+        """Return the TLS context for a new connection: the same object until a file changes."""
         now = self._clock()
         if now >= self._due:
-            self._due = now + REREAD_S
+            self._due = now + TLS_REREAD_S
             self._renew()
         return self._context
 
+    def showing(self, certificate: Certificate | None) -> ssl.SSLContext:
+        """Return `context` with a credential plugin's certificate, or raise `ConfigError`."""
+        self._use(self._authorities, certificate)
+        return self.context()
+
     def _renew(self) -> None:
         try:
-            certificate = read_certificate(self._user)
-            if certificate != self._certificate:
-                self._context = client_context(self._cluster, certificate)
-                self._certificate = certificate
+            certificate = read_certificate(self._user) or self._certificate
+            self._use(authority_pem(self._cluster), certificate)
         except ConfigError as error:
-            # half written perhaps; the one we have may still be valid
-            get_logger().warning("client certificate not renewed", error=str(error))
+            # half written perhaps; those we have may still be valid
+            if str(error) != self._error:
+                get_logger().warning("certificates not renewed", error=str(error))
+            self._error = str(error)
+        else:
+            self._error = ""
+
+    def _use(self, authorities: bytes, certificate: Certificate | None) -> None:
+        if (authorities, certificate) != (self._authorities, self._certificate):
+            self._context = _context(self._cluster, authorities, certificate)
+            self._authorities, self._certificate = authorities, certificate
 
 
 def client_context(cluster: Cluster, certificate: Certificate | None) -> ssl.SSLContext:
@@ -68,13 +85,16 @@ def client_context(cluster: Cluster, certificate: Certificate | None) -> ssl.SSL
     Raises:
         ConfigError: a certificate or its key cannot be used.
     """
-    # a comment between the certificates may be written in any language
-    authorities = authority_pem(cluster).decode("ascii", "ignore")
+    return _context(cluster, authority_pem(cluster), certificate)
+
+
+def _context(
+    cluster: Cluster, authorities: bytes, certificate: Certificate | None
+) -> ssl.SSLContext:
     try:
-        context = ssl.create_default_context(cadata=authorities or None)
+        context = new_client_context(authorities or None)
     except ssl.SSLError:
         raise ConfigError("certificate-authority holds no certificate") from None
-    _trust_as_client_go(context)
     if cluster.insecure_skip_tls_verify:
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
@@ -103,17 +123,6 @@ def authority_pem(cluster: Cluster) -> bytes:
     return _content(
         "certificate-authority", cluster.certificate_authority_data, cluster.certificate_authority
     )
-
-
-def _trust_as_client_go(context: ssl.SSLContext) -> None:
-    """Accept the certificates that client-go accepts, whatever Python's version demands.
-
-    From 3.13 on its default contexts are strict about RFC 5280, and refuse a certificate or an
-    authority without key identifiers, as older clusters have them. Before 3.13 they want the chain
-    to end at a root; Go trusts every certificate that the kubeconfig names, self-signed or not.
-    """
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
 
 
 def _show(context: ssl.SSLContext, certificate: Certificate) -> None:

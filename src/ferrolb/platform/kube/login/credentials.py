@@ -97,6 +97,8 @@ class PluginAuth(httpx2.Auth):
 
     Concurrent requests share one run of the plugin. With `is_attended`, the plugin may wait for a
     person to log in, so the requests' timeouts are paused while it runs.
+
+    `new_context` is called for each request, and must return the same object until a change.
     """
 
     def __init__(
@@ -112,12 +114,12 @@ class PluginAuth(httpx2.Auth):
         self._new_context = new_context
         self._now = now
         self._credentials: Credentials | None = None
-        self._context = new_context(None) if new_context is not None else None
         self._running: asyncio.Task[Credentials] | None = None
 
     def context(self) -> ssl.SSLContext | None:
         """Return the TLS context for new connections, with the latest client certificate."""
-        return self._context
+        shown = None if self._credentials is None else self._credentials.certificate
+        return None if self._new_context is None else self._new_context(shown)
 
     async def aclose(self) -> None:
         """End the plugin if it runs."""
@@ -158,10 +160,9 @@ class PluginAuth(httpx2.Auth):
 
     async def _renew(self) -> Credentials:
         credentials = await self._run()
-        known = self._credentials.certificate if self._credentials is not None else None
-        if self._new_context is not None and credentials.certificate != known:
+        if self._new_context is not None:
             try:
-                self._context = self._new_context(credentials.certificate)
+                self._new_context(credentials.certificate)
             except ConfigError as error:
                 raise CredentialsError(f"the plugin's answer: {error}") from error
         self._credentials = credentials

@@ -159,6 +159,12 @@ class TestFrr(WithAnyRouter):
         scene.wait_up(290)
         assert "it has ended with status -9" in (scene.folder / "node.log").read_text()
 
+    def test_a_bfd_process_that_hangs_is_replaced(self, scene):
+        scene.signal_bfd("STOP")
+        scene.node.configure(receiveInterval=295)
+        scene.wait_up(295)
+        assert "it has hung" in (scene.folder / "node.log").read_text()
+
     @pytest.mark.rule("BFD-3")
     def test_after_a_stall_of_the_bfd_process_queued_packets_count(self, scene):
         scene.node.configure(detectMultiplier=255, receiveInterval=201)

@@ -31,6 +31,15 @@ HUNG_S: Final = 30.0
 The speaker's liveness probe tolerates a hang of the same length.
 """
 
+MAX_UNANSWERED: Final = 10
+"""Repeated orders without a report, after which the BFD process counts as hung.
+
+It is a count and not a time, so that a pause of the whole node ends no process.
+"""
+
+MAX_UNANSWERED_AT_START: Final = 60
+"""The same before the first report: with the Pod's CPU request, a start takes some 20 s."""
+
 
 class BfdProcess:
     """Runs sessions in a child process."""
@@ -39,6 +48,7 @@ class BfdProcess:
         self._on_reports = on_reports
         self._order = Order(sessions=[], valid_s=HUNG_S)
         self._channel: socket.socket | None = None
+        self._orders_left = 0
 
     def set_sessions(self, sessions: Mapping[BfdPath, BfdProfile]) -> None:
         """Make the BFD process run exactly these sessions, and end others with AdminDown."""
@@ -58,7 +68,7 @@ class BfdProcess:
         """Start the process, and end it when no session is left.
 
         Raises:
-            OSError: it could not start, or has ended by itself.
+            OSError: it could not start, has ended by itself, or has hung.
         """
         ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET | socket.SOCK_NONBLOCK)
         with ours:
@@ -70,10 +80,11 @@ class BfdProcess:
                     process_group=0,  # signals are for the speaker, which then orders AdminDown
                 )
             self._channel = ours
-            repeating = asyncio.create_task(self._repeat(), name="bfd orders")
+            repeating = asyncio.create_task(self._repeat(child), name="bfd orders")
             try:
                 if not await self._read(ours):
-                    raise ChildProcessError(f"it has ended with status {await child.wait()}")
+                    ended = f"it has ended with status {await child.wait()}"
+                    raise ChildProcessError("it has hung" if repeating.done() else ended)
             finally:
                 self._channel = None
                 repeating.cancel()
@@ -88,16 +99,22 @@ class BfdProcess:
         """
         with suppress(ConnectionError):
             while data := await asyncio.get_running_loop().sock_recv(channel, MAX_MESSAGE_BYTES):
+                self._orders_left = MAX_UNANSWERED
                 reports = msgspec.json.decode(data, type=list[BfdReport])
                 self._on_reports(reports)
                 if not reports and not self._order.sessions:
                     return True
         return False
 
-    async def _repeat(self) -> None:
-        while True:
+    async def _repeat(self, child: asyncio.subprocess.Process) -> None:
+        """Repeat the order for as long as the process answers, and then kill it."""
+        self._orders_left = MAX_UNANSWERED_AT_START
+        while self._orders_left:
+            self._orders_left -= 1
             self._send()
             await asyncio.sleep(REPEAT_S)
+        with suppress(ProcessLookupError):
+            child.kill()
 
     def _send(self) -> None:
         if self._channel is not None:

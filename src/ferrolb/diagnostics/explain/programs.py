@@ -237,12 +237,21 @@ def list_pods(snapshot: Snapshot) -> str:
 
 
 def _stopped_controller(snapshot: Snapshot) -> Finding | None:
-    if pods := snapshot.installation.controllers:
+    pods = snapshot.installation.controllers
+    if all(pod.has_ended for pod in pods) and (found := _controller_without_pod(snapshot)):
+        return found
+    if pods:
         is_unplaced = not (pods[0].node or pods[0].tolerates_control_plane)
         if is_unplaced and snapshot.has_only_tainted_nodes:
             fix = command("kubectl", "taint", "nodes", "--all", f"{CONTROL_PLANE_TAINT}-")
             return of_programs.CONTROLLER_KEPT_OFF(fix=fix)
         return _of_pod(snapshot, pods[0], of_programs.CONTROLLER_STOPPED)
+    if lease_holder(snapshot) == "":
+        return of_programs.LEASE_NOT_RENEWED(fix=list_pods(snapshot))
+    return None
+
+
+def _controller_without_pod(snapshot: Snapshot) -> Finding | None:
     for deployment in snapshot.own("Deployment"):
         if _is_controller(object_at(deployment, "spec", "template")):
             ref = kubectl.own_ref(snapshot, "Deployment", text_at(deployment, "metadata", "name"))
@@ -255,8 +264,6 @@ def _stopped_controller(snapshot: Snapshot) -> Finding | None:
                 return of_programs.CONTROLLER_WITHOUT_POD(
                     rejection=rejection, fix=kubectl.run("describe", ref)
                 )
-    if lease_holder(snapshot) == "":
-        return of_programs.LEASE_NOT_RENEWED(fix=list_pods(snapshot))
     return None
 
 

@@ -49,6 +49,8 @@ class ProgramPod:
     container: str = ""
     is_running: bool = True
     is_ready: bool = True
+    has_ended: bool = False
+    """Whether it will never run again, as after an eviction or a node's shutdown."""
     problem: str = ""
     """Why the Pod does not run, such as `CrashLoopBackOff`."""
     message: str = ""
@@ -119,6 +121,7 @@ def read_program_pod(pod: JsonObject, *, is_running: bool) -> ProgramPod | None:
         container=text_at(container, "name"),
         is_running=is_running,
         is_ready=is_running and all(text_at(condition, "type") != "Ready" for condition in failed),
+        has_ended=phase in {"Failed", "Succeeded"},
         problem="" if is_running else next(filter(None, reasons), fallback),
         message="" if is_running else _message(pod, statuses, failed),
         last_exit=next(filter(None, map(_last_exit, own or statuses)), ""),
@@ -210,10 +213,12 @@ def _installation(
     others = frozenset(pod.namespace for pod in pods) - {namespace}
     # running Pods come last, so they replace the others of their node
     pods = sorted(
-        (pod for pod in pods if pod.namespace == namespace), key=lambda pod: pod.is_running
+        (pod for pod in pods if pod.namespace == namespace),
+        key=lambda pod: (pod.is_running, not pod.has_ended),
     )
     states = [state for state in states if _namespace_of(state) == namespace]
     controllers = tuple(pod for pod in pods if pod.component == "controller")
+    controllers = tuple(pod for pod in controllers if not pod.has_ended) or controllers
     speakers = {pod.node: pod for pod in pods if pod.component == "speaker" and pod.node}
     of_speaker = next((pod.flags for pod in reversed(speakers.values())), None)
     of_speaker = _reported_flags(states) if of_speaker is None else of_speaker

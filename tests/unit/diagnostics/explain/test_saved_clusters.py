@@ -735,6 +735,15 @@ def test_what_the_kubelet_recorded_is_the_cause(ask, cause, status, events):
     assert cause in ask("web", speaker, *events).first
 
 
+@pytest.mark.parametrize("name", ["a", "z"])
+@pytest.mark.parametrize(("component", "ip"), [("controller", ""), ("speaker", IP)])
+def test_a_pod_that_has_ended_hides_no_fault_of_the_present_one(ask, component, ip, name):
+    ended = pod(component) | {"status": {"phase": "Failed"}}
+    ended["metadata"]["name"] = name
+    present = pod(component, waiting="ImagePullBackOff")
+    assert "ImagePullBackOff" in ask("web", web(ip=ip), ended, present).first
+
+
 def test_why_a_speaker_has_no_pod(ask):
     refused = warning_about("DaemonSet", "speaker", "FailedCreate", "exceeded quota")
     assert "exceeded quota" in ask("n2", node("n2"), refused).first

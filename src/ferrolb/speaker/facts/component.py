@@ -32,6 +32,7 @@ from ferrolb.protocols.gossip import DropReason, Transport
 from ferrolb.speaker.facts.interfaces import InterfaceSettings, read_interface_settings
 from ferrolb.speaker.facts.onsets import Onsets
 from ferrolb.speaker.facts.publication import Publication
+from ferrolb.speaker.facts.report_clock import ReportClock
 from ferrolb.speaker.facts.sessions import SessionObserver
 from ferrolb.speaker.facts.without_api import SpeakersWithoutApi
 
@@ -95,7 +96,7 @@ class Facts:
         self._replies = replies
         self._speakers = speakers
         self._sessions = SessionObserver(bgp.routers, bgp.bfd, shared.now)
-        self._started = _wall()
+        self._clock = ReportClock(datetime.now(UTC), now=shared.now())
         self._publication = Publication()
         self._settings = InterfaceSettings()
         self._read_for: object = None
@@ -122,12 +123,14 @@ class Facts:
             await asyncio.sleep(SAMPLE_S)
 
     def _sample(self, connections: Connections | None) -> NodeFacts:
-        options, wall, settings = self._shared.options, _wall(), self._interface_settings()
+        options, settings = self._shared.options, self._interface_settings()
+        server_time = self._shared.client.server_time
+        wall = self._clock.read(datetime.now(UTC), server_time, now=self._shared.now())
         return NodeFacts(
             node=options.node_name,
             pod=options.pod_name,
             version=ferrolb.__version__,
-            started=self._started,
+            started=self._clock.started,
             written=wall,
             features=(SEVERAL_ADDRESSES,),
             lb_class=options.lb_class,
@@ -233,7 +236,3 @@ class Facts:
             )
             for (ip, mac), since in self._claims.observe(hosts, wall).items()
         )
-
-
-def _wall() -> datetime:
-    return datetime.now(UTC).replace(microsecond=0)

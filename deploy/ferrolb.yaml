@@ -2084,6 +2084,7 @@ spec:
               containerPort: 9120
             - name: probes
               containerPort: 17472
+          # `make deploy` writes the probes from the chart's values
           livenessProbe:
             httpGet:
               path: /healthz
@@ -2102,6 +2103,14 @@ spec:
             timeoutSeconds: 2
             successThreshold: 1
             failureThreshold: 3
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: 17472
+            initialDelaySeconds: 2
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 75
           # 10,000 Services take 100 MB
           resources:
             requests:
@@ -2220,6 +2229,7 @@ spec:
             - name: memberlist-udp
               containerPort: 7946
               protocol: UDP
+          # `make deploy` writes the probes from the chart's values
           livenessProbe:
             httpGet:
               host: 127.0.0.1
@@ -2240,6 +2250,15 @@ spec:
             timeoutSeconds: 2
             successThreshold: 1
             failureThreshold: 3
+          startupProbe:
+            httpGet:
+              host: 127.0.0.1
+              path: /healthz
+              port: 17472
+            initialDelaySeconds: 2
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 75
           resources:
             requests:
               cpu: 20m

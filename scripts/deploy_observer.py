@@ -4,7 +4,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from deploy_chart import DATA
-from deploy_components import DEPLOY, dumped, generated, read
+from deploy_components import DEPLOY, documents, dumped, generated
+from deploy_probes import PROBES, workload_file
 
 from ferrolb.model.rbac import Program
 
@@ -85,7 +86,7 @@ def _objects(own: str, observed: str) -> list[Any]:
 
 def _pod(program: str, observed: str) -> dict[str, Any]:
     """Return the controller's unprivileged Pod, changed to observe."""
-    pod = read(DEPLOY / "base/controller.yaml")[0]["spec"]["template"]["spec"]
+    pod = documents(workload_file("controller")[1])[0]["spec"]["template"]["spec"]
     del pod["priorityClassName"]  # it must not displace other Pods
     [container] = pod["containers"]
     del container["env"], container["volumeMounts"], pod["volumes"]
@@ -95,7 +96,7 @@ def _pod(program: str, observed: str) -> dict[str, Any]:
         "args": ["--observe", f"--namespace={observed}", f"--port={_PORT}"],
         "ports": [{"name": "http", "protocol": "TCP", "containerPort": _PORT}],
     }
-    for probe in ("livenessProbe", "readinessProbe"):
+    for probe in PROBES:
         container[probe]["httpGet"]["port"] = _PORT
     return pod | {"serviceAccountName": _NAME}
 

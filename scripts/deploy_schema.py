@@ -102,6 +102,9 @@ _SPECIAL: Final[dict[str, Schema]] = {
 }
 """By a value's name, or by `parent.name`."""
 
+_OPTIONAL: Final = ("rollingUpdate", "startupProbe", "timeoutSeconds")
+"""`helm upgrade --reuse-values` keeps an earlier release's values, which may lack the last two."""
+
 _BY_TYPE: Final[dict[type, Schema]] = {
     bool: {"type": "boolean"},
     int: {"type": "integer", "minimum": 0},
@@ -160,7 +163,7 @@ def _is_needed(name: str, schema: Schema) -> bool:
     """Return whether the templates need a value. Helm removes a value that is set to null."""
     if "enum" in schema:
         return "" not in schema["enum"]
-    return schema.get("type") in ("object", "boolean", "integer") and name != "rollingUpdate"
+    return schema.get("type") in ("object", "boolean", "integer") and name not in _OPTIONAL
 
 
 def _entry(definition: str) -> Schema:

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Prints the path of a pinned tool, and installs it the first time: fetch_tool.sh helm3|helm4|cosign.
+# Prints the path of a pinned tool, and installs it the first time: fetch_tool.sh helm3|helm4|cosign|flux.
 # It comes from conda-forge if micromamba is installed, and is built with Go otherwise.
 set -euo pipefail
 case "${1:-}" in
 helm3) name=helm version=3.19.0 package=kubernetes-helm module=helm.sh/helm ;;
 helm4) name=helm version=4.2.0 package=kubernetes-helm module=helm.sh/helm ;;
 cosign) name=cosign version=3.0.4 package=cosign module=github.com/sigstore/cosign ;;
-*) echo "usage: fetch_tool.sh helm3|helm4|cosign" >&2 && exit 2 ;;
+flux) name=flux version=2.8.8 package=flux module= ;; # its Go module lacks generated files
+*) echo "usage: fetch_tool.sh helm3|helm4|cosign|flux" >&2 && exit 2 ;;
 esac
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ferrolb
 tool=$cache/$name-$version
@@ -17,7 +18,7 @@ from_conda() {
       --channel conda-forge "$package==$version"
 }
 from_source() {
-  command -v go >/dev/null && echo "building $name $version (some minutes, once)" &&
+  [ -n "$module" ] && command -v go >/dev/null && echo "building $name $version (some minutes, once)" &&
     GOBIN=$scratch/$name/bin CGO_ENABLED=0 go install "$module/v${version%%.*}/cmd/$name@v$version"
 }
 
@@ -28,7 +29,7 @@ if [ ! -x "$tool" ]; then
   scratch=$(mktemp -d "$cache/$name.XXXXXX")
   trap 'rm -rf "$scratch"' EXIT
   if ! { from_conda || from_source; } >&2; then
-    echo "error: cannot install $name $version: install micromamba or Go, or copy it to $tool" >&2
+    echo "error: cannot install $name $version: install micromamba${module:+ or Go}, or copy it to $tool" >&2
     exit 1
   fi
   mv "$scratch/$name/bin/$name" "$tool"

@@ -13,6 +13,7 @@ from typing import Final
 from deploy_chart import DATA, chart_files
 from deploy_components import component_files, documents, generated
 from deploy_observer import observer_files
+from deploy_probes import workload_file
 
 from ferrolb import __version__
 from ferrolb.model.crds import crd_names, crd_text
@@ -60,6 +61,7 @@ def wanted() -> dict[Path, str]:
     texts[ROLES / _NAMESPACE_FILE] = _read(ROLES / _NAMESPACE_FILE)
     texts[ROLES / "view.yaml"] = view_manifest()
     texts[ROLES / "troubleshoot.yaml"] = troubleshoot_manifest()
+    texts |= dict(workload_file(str(program)) for program in Program)
     texts |= chart_files()
     texts |= component_files()
     texts |= observer_files()

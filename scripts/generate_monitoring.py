@@ -33,7 +33,8 @@ def grafana_dashboard() -> dict[str, Any]:
         {
             **_panel(number, panel),
             **_grafana_look(panel),
-            "datasource": {"type": "prometheus", "uid": "${source}"},
+            # without braces, or Flux would substitute it
+            "datasource": {"type": "prometheus", "uid": "$source"},
             "gridPos": {"x": 12 * (number % 2), "y": 8 * (number // 2), "w": 12, "h": 8},
         }
         for number, panel in enumerate(PANELS, 1)

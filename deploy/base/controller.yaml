@@ -63,6 +63,7 @@ spec:
               containerPort: 9120
             - name: probes
               containerPort: 17472
+          # `make deploy` writes the probes from the chart's values
           livenessProbe:
             httpGet:
               path: /healthz
@@ -81,6 +82,14 @@ spec:
             timeoutSeconds: 2
             successThreshold: 1
             failureThreshold: 3
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: 17472
+            initialDelaySeconds: 2
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 75
           # 10,000 Services take 100 MB
           resources:
             requests:

@@ -90,6 +90,7 @@ spec:
             - name: memberlist-udp
               containerPort: 7946
               protocol: UDP
+          # `make deploy` writes the probes from the chart's values
           livenessProbe:
             httpGet:
               host: 127.0.0.1
@@ -110,6 +111,15 @@ spec:
             timeoutSeconds: 2
             successThreshold: 1
             failureThreshold: 3
+          startupProbe:
+            httpGet:
+              host: 127.0.0.1
+              path: /healthz
+              port: 17472
+            initialDelaySeconds: 2
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 75
           resources:
             requests:
               cpu: 20m

@@ -251,6 +251,24 @@ def test_values_of_the_speaker(changed):
     assert at_frr_k8s >= {"create", "update", "list", "watch"}
 
 
+@both_programs
+def test_the_manifest_has_the_same_probes_and_resources(plain, program):
+    flat = container_of(objects_in((ROOT / "deploy/ferrolb.yaml").read_text()), program)
+    for name in ("startupProbe", "livenessProbe", "readinessProbe", "resources"):
+        assert container_of(plain, program)[name] == flat[name]
+
+
+@pytest.mark.parametrize(
+    ("low", "enough"), [("32Mi", "80Mi"), ("80M", "0.5Gi"), (50_000_000, "1e9"), ("512m", "1Ti")]
+)
+def test_a_memory_limit_that_is_too_low_is_named(low, enough):
+    limits = {"controller": low, "speaker": enough}
+    values = {name: {"resources": {"limits": {"memory": one}}} for name, one in limits.items()}
+    text = helm("template", "metallb", CHART, values=values)
+    assert "# controller.resources.limits.memory" in text
+    assert "speaker.resources" not in text
+
+
 def test_parts_can_be_switched_off():
     parts = ("memberlist", "excludeInterfaces", "livenessProbe", "readinessProbe", "startupProbe")
     found = helm.render(

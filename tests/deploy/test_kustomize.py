@@ -13,6 +13,7 @@ from tests.support.installers import (
     objects_in,
     of_kind,
     run,
+    write_overlay,
 )
 from tests.support.metallb_published import MISSING, published
 
@@ -35,6 +36,27 @@ def test_components_build_alone_and_together(tmp_path):
     [ingress] = found["NetworkPolicy/controller"]["spec"]["ingress"]
     ports = {one["name"] for one in container_of(found, "controller")["ports"]}
     assert {one["port"] for one in ingress["ports"]} <= ports
+
+
+@pytest.mark.parametrize("component", COMPONENTS)
+def test_flux_finds_no_variable_to_substitute(tmp_path, component):
+    flux = run(ROOT / "scripts" / "fetch_tool.sh", "flux").strip()
+    source = {"kind": "GitRepository", "name": "site"}
+    kustomization = {
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
+        "metadata": {"name": "lb", "namespace": "flux-system"},
+        "spec": {"sourceRef": source, "postBuild": {"substitute": {"cidr": "192.0.2.0/24"}}},
+    }
+    (tmp_path / "flux.json").write_text(json.dumps(kustomization))
+    built = run(
+        *(flux, "build", "kustomization", "lb", "--dry-run", "--strict-substitute"),
+        f"--kustomization-file={tmp_path}/flux.json",
+        f"--path={write_overlay(tmp_path, component)}",
+    )
+    found = objects_in(built)
+    for name, plain in kustomize(tmp_path, component).items():
+        assert found[name] | {"metadata": plain["metadata"]} == plain  # Flux adds labels
 
 
 def test_another_namespace_reaches_bindings_and_webhooks(tmp_path):

@@ -161,6 +161,14 @@
             timeoutSeconds: 2
             successThreshold: 1
             failureThreshold: 3
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: 9120
+            initialDelaySeconds: 2
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 75
           resources:
             requests:
               cpu: 20m
@@ -250,6 +258,14 @@
             timeoutSeconds: 2
             successThreshold: 1
             failureThreshold: 3
+          startupProbe:
+            httpGet:
+              path: /healthz
+              port: 9120
+            initialDelaySeconds: 2
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 75
           resources:
             requests:
               cpu: 20m

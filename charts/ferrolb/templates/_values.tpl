@@ -28,6 +28,17 @@ that reads one of those names includes this first; doing it again changes nothin
 {{- end }}
 {{- end }}
 
+{{/* A line if the memory limit of (list $ "speaker") is too low; `ferrolb migrate check` has the same bound. */}}
+{{- define "ferrolb.memoryRemark" -}}
+{{- $limit := (((get (first .).Values (last .)).resources).limits).memory | default 0 | toString }}
+{{- $unit := regexFind "[a-zA-Z]*$" $limit }}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "Ki" 1024 "M" 1e6 "Mi" 1048576 "G" 1e9 "Gi" 1073741824 }}
+{{- $mib := divf (mulf (trimSuffix $unit $limit) (get $units $unit | default 0)) 1048576 }}
+{{- if and (gt $mib 0.0) (lt $mib 80.0) }}
+{{ last . }}.resources.limits.memory={{ $limit }} can get the Pod OOMKilled: FerroLB needs 80Mi, and 1Mi more for every 150 Services.
+{{- end }}
+{{- end }}
+
 {{/* A line for each value that does not do what its name says. Each begins with a line break. */}}
 {{- define "ferrolb.remarks" -}}
 {{- include "ferrolb.translate" . }}
@@ -65,6 +76,7 @@ prometheus.metricsPort=7472 serves HTTPS to authorized clients, not HTTP as in M
 {{- end }}
 {{- end }}
 {{- range $program := include "ferrolb.programs" . | fromYamlArray }}
+{{- include "ferrolb.memoryRemark" (list $ $program) }}
 {{- $own := (get $.Values $program).image }}
 {{- if and (or $own.repository $own.tag) (not (contains "ferrolb" (toString $own.repository))) }}
 {{ $program }}.image selects {{ include "ferrolb.image" (list $ $program) | quote }}. If it was meant for MetalLB, remove it.

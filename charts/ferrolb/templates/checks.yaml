@@ -60,4 +60,6 @@
 {{- /* `helm template` does not print the notes. */}}
 {{- if not .Values.observe.enabled }}
 {{- include "ferrolb.remarks" . | replace "\n" "\n# " }}
+{{- else }}
+{{- include "ferrolb.memoryRemark" (list . "observe") | replace "\n" "\n# " }}
 {{- end }}

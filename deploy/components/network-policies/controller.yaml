@@ -12,3 +12,4 @@ spec:
   egress:
     - ports:
         - {protocol: TCP, port: 6443} # the API server's port behind its Service
+        - {protocol: TCP, port: 16443} # the same on MicroK8s

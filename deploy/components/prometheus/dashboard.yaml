@@ -77,7 +77,7 @@ data:
           ],
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 0,
@@ -107,7 +107,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 0,
@@ -137,7 +137,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 12,
@@ -167,7 +167,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 0,
@@ -222,7 +222,7 @@ data:
           ],
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 12,
@@ -252,7 +252,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 0,
@@ -287,7 +287,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 12,
@@ -322,7 +322,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 0,
@@ -352,7 +352,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 12,
@@ -403,7 +403,7 @@ data:
           ],
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 0,
@@ -438,7 +438,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 12,
@@ -468,7 +468,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 0,
@@ -498,7 +498,7 @@ data:
           },
           "datasource": {
             "type": "prometheus",
-            "uid": "${source}"
+            "uid": "$source"
           },
           "gridPos": {
             "x": 12,

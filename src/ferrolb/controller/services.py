@@ -128,6 +128,7 @@ class ServiceReconciler:
         self._signals.wake(self._engine.forget(key, now=clock.now()))
         self._signals.pools_touched(self._engine.pools_touched())
         self._recorder.end(key)
+        self._recorder.forget("Service", *key)
         self._unconfirmed.pop(key, None)
         self._conflicts.forget(key)
         self._count_pending(key, is_pending=False)

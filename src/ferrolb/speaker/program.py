@@ -348,6 +348,8 @@ class _Speaker:
         if self._connections is not None:
             self._connections.reconcile(ServiceKey(*key), self._layer2.services.view)
         self._replies.reconcile(ServiceKey(*key))
+        if self._shared.watches.services.get(key) is None:
+            self._shared.recorder.forget("Service", *key)
         return again
 
     async def _configure(self, key: str) -> RequeueAfter | None:

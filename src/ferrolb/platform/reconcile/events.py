@@ -11,7 +11,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
-from typing import TYPE_CHECKING, Final, Generic, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Final, Generic, NamedTuple, TypeAlias, TypeVar
 
 from ferrolb.model.deadlines import DueQueue
 from ferrolb.platform.reconcile.event_text import cut_message, event_digest, event_name
@@ -49,6 +49,11 @@ It ends when an Event is 50 minutes old; API servers delete it after an hour. At
 REFRESH_GAP_S: Final = 0.5
 """The minimum seconds between any two rewrites of expiring Events, to limit the API load."""
 
+FORGET_AT_ONCE: Final = 64
+"""So many deleted objects leave the caches together, because that reads all entries."""
+
+_Identity: TypeAlias = tuple[str, str, str, str, str]
+
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
 
@@ -83,7 +88,7 @@ class EventSubject:
     resource_version: str = ""
 
     @property
-    def identity(self) -> tuple[str, str, str, str, str]:
+    def identity(self) -> _Identity:
         """The fields that identify the object: all but its resourceVersion."""
         return (self.api_version, self.kind, self.namespace, self.name, self.uid)
 
@@ -173,6 +178,11 @@ class _Recent(Generic[K, V]):
         self._items.move_to_end(key)
         return self._items[key]
 
+    def discard(self, is_obsolete: Callable[[K, V], bool]) -> None:
+        """Remove the entries that a predicate selects."""
+        for key in [key for key, value in self._items.items() if is_obsolete(key, value)]:
+            del self._items[key]
+
 
 class EventAggregator:
     """Counts, combines and throttles one source's events; `take` returns the next to write."""
@@ -180,8 +190,9 @@ class EventAggregator:
     def __init__(self, limits: EventLimits | None = None) -> None:
         self._limits = limits if limits is not None else EventLimits()
         self._known: _Recent[EventKey, _Entry] = _Recent(self._limits.known)
-        self._similar: _Recent[Hashable, _Similar] = _Recent(self._limits.known)
-        self._buckets: _Recent[Hashable, _Bucket] = _Recent(self._limits.known)
+        self._similar: _Recent[tuple[_Identity, str, str], _Similar] = _Recent(self._limits.known)
+        self._buckets: _Recent[tuple[_Identity, str], _Bucket] = _Recent(self._limits.known)
+        self._deleted: set[tuple[str, str, str]] = set()  # kind, namespace, name
         # An entry is in at most one of these two, and may have left _known.
         self._pending: OrderedDict[EventKey, _Entry] = OrderedDict()
         self._in_flight: dict[EventKey, _Entry] = {}
@@ -272,6 +283,16 @@ class EventAggregator:
         self._fresh.discard(key)
         self._ripe.discard(key)
 
+    def forget(self, kind: str, namespace: str, name: str) -> None:
+        """Drop a deleted object's counts and rate limits soon; its queued Events stay."""
+        deleted = self._deleted
+        deleted.add((kind, namespace, name))
+        if len(deleted) >= FORGET_AT_ONCE:
+            self._known.discard(lambda _, entry: entry.subject.identity[1:4] in deleted)
+            self._similar.discard(lambda key, _: key[0][1:4] in deleted)
+            self._buckets.discard(lambda key, _: key[0][1:4] in deleted)
+            deleted.clear()
+
     def lasting(self) -> set[tuple[Hashable, EventNote]]:
         """Return the Events that `hold` keeps from expiring, as pairs of object and content."""
         return {(hold.subject.identity, hold.note) for hold in self._holds.values()}
@@ -307,6 +328,7 @@ class EventAggregator:
     def _observe(
         self, subject: EventSubject, note: EventNote, *, now: float, wall: datetime
     ) -> _Entry:
+        self._deleted.discard((subject.kind, subject.namespace, subject.name))
         note = replace(note, message=cut_message(note.message))
         digest = event_digest(subject.uid, note)
         is_combined = self._is_one_of_many(subject, note, digest, now=now)
@@ -354,7 +376,7 @@ class EventAggregator:
         similar.messages.add(digest)
         return False
 
-    def _allow(self, key: Hashable, *, now: float) -> bool:
+    def _allow(self, key: tuple[_Identity, str], *, now: float) -> bool:
         bucket = self._buckets.get(key, lambda: _Bucket(BURST, now))
         bucket.tokens = min(BURST, bucket.tokens + (now - bucket.at) / REFILL_S)
         bucket.at = now

@@ -34,6 +34,9 @@ class Recorder(ABC):
     def release(self, key: Hashable) -> None:
         """Stop repeating an event."""
 
+    def forget(self, kind: str, namespace: str, name: str) -> None:  # noqa: B027 - optional
+        """Free what is remembered of a deleted object's events, if anything is."""
+
     def keep(
         self,
         owner: Hashable,

@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 _LAYER2: Final = "layer2"
 """The value of the label `protocol` for which counters are kept per address."""
 
-MAX_FORMER: Final = 4096
+MIN_FORMER: Final = 128
 """How many addresses keep their counters after this node has stopped announcing them.
 
-The counters stay, as in MetalLB, so that rates remain right if an address moves away and back. The
-limit bounds the speaker's memory: each address costs some 300 bytes, and five lines per scrape. The
-address that was withdrawn longest ago is dropped first.
+The counters stay, as in MetalLB, so that rates remain right if an address moves away and back. A
+node that has announced more addresses at once keeps as many, since all may leave together. The
+address that was withdrawn longest ago is dropped first: each costs five series.
 """
 
 
@@ -84,6 +84,7 @@ class SpeakerMetrics:
         self._cells: dict[IPAddress, _Cell] = {}
         # each key has a cell and no use; in the order in which they were given up
         self._former: dict[IPAddress, None] = {}
+        self._max_former = MIN_FORMER
         self._frame_drops: dict[str, int] = {}
         self._gossip_members: Callable[[], int] = lambda: 0
         self._gossip_drops: Callable[[], Mapping[str, int]] = dict
@@ -107,6 +108,7 @@ class SpeakerMetrics:
             return
         uses = self._uses.get(ip, 0)
         self._uses[ip] = uses + 1
+        self._max_former = max(self._max_former, len(self._uses))
         self._former.pop(ip, None)
         if not uses:
             self._cell(ip).moves += 1
@@ -175,7 +177,7 @@ class SpeakerMetrics:
 
     def _give_up(self, ip: IPAddress) -> None:
         self._former[ip] = None
-        if len(self._former) > MAX_FORMER:
+        if len(self._former) > self._max_former:
             oldest = next(iter(self._former))
             del self._former[oldest], self._cells[oldest]
 

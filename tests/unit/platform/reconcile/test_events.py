@@ -375,6 +375,16 @@ def test_a_forgotten_event_is_created_again() -> None:
     assert driver.say(warning("b")).is_new
 
 
+def test_deleted_objects_displace_no_event_of_a_remaining_one() -> None:
+    driver = Driver(EventLimits(known=100))
+    driver.say(warning())
+    for number in range(1000):
+        driver.record(normal(), subject(f"job-{number}"))
+        driver.machine.forget("Service", "shop", f"job-{number}")
+        assert driver.written().subject.name == f"job-{number}"
+    assert driver.say(warning()).count == 2
+
+
 def test_a_forgotten_event_that_still_waits_is_not_written_twice() -> None:
     driver = Driver(EventLimits(known=1))
     driver.record(warning("a"))

@@ -8,7 +8,7 @@ from tests.support.bgp_peers import node
 
 from ferrolb.model import NodeName, ServiceKey
 from ferrolb.platform.telemetry import SpeakerMetrics, follow_bgp, new_registry, render
-from ferrolb.platform.telemetry.speaker_metrics import MAX_FORMER
+from ferrolb.platform.telemetry.speaker_metrics import MIN_FORMER
 
 WEB, MAIL = ServiceKey("shop", "web"), ServiceKey("shop", "mail")
 V4, V6 = ip_address("192.0.2.1"), ip_address("2001:0db8:0::1")
@@ -130,7 +130,7 @@ def test_claims_drops_gossip_and_send_errors_are_shown(exposition):
 
 
 def test_addresses_given_up_are_kept_to_a_limit_the_oldest_goes_first(exposition):
-    first, count = ip_address("10.0.0.0"), MAX_FORMER + 10
+    first, count = ip_address("10.0.0.0"), MIN_FORMER + 10
     for number in range(count):
         exposition.metrics.announced(WEB, "layer2", first + number)
         exposition.metrics.not_announced(WEB, "layer2", first + number)
@@ -139,11 +139,19 @@ def test_addresses_given_up_are_kept_to_a_limit_the_oldest_goes_first(exposition
     assert found == {str(first + number) for number in range(10, count)}
 
 
+def test_addresses_that_leave_together_all_keep_their_counters(exposition):
+    ips = [ip_address("10.0.0.0") + number for number in range(3 * MIN_FORMER)]
+    for change in (exposition.metrics.announced, exposition.metrics.not_announced):
+        for ip in ips:
+            change(WEB, "layer2", ip)
+    assert len(exposition.series("metallb_layer2_responses_sent")) == len(ips)
+
+
 def test_strange_addresses_are_bounded_too(exposition):
     first = ip_address("2001:db8::")
-    for number in range(MAX_FORMER + 10):
+    for number in range(MIN_FORMER + 10):
         exposition.metrics.request_received(first + number)
-    assert len(exposition.series("metallb_layer2_requests_received")) == MAX_FORMER
+    assert len(exposition.series("metallb_layer2_requests_received")) == MIN_FORMER
 
 
 def test_an_address_announced_again_is_no_former_one(exposition):
@@ -152,7 +160,7 @@ def test_an_address_announced_again_is_no_former_one(exposition):
     exposition.metrics.not_announced(WEB, "layer2", V4)
     exposition.metrics.announced(WEB, "layer2", V4)
     first = ip_address("10.0.0.0")
-    for number in range(MAX_FORMER):
+    for number in range(MIN_FORMER):
         exposition.metrics.request_received(first + number)
     assert exposition.value("metallb_layer2_requests_received", ip="192.0.2.1") == 1
 

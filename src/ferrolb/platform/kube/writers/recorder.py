@@ -163,6 +163,11 @@ class EventRecorder(Recorder):
         """Stop repeating the event that is held under `key`, if there is one."""
         self._machine.release(key)
 
+    @override
+    def forget(self, kind: str, namespace: str, name: str) -> None:
+        """Free the counts and rate limits of a deleted object's events."""
+        self._machine.forget(kind, namespace, name)
+
     def hasten(self) -> None:
         """Retry waiting writes at once, because the API server is reachable again.
 

@@ -161,6 +161,53 @@ def test_rules_come_back(site, damage):
     site.wait_pinged(IPS)
 
 
+@contextmanager
+def changed(site, host, script, undo):
+    site.on(host, script)
+    try:
+        yield
+    finally:
+        site.on(host, undo)
+
+
+def in_both_families(command):
+    return f"ip -4 {command}; ip -6 {command}"
+
+
+def foreign_chains(rules):
+    """Return the commands that add and delete prerouting rules, given by their priorities."""
+    chains = "".join(
+        f"chain c{abs(at)} {{ type filter hook prerouting priority {at}; {rule}; }};"
+        for at, rule in rules.items()
+    )
+    return f"nft 'table inet other {{ {chains} }}'", "nft delete table inet other"
+
+
+STRICT_MARKS = "sysctl net.ipv4.conf.all.src_valid_mark={0} net.ipv4.conf.eth0.rp_filter={0}"
+RESTORE = "meta mark set ct mark"
+SETTINGS = {
+    "src_valid_mark": (STRICT_MARKS.format(1), STRICT_MARKS.format(0)),
+    "marks restored": foreign_chains({-150: RESTORE, 0: f"ct state established {RESTORE}"}),
+    "marks overwritten": foreign_chains({0: "ct direction reply meta mark set 0x100"}),
+    "reverse path in a firewall": foreign_chains(
+        {-150: RESTORE, 10: "iifname eth0 meta l4proto tcp fib saddr . mark . iif oif missing drop"}
+    ),
+}
+
+
+@pytest.mark.parametrize("name", SETTINGS)
+def test_clients_are_answered_beside_the_settings_of_other_programs(site, name):
+    with changed(site, "n1", *SETTINGS[name]):
+        site.wait_reached(IPS)
+        site.wait_reached(IPS, "rogue")
+
+
+def test_a_saved_rule_set_loads_without_the_interface(site):
+    site.on(
+        "n1", "for ip in ip ip6; do nft list table $ip ferrolb-replies; done | unshare -n nft -f -"
+    )
+
+
 @long
 def test_other_bits_of_the_marks_stay(site):
     site.on("n1", FOREIGN_MARKS)
@@ -262,6 +309,52 @@ def test_a_refused_router_is_named_and_hinders_no_other(site):
     site.advertise({REPLY_VIA: "203.0.113.1/24, 2001:db8:1::11/64"})
     wait_told(site, "for the route via 2001:db8:1::11 on eth1")
     site.wait_reached(LOCAL[:1])
+
+
+@long
+def test_a_vpn_keeps_its_mark_and_its_rule_is_named_if_it_comes_first(site):
+    rule = "not fwmark 0xca6f table 51823"
+    site.on("n1", in_both_families("route replace default dev eth0 table 51823"))
+    for priority in (40000, 700):
+        commands = (
+            in_both_families(f"rule {verb} {rule} priority {priority}") for verb in ("add", "del")
+        )
+        with changed(site, "n1", *commands):
+            tunnel = "ip route get 198.51.100.2 mark 0xca6f || true"
+            wait_until(
+                "the mark is free", lambda tunnel=tunnel: "eth1" not in site.on("n1", tunnel)
+            )
+            if priority == 700:
+                wait_told(site, "IPv4 routing rule with priority 700", "IPv6 routing", "51823")
+            else:
+                site.wait_reached(IPS)
+    site.advertise({})
+    wait_until("the rules go", lambda: not site.rules("n1"))
+
+
+@long
+@pytest.mark.parametrize(
+    ("client", "router", "url"),
+    [("198.19.0.1", "203.0.113.2", REMOTE[0]), ("fd00:52::1", "2001:db8:1::2", f"[{REMOTE[1]}]")],
+)
+def test_a_static_route_on_the_same_network_stays_in_force(site, client, router, url):
+    site.on("rogue", f"ip address add {client} dev lo")
+    argv = ["curl", "-sfg", "-m1", "--interface", client, f"http://{url}"]
+    with changed(site, "n1", f"ip route add {client} via {router}", f"ip route del {client}"):
+        wait_until("it is answered", lambda: site.lab.exec("rogue", argv).returncode == 0)
+    wait_until("no trace is left", lambda: client not in str(site.rules("n1")))
+
+
+@long
+def test_a_silent_router_is_named_and_gets_no_replies_until_it_answers(site):
+    routers = ("203.0.113.254", "2001:db8:1::254")
+    site.advertise({REPLY_VIA: f"{routers[0]}/24, {routers[1]}/64"})
+    wait_told(site, *(f"the router {ip} does not answer" for ip in routers))
+    wait_until("it has no route", lambda: "default" not in str(site.rules("n1")))
+    site.wait_reached(IPS, "rogue")
+    for ip in routers:
+        site.on("router", f"ip address add {ip} dev eth1")
+    site.wait_reached(IPS)
 
 
 @long

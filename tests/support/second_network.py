@@ -76,7 +76,7 @@ class SecondNetwork(RoutedCluster):
     def rules(self, node):
         """Return what the node's kernel has for the two annotations."""
         listed = self.on(node, "nft list tables; ip rule; ip -6 rule; ip route show table all")
-        return sorted(re.findall(r".*(?:ferrolb-replies|ferrolb-ping| 747).*", listed))
+        return sorted(re.findall(r".*(?:ferrolb-replies|ferrolb-ping| 747|746:).*", listed))
 
     @contextmanager
     def unbroken(self, ips, count=5):

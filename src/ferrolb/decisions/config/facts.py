@@ -220,6 +220,8 @@ class ReplyFacts(_Fact, frozen=True, kw_only=True):
     ping_obstacle: str = ""
     without_interface: tuple[str, ...] = ()
     """The L2Advertisements for whose router the speaker finds no interface."""
+    router_obstacles: tuple[tuple[str, str], ...] = ()
+    """Routers' addresses, each with why replies do not go through it."""
 
 
 class NodeFacts(_Fact, frozen=True, kw_only=True):

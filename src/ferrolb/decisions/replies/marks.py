@@ -38,23 +38,41 @@ class MarkMask:
         """Return a next hop's mark. Marks count down, since hand-written rules count up from 1."""
         return self.bits - number * self._lowest
 
+    def colliding(self, mark: int, mask: int, *, is_earlier: bool) -> set[int]:
+        """Return the numbers that another program's routing rule `fwmark mark/mask` rules out.
+
+        Its packets must not match a rule of ours. If it comes first, ours must not match it.
+        """
+        return {
+            number
+            for number in range(self.capacity if mark else 0)
+            if self.mark(number) == mark & self.bits
+            or (is_earlier and self.mark(number) & mask == mark)
+        }
+
     @property
     def _lowest(self) -> int:
         return self.bits & -self.bits
 
 
 def number_hops(
-    hops: Collection[NextHop], before: Mapping[NextHop, int], *, capacity: int
+    hops: Collection[NextHop],
+    before: Mapping[NextHop, int],
+    *,
+    capacity: int,
+    taken: Collection[int] = (),
 ) -> dict[NextHop, int]:
     """Number the hops of each IP version from 0; those beyond the capacity are left out.
 
     A hop keeps its number, because open connections bear its mark. The result also has former hops,
     which may return with their interface, until their numbers are needed.
+    No hop has one of the numbers whose marks other programs have `taken`.
     """
-    numbers = {hop: number for hop, number in before.items() if number < capacity}
+    usable = set(range(capacity)).difference(taken)
+    numbers = {hop: number for hop, number in before.items() if number in usable}
     for hop in sorted((hop for hop in hops if hop not in numbers), key=str):
         family = {other: n for other, n in numbers.items() if other.version == hop.version}
-        if free := set(range(capacity)).difference(family.values()):
+        if free := usable.difference(family.values()):
             numbers[hop] = min(free)
         elif former := [other for other in family if other not in hops]:
             numbers[hop] = numbers.pop(former[0])

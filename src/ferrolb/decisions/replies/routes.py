@@ -34,6 +34,10 @@ class ReplyRoute:
     """Those to requests for these addresses that arrive on the hop's interface."""
     on_link: frozenset[IPNetwork] = frozenset()
     """The subnets whose clients are answered without the router."""
+    routed_otherwise: frozenset[IPNetwork] = frozenset()
+    """The prefixes to which the node has its own routes on that interface; those stay in force."""
+    is_router_silent: bool = False
+    """If so, routed clients are answered as without the annotation."""
 
 
 def has_reply_annotations(view: View) -> bool:

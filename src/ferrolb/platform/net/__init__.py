@@ -64,7 +64,8 @@ from ferrolb.platform.net.ping_rules import PingRules
 from ferrolb.platform.net.policy_routing import policy_routed_interfaces
 from ferrolb.platform.net.ports import KUBELET_PORT, is_listening
 from ferrolb.platform.net.rejoin import REJOIN_S, Rejoin
-from ferrolb.platform.net.reply_rules import REPLY_TABLES, ReplyRules
+from ferrolb.platform.net.reply_rules import MAX_OWN_ROUTES, REPLY_TABLES, ReplyRules
+from ferrolb.platform.net.router_check import RouterCheck
 from ferrolb.platform.net.router_discovery import DiscoverySocket
 from ferrolb.platform.net.service_proxy import HEALTH_PORT, find_proxy, is_proxy_healthy
 from ferrolb.platform.net.service_proxy import METRICS_PORT as PROXY_METRICS_PORT
@@ -82,6 +83,7 @@ __all__ = [
     "HEALTH_PORT",
     "KUBELET_PORT",
     "MAX_BFD_SESSIONS",
+    "MAX_OWN_ROUTES",
     "PROXY_METRICS_PORT",
     "REJOIN_S",
     "REPLY_TABLES",
@@ -122,6 +124,7 @@ __all__ = [
     "PingRules",
     "Rejoin",
     "ReplyRules",
+    "RouterCheck",
     "SendResult",
     "SocketFailure",
     "add_address",

@@ -30,7 +30,7 @@ kernel keeps 1,024 per family."""
 
 MAX_DATAGRAM_BYTES: Final = 64 * 1024
 
-_FAR_AWAY: Final = (IPv6Address("100::1"), IPv4Address("192.0.0.8"))
+FAR_AWAY: Final = (IPv6Address("100::1"), IPv4Address("192.0.0.8"))
 """Addresses whose routes are looked up to find the default routes.
 
 They are reserved (RFC 6666, RFC 7600), so no host has them.
@@ -39,19 +39,19 @@ They are reserved (RFC 6666, RFC 7600), so no host has them.
 
 def default_gateways() -> dict[int, IPAddress]:
     """Return the default gateways by the index of their interface; that of IPv4 if it has two."""
-    routes = filter(None, _routes_to(_FAR_AWAY).values())
+    routes = filter(None, _routes_to(FAR_AWAY).values())
     return {route.index: route.gateway for route in routes if route.gateway is not None}
 
 
 def default_interfaces() -> dict[int, int]:
     """Return by IP version the index of the default route's interface, if there is such a route."""
-    return {ip.version: route.index for ip, route in _routes_to(_FAR_AWAY).items() if route}
+    return {ip.version: route.index for ip, route in _routes_to(FAR_AWAY).items() if route}
 
 
 def without_own_route(ips: Collection[IPAddress]) -> set[IPAddress]:
     """Return the addresses that have no route, or only one that leads where the default does."""
-    routes = _routes_to((*_FAR_AWAY, *ips))
-    defaults = {ip.version: routes.pop(ip, None) for ip in _FAR_AWAY}
+    routes = _routes_to((*FAR_AWAY, *ips))
+    defaults = {ip.version: routes.pop(ip, None) for ip in FAR_AWAY}
     return {ip for ip, route in routes.items() if route in (None, defaults[ip.version])}
 
 

@@ -32,6 +32,7 @@ _NEW_TABLE, _NEW_CHAIN, _NEW_RULE, _GET_RULE, _DELETE_RULE = 0, 3, 6, 7, 8
 _NEW_SET, _NEW_ELEMENTS, _DELETE_ELEMENTS = 9, 12, 14
 _DELETE_TABLE, _GET_SET, _DELETE_SET, _GET_ELEMENTS, _GET_GENERATION = 2, 10, 11, 13, 16
 _CT_STATE, _CT_DIRECTION, _CT_STATUS, _CT_MARK, _CT_ZONE = 0, 1, 2, 3, 17
+_CT_DESTINATIONS: Final[dict[int, int]] = {socket.AF_INET: 20, socket.AF_INET6: 22}
 _CREATE, _APPEND = 0x400, 0x800
 _SET_IS_MAP, _SET_HAS_TIMEOUT = 0x8, 0x10
 _DROP, _ACCEPT, _GOTO = 0, 1, 2**32 - 4
@@ -103,6 +104,7 @@ class Meta(IntEnum):
 
     MARK = 3
     INPUT = 4
+    INPUT_NAME = 6
     INPUT_TYPE = 8
     PROTOCOL = 16
     PACKET_TYPE = 19
@@ -157,9 +159,21 @@ def destination(family: Family, *, register: int = 1) -> bytes:
     return payload(Header.NETWORK, family.destination_at, family.address.size, register=register)
 
 
+def original_destination(family: Family) -> bytes:
+    """Load the address to which the packet's connection was opened, before any NAT."""
+    key = attribute(2, _CT_DESTINATIONS[family.number])
+    return _expression("ct", attribute(1, 1), key, attribute(3, b"\0"))
+
+
 def arrives_on(interface: int) -> bytes:
     """Match packets that arrive on the interface with this index."""
     return meta(Meta.INPUT) + compare(Is.EQUAL, _word(interface))
+
+
+def arrives_on_name(interface: str) -> bytes:
+    """The same by name. A saved rule set with this also loads while the interface is missing."""
+    name = struct.pack("16s", interface.encode(errors="surrogateescape"))
+    return meta(Meta.INPUT_NAME) + compare(Is.EQUAL, name)
 
 
 def has_protocol(number: int) -> bytes:

@@ -7,6 +7,7 @@ at a malformed answer.
 from __future__ import annotations
 
 import errno
+import os
 import socket
 import struct
 import sys
@@ -24,17 +25,21 @@ if TYPE_CHECKING:
 
     from ferrolb.model import IPAddress, IPNetwork
 
+MAIN_TABLE: Final = 254
+
 _MAX_FOREIGN: Final = 64
 """The most tables of other programs that are read, and routes of each: one may hold a full feed."""
 
 _NEW_ROUTE, _DELETE_ROUTE, _GET_ROUTE = 24, 25, 26
 _NEW_RULE, _DELETE_RULE, _GET_RULE = 32, 33, 34
 _CREATE: Final = 0x400
-_DESTINATION, _INTERFACE, _GATEWAY, _TABLE = 1, 4, 5, 15
+_DESTINATION, _INTERFACE, _GATEWAY, _TABLE, _ROUTE_MARK = 1, 4, 5, 15, 16
 _PRIORITY, _MARK, _MASK, _RULE_PROTOCOL = 6, 10, 16, 21
 _UNICAST = _TO_TABLE = 1
+_THROW: Final = 9
+_INPUT_NAME, _SUPPRESS_LENGTH = 3, 14
 _SCOPE_LINK, _SCOPE_ANY = 253, 255
-_ON_LINK, _CLONED = 0x4, 0x200
+_ON_LINK, _CLONED, _NAME_TABLE = 0x4, 0x200, 0x1000
 _SOL_NETLINK, _NETLINK_GET_STRICT_CHK = 270, 12
 _BUILT_IN_TABLES: Final = (0, 253, 254, 255)
 _FAMILIES: Final = {4: socket.AF_INET, 6: socket.AF_INET6}
@@ -55,6 +60,8 @@ class RoutingRule(NamedTuple):
     priority: int
     mark: int
     mask: int
+    arriving_on: str = ""
+    """Limits the rule to packets from this interface, and to routes other than the default."""
 
     def add(self) -> None:
         """Add the rule."""
@@ -67,6 +74,9 @@ class RoutingRule(NamedTuple):
     def _encode(self) -> bytes:
         fields = {_TABLE: self.table, _PRIORITY: self.priority, _MARK: self.mark, _MASK: self.mask}
         body = _BODY.pack(_FAMILIES[self.version], 0, 0, 0, _TO_TABLE, 0)
+        if self.arriving_on:
+            body += attribute(_INPUT_NAME, os.fsencode(self.arriving_on) + b"\0")
+            fields[_SUPPRESS_LENGTH] = 0
         return body + b"".join(_number(kind, value) for kind, value in fields.items())
 
 
@@ -76,12 +86,14 @@ class TableRoute(NamedTuple):
     table: int
     destination: IPNetwork
     interface: int
+    """0 for a `throw` route, which leaves the destination to the following rules."""
     gateway: IPAddress | None = None
 
     def add(self) -> None:
         """Add the route. The interface needs no address in the gateway's subnet."""
         scope, flags = (_SCOPE_LINK, 0) if self.gateway is None else (0, _ON_LINK)
-        _change(_NEW_ROUTE, _CREATE, self._encode(_PROTOCOL, scope, _UNICAST, flags))
+        kind = _UNICAST if self.interface else _THROW
+        _change(_NEW_ROUTE, _CREATE, self._encode(_PROTOCOL, scope, kind, flags))
 
     def delete(self) -> None:
         """Delete the route."""
@@ -99,25 +111,44 @@ class TableRoute(NamedTuple):
 
 
 def read_routing_rules(version: int) -> Iterator[RoutingRule]:
-    """Yield the rules of an IP version; selectors other than the mark are left out."""
+    """Yield the rules of an IP version; selectors that `RoutingRule` lacks are left out."""
     try:
-        for _, found in _dump(_GET_RULE, version):
-            fields = (_read(found, kind) for kind in (_TABLE, _PRIORITY, _MARK, _MASK))
-            yield RoutingRule(version, *fields)
+        for *_, found in _dump(_GET_RULE, version):
+            rule = RoutingRule(
+                version,
+                table=_read(found, _TABLE),
+                priority=_read(found, _PRIORITY),
+                mark=_read(found, _MARK),
+                mask=_read(found, _MASK),
+            )
+            name = found.get(_INPUT_NAME, b"") if _read(found, _SUPPRESS_LENGTH) == 0 else b""
+            yield rule._replace(arriving_on=os.fsdecode(name[:-1]))
     except OSError as error:
         if error.errno != errno.EAFNOSUPPORT:  # the kernel was booted without IPv6
             raise
 
 
-def read_routes(version: int, table: int) -> Iterator[TableRoute]:
-    """Yield the routes of a table; none if it is missing."""
+def read_routes(version: int, table: int, *, interface: int = 0) -> Iterator[TableRoute]:
+    """Yield the routes of a table, or those through one interface; none if it is missing."""
+    wanted = _number(_TABLE, table) + (_number(_INTERFACE, interface) if interface else b"")
     with suppress(FileNotFoundError):
-        for length, found in _dump(_GET_ROUTE, version, _number(_TABLE, table)):
-            if _read(found, _TABLE) == table:
+        for length, kind, found in _dump(_GET_ROUTE, version, wanted):
+            index = 0 if kind == _THROW else _read(found, _INTERFACE) or interface  # multipath
+            if _read(found, _TABLE) == table and interface in (0, index):
                 start = found.get(_DESTINATION, bytes(4 if version == 4 else 16))
                 gateway = ip_address(found[_GATEWAY]) if _GATEWAY in found else None
-                to = ip_network((ip_address(start), length))
-                yield TableRoute(table, to, _read(found, _INTERFACE), gateway)
+                yield TableRoute(table, ip_network((ip_address(start), length)), index, gateway)
+
+
+def look_up_marked(ip: IPAddress, mark: int) -> tuple[int, int]:
+    """Return the table and the interface that a packet with this mark would take."""
+    request = _BODY.pack(
+        _FAMILIES[ip.version], ip.max_prefixlen, 0, 0, 0, _NAME_TABLE * (ip.version == 4)
+    )
+    request += attribute(_DESTINATION, ip.packed) + _number(_ROUTE_MARK, mark)
+    (answer,) = ask_routing(_GET_ROUTE, NLM_F_ACK, request)
+    found = dict(decode_attributes(answer, _BODY.size))
+    return _read(found, _TABLE), _read(found, _INTERFACE)
 
 
 def policy_routed_interfaces(version: int, *, ignored: Container[int]) -> set[int]:
@@ -134,19 +165,24 @@ def policy_routed_interfaces(version: int, *, ignored: Container[int]) -> set[in
     return found
 
 
-def _dump(kind: int, version: int, wanted: bytes = b"") -> Iterator[tuple[int, dict[int, bytes]]]:
-    """Yield prefix length and attributes of each entry."""
-    for body in _ask(kind, NLM_F_DUMP, _BODY.pack(_FAMILIES[version], 0, 0, 0, 0, 0) + wanted):
-        family, length, *_, flags = _BODY.unpack_from(body)
+def _dump(
+    kind: int, version: int, wanted: bytes = b""
+) -> Iterator[tuple[int, int, dict[int, bytes]]]:
+    """Yield prefix length, type and attributes of each entry."""
+    for body in ask_routing(
+        kind, NLM_F_DUMP, _BODY.pack(_FAMILIES[version], 0, 0, 0, 0, 0) + wanted
+    ):
+        family, length, *_, entry_type, flags = _BODY.unpack_from(body)
         if family == _FAMILIES[version] and not flags & _CLONED:  # not a cached path MTU
-            yield length, dict(decode_attributes(body, _BODY.size))
+            yield length, entry_type, dict(decode_attributes(body, _BODY.size))
 
 
 def _change(kind: int, flags: int, body: bytes) -> None:
-    list(_ask(kind, flags | NLM_F_ACK, body))
+    list(ask_routing(kind, flags | NLM_F_ACK, body))
 
 
-def _ask(kind: int, flags: int, body: bytes) -> Iterator[bytes]:
+def ask_routing(kind: int, flags: int, body: bytes) -> Iterator[bytes]:
+    """Send an rtnetlink request for a dump or an acknowledgement, and yield the answers."""
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW | socket.SOCK_NONBLOCK) as sock:
         with suppress(OSError):  # from Linux 4.20 on, the kernel then leaves out other tables
             sock.setsockopt(_SOL_NETLINK, _NETLINK_GET_STRICT_CHK, 1)

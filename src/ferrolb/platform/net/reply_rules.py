@@ -6,6 +6,10 @@ Service's address only after it has been routed.
 
 Every request sets the mark, not only the first. That also mends flows which are older than the
 rules, such as those of a UDP client that keeps trying from one port.
+
+Only a reply may bear the mark, and only when it is routed. Other programs copy connections' marks
+onto all packets, and firewalls look up reverse paths by them. So the packet's mark is cleared
+early, and set after all other chains.
 """
 
 from __future__ import annotations
@@ -14,15 +18,19 @@ import socket
 from contextlib import suppress
 from functools import partial
 from ipaddress import ip_network
+from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ferrolb.decisions.replies import MAX_MARK_BITS, NextHop
 from ferrolb.platform.net import nftables as nft
+from ferrolb.platform.net.neighbours import FAR_AWAY
 from ferrolb.platform.net.nftables import Hook
 from ferrolb.platform.net.owned_tables import OwnedTables
 from ferrolb.platform.net.policy_routing import (
+    MAIN_TABLE,
     RoutingRule,
     TableRoute,
+    look_up_marked,
     read_routes,
     read_routing_rules,
 )
@@ -31,6 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from ferrolb.decisions.replies import MarkMask, ReplyRoute
+    from ferrolb.model import IPNetwork
 
 NumberedRoutes: TypeAlias = "Mapping[NextHop, tuple[int, ReplyRoute]]"
 
@@ -39,6 +48,17 @@ REPLY_TABLES: Final = range(747000, 747000 + 2**MAX_MARK_BITS)
 
 _RULE_PRIORITY: Final = 747
 """After the table `local`, and before those of VRFs (1000) and `main` (32766)."""
+
+_REVERSE_PRIORITY: Final = _RULE_PRIORITY - 1
+"""That of a rule for `rp_filter`. With `src_valid_mark`, which VPN clients set, it looks a reply's
+Pod up with the mark, as for a packet from the router's interface. Our table has no route to Pods.
+"""
+
+MAX_OWN_ROUTES: Final = 1000
+"""The most routes of the node that are read for one interface: it may have a full BGP feed."""
+
+_LAST_PRIORITY: Final = 747
+"""After the chains of firewalls and VPN clients, which end at 300."""
 
 _CHAIN_PRIORITY: Final = -145
 """After conntrack (-200) and iptables' mangle (-150), before `passing_rules` and NAT (-100)."""
@@ -67,6 +87,35 @@ class ReplyRules:
             for entry in self._read_routing()
             if isinstance(entry, TableRoute) and entry.gateway is not None
         }
+
+    def read_taken_numbers(self) -> set[int]:
+        """Return the numbers whose marks collide with the routing rules of other programs."""
+        return {
+            number
+            for rule in _all_rules()
+            if not _is_ours(rule)
+            for number in self._mask.colliding(
+                rule.mark, rule.mask, is_earlier=rule.priority <= _RULE_PRIORITY
+            )
+        }
+
+    def read_own_routes(self, hop: NextHop) -> frozenset[IPNetwork]:
+        """Return the main table's prefixes on a hop's interface, but the default. May block."""
+        routes = read_routes(
+            hop.version, MAIN_TABLE, interface=socket.if_nametoindex(hop.interface)
+        )
+        prefixes = (route.destination for route in routes if route.destination.prefixlen)
+        return frozenset(islice(prefixes, MAX_OWN_ROUTES))
+
+    def read_diversion(self, hop: NextHop, number: int) -> RoutingRule | None:
+        """Return an earlier rule that sends a hop's replies out of another interface."""
+        (client,) = (ip for ip in FAR_AWAY if ip.version == hop.version)
+        table, index = look_up_marked(client, self._mask.mark(number))
+        if index == socket.if_nametoindex(hop.interface):
+            return None
+        rules = (rule for rule in read_routing_rules(hop.version) if not _is_ours(rule))
+        earlier = (rule for rule in rules if rule.priority <= _RULE_PRIORITY)
+        return next((rule for rule in earlier if rule.table == table), None)
 
     def are_intact(self) -> bool:
         """Return whether the kernel still has what was last written."""
@@ -106,40 +155,59 @@ class ReplyRules:
         self, hop: NextHop, number: int, route: ReplyRoute
     ) -> Iterator[RoutingRule | TableRoute]:
         table, index, mask = REPLY_TABLES[number], socket.if_nametoindex(hop.interface), self._mask
-        # first, because the next process finds the table by it
-        yield RoutingRule(hop.version, table, _RULE_PRIORITY, mask.mark(number), mask.bits)
+        rule = RoutingRule(hop.version, table, _RULE_PRIORITY, mask.mark(number), mask.bits)
+        yield rule  # first, because the next process finds the table by it
+        if hop.version == 4:
+            yield rule._replace(
+                table=MAIN_TABLE, priority=_REVERSE_PRIORITY, arriving_on=hop.interface
+            )
         yield from (TableRoute(table, subnet, index) for subnet in route.on_link)
-        yield TableRoute(table, _EVERYWHERE[hop.version], index, hop.router)
+        yield from (TableRoute(table, to, 0) for to in route.routed_otherwise - route.on_link)
+        if not route.is_router_silent:
+            yield TableRoute(table, _EVERYWHERE[hop.version], index, hop.router)
 
     def _read_routing(self) -> set[RoutingRule | TableRoute]:
-        rules = [
-            rule
-            for version in nft.FAMILIES
-            for rule in read_routing_rules(version)
-            if rule.table in REPLY_TABLES and rule.priority == _RULE_PRIORITY
-        ]
-        tables = self._used_tables | {(rule.version, rule.table) for rule in rules}
+        rules = [*filter(_is_ours, _all_rules())]
+        named = {(rule.version, rule.table) for rule in rules if rule.table in REPLY_TABLES}
+        tables = self._used_tables | named
         return {*rules, *(route for table in tables for route in read_routes(*table))}
 
     def _fill(self, routes: NumberedRoutes, table: nft.Transaction) -> None:
-        requests, replies, bits = [], [], self._mask.bits
+        requests, clearing, replies, bits = [], [], [], self._mask.bits
         for hop, (number, route) in routes.items():
             family, name = nft.FAMILIES[hop.version], f"addresses{number}"
             mark = self._mask.mark(number)
             table.set(name, {ip.packed: b"" for ip in route.addresses}, key=family.address)
             requests.append(
-                nft.arrives_on(socket.if_nametoindex(hop.interface))
+                nft.arrives_on_name(hop.interface)
                 + nft.has_connection_mark(mark, bits, nft.Is.UNEQUAL)
                 + nft.has_direction(is_reply=False)
                 + nft.destination(family)
                 + nft.member(name)
                 + nft.set_connection_mark(mark, bits)
             )
+            is_ours = (
+                nft.has_connection_mark(mark, bits)
+                + nft.original_destination(family)
+                + nft.member(name)
+            )
+            clearing.append(is_ours + nft.set_packet_mark(0, bits))
             replies.append(
-                nft.has_direction(is_reply=True)
-                + nft.has_connection_mark(mark, bits)
-                + nft.set_packet_mark(mark, bits)
+                nft.has_direction(is_reply=True) + is_ours + nft.set_packet_mark(mark, bits)
             )
         arriving = nft.Base("filter", Hook.PREROUTING, _CHAIN_PRIORITY)
-        table.chain("prerouting", [*requests, *replies], base=arriving)
+        table.chain("prerouting", [*requests, *clearing], base=arriving)
+        table.chain(
+            "routing", [*clearing, *replies], base=arriving._replace(priority=_LAST_PRIORITY)
+        )
         table.chain("output", replies, base=nft.Base("route", Hook.OUTPUT, _CHAIN_PRIORITY))
+
+
+def _all_rules() -> Iterator[RoutingRule]:
+    return (rule for version in nft.FAMILIES for rule in read_routing_rules(version))
+
+
+def _is_ours(rule: RoutingRule) -> bool:
+    if rule.table == MAIN_TABLE:
+        return rule.priority == _REVERSE_PRIORITY and bool(rule.mark and rule.arriving_on)
+    return rule.table in REPLY_TABLES and rule.priority == _RULE_PRIORITY

@@ -6,6 +6,7 @@ address moves. Only the announcing node has the address in its rules for ping.
 
 from __future__ import annotations
 
+import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -25,12 +26,13 @@ from ferrolb.platform.runtime import in_pieces
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.speaker.kernel_rules.proxies import IPVS_PROXIES, ProxyCheck
 from ferrolb.speaker.kernel_rules.reconciler import RuleReconciler
+from ferrolb.speaker.replies.surroundings import Surroundings
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable
+    from collections.abc import Callable, Collection, Iterable, Mapping
 
     from ferrolb.decisions.announce import View
-    from ferrolb.decisions.replies import NextHop
+    from ferrolb.decisions.replies import NextHop, ReplyRoute
     from ferrolb.model import IPAddress, L2Advertisement
     from ferrolb.speaker.bgp.component import Bgp
     from ferrolb.speaker.interfaces.component import Interfaces
@@ -63,6 +65,8 @@ class Replies:
         self._routes = RuleReconciler(
             "route replies", write=rules.write, are_intact=rules.are_intact
         )
+        self._surroundings = Surroundings(rules)
+        self._router_obstacles: tuple[tuple[str, str], ...] = ()
         ping = PingRules()
         self._ping = RuleReconciler("answer ping", write=ping.write, are_intact=ping.are_intact)
         self._annotated_view: View | None = None
@@ -79,6 +83,7 @@ class Replies:
             routing_obstacle=self._obstacles[REPLY_VIA],
             ping_obstacle=self._obstacles[ANSWER_PING],
             without_interface=self._unplaced,
+            router_obstacles=self._router_obstacles,
         )
 
     @property
@@ -144,13 +149,30 @@ class Replies:
         subnets = {interface.name: interface.subnets for interface in interfaces}
         routes, unplaced = next_hops({} if obstacle else addresses, subnets)
         self._unplaced = tuple(sorted(unplaced)[:MAX_FACTS])
-        self._numbers = numbers = number_hops(routes, self._numbers, capacity=self._mask.capacity)
-        if routes.keys() - numbers.keys():
+        if self._has_net_admin and not await self._write_routes(routes):
             obstacle = f"--reply-mark-mask has too few bits for all of its {len(routes)} routers"
-        if self._has_net_admin:
-            wanted = {hop: (numbers[hop], route) for hop, route in routes.items() if hop in numbers}
-            await self._routes.apply(wanted)
+            if self._surroundings.taken_numbers:
+                obstacle += ", beside the marks in other programs' routing rules"
         self._report(REPLY_VIA, (obstacle or _refusal(self._routes.error)) if addresses else "")
+
+    async def _write_routes(self, routes: Mapping[NextHop, ReplyRoute]) -> bool:
+        """Write the rules for replies; return whether there was a mark for each router."""
+        around, now = self._surroundings, self._shared.now()
+        routes = await asyncio.to_thread(around.fit, routes, self._own_addresses(), now=now)
+        self._numbers = numbers = number_hops(
+            routes, self._numbers, capacity=self._mask.capacity, taken=around.taken_numbers
+        )
+        wanted = {hop: (numbers[hop], route) for hop, route in routes.items() if hop in numbers}
+        await self._routes.apply(wanted)
+        found = [
+            (str(hop.router), text)
+            for hop in wanted
+            if (text := around.obstacle(hop, *wanted[hop]))
+        ]
+        before, self._router_obstacles = self._router_obstacles, tuple(sorted(found)[:MAX_FACTS])
+        for _, obstacle in {*self._router_obstacles}.difference(before):
+            _warn(REPLY_VIA, obstacle)
+        return len(wanted) == len(routes)
 
     def _routed_here(self) -> dict[IPAddress, list[L2Advertisement]]:
         """Return the addresses whose replies this node routes, with their advertisements."""
@@ -201,9 +223,13 @@ class Replies:
 
     def _report(self, annotation: str, obstacle: str) -> None:
         if obstacle and obstacle != self._obstacles[annotation]:
-            message = "an annotation does not work on this node"
-            get_logger().warning(message, annotation=annotation, reason=obstacle)
+            _warn(annotation, obstacle)
         self._obstacles[annotation] = obstacle
+
+
+def _warn(annotation: str, obstacle: str) -> None:
+    message = "an annotation does not work on this node"
+    get_logger().warning(message, annotation=annotation, reason=obstacle)
 
 
 def _refusal(error: Exception | None) -> str:

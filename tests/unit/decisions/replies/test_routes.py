@@ -64,3 +64,18 @@ def test_marks_stay_within_their_mask():
     assert [mask.mark(number) for number in range(mask.capacity)] == [0x3000, 0x2000, 0x1000]
     tried = (-1, 0, 1, 0x5, 0x1FF, 0xFF000000, 2**32)
     assert [bits for bits in tried if MarkMask(bits).is_valid] == [1, 0xFF000000]
+
+
+@pytest.mark.parametrize(
+    ("mark", "mask", "is_earlier", "marks"),
+    [
+        (0xCA6C, 0xFFFFFFFF, False, {0xC}),  # wg-quick
+        (0x80000, 0xFF0000, True, set()),  # Tailscale
+        (0, 0, True, set()),
+        (0x8, 0x8, False, {0x8}),
+        (0x8, 0x8, True, {*range(0x8, 0x10)}),
+    ],
+)
+def test_marks_of_other_programs_rules_are_not_used(mark, mask, is_earlier, marks):
+    ours = MarkMask(0xF)
+    assert {*map(ours.mark, ours.colliding(mark, mask, is_earlier=is_earlier))} == marks

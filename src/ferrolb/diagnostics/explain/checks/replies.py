@@ -20,7 +20,7 @@ from ferrolb.diagnostics.explain.finding import on_nodes
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from ferrolb.decisions.config import NodeFacts, RoutingFacts
+    from ferrolb.decisions.config import NodeFacts, ReplyFacts, RoutingFacts
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import BgpAdvertisement, L2Advertisement, NodeName, Pool, PoolName, Service
 
@@ -65,15 +65,24 @@ def _ineffective(
         routing, ping = facts.routing_obstacle or rights, facts.ping_obstacle or rights
     for advertisement in (one for one in annotated if node in one.nodes):
         ref = kubectl.own_ref(snapshot, L2_ADVERTISEMENT_KIND, advertisement.name)
-        lacks_interface = facts is not None and advertisement.name in facts.without_interface
-        if advertisement.reply_via and (routing or lacks_interface):
-            yield of_replies.NOT_ROUTED(node=node, ref=ref, obstacle=routing or _NO_INTERFACE)
+        if advertisement.reply_via and (obstacle := routing or _of_routers(advertisement, facts)):
+            yield of_replies.NOT_ROUTED(node=node, ref=ref, obstacle=obstacle)
         if advertisement.answers_ping and ping:
             yield of_replies.NO_PING(node=node, ref=ref, obstacle=ping)
     routed = _pinged_by_bgp(decisions, node, decisions.view.routed_pools) if ping else ()
     for name in sorted({one.name for one in routed}):
         ref = kubectl.own_ref(snapshot, BGP_ADVERTISEMENT_KIND, name)
         yield of_replies.NO_PING(node=node, ref=ref, obstacle=ping)
+
+
+def _of_routers(advertisement: L2Advertisement, facts: ReplyFacts | None) -> str:
+    """Return why a speaker cannot use this advertisement's routers; else ""."""
+    if facts is None:
+        return ""
+    if advertisement.name in facts.without_interface:
+        return _NO_INTERFACE
+    routers = {str(router.ip) for router in advertisement.reply_via}
+    return "; ".join(obstacle for router, obstacle in facts.router_obstacles if router in routers)
 
 
 def _pinged_by_bgp(

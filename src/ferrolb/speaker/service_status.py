@@ -235,6 +235,8 @@ class ServiceStatusReconciler:
             return RequeueAfter(wait_s)
         again = await self._write(key)
         self._overwrites.written(key, need, left=self._own(key), now=clock.now())
+        if self._wanted(key) is None:
+            self._overwrites.deleted(key)
         return again
 
     async def _write(self, key: ServiceKey) -> RequeueAfter | None:

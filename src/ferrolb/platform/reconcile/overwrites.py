@@ -31,6 +31,9 @@ what they have stored look every few minutes, by default every ten."""
 CONTESTED_AFTER: Final = 2
 """After so many repeats of an undone write, another program is taken to write the same fields."""
 
+MAX_DELETIONS: Final = 128
+"""The most undisputed deletions that are remembered; under churn, thousands fall into `CALM_S`."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Need:
@@ -62,6 +65,7 @@ class Overwrites(Generic[K]):
     def __init__(self) -> None:
         # the oldest write first
         self._writes: OrderedDict[K, _Write] = OrderedDict()
+        self._deletions: OrderedDict[K, None] = OrderedDict()
 
     def __len__(self) -> int:
         return len(self._writes)
@@ -97,8 +101,16 @@ class Overwrites(Generic[K]):
             repeats = last.repeats + 1 if _is_undone(last, need) else last.repeats
         self._writes[key] = _Write(need.wanted, need.cause, left, now, repeats)
         self._writes.move_to_end(key)
+        self._deletions.pop(key, None)
         while now - next(iter(self._writes.values())).at >= CALM_S:
             self._writes.popitem(last=False)
+
+    def deleted(self, key: K) -> None:
+        """Note that the last write was a deletion, which is forgotten early unless it is undone."""
+        if key in self._writes and not self._writes[key].repeats:
+            self._deletions[key] = None
+        if len(self._deletions) > MAX_DELETIONS:
+            self.forget(self._deletions.popitem(last=False)[0])
 
     def calm_in_s(self, key: K, *, now: float) -> float:
         """Return the seconds until a key's last write counts as undisputed by other programs."""

@@ -3,7 +3,7 @@ from collections.abc import Iterator
 import pytest
 
 from ferrolb.platform.reconcile import Need, Overwrites
-from ferrolb.platform.reconcile.overwrites import CALM_S
+from ferrolb.platform.reconcile.overwrites import CALM_S, MAX_DELETIONS
 
 OURS, THEIRS = "192.0.2.1", "172.20.0.2"
 
@@ -121,3 +121,12 @@ def test_lasting_writes_are_forgotten() -> None:
         writes.written(number, need(), left=OURS, now=number)
     writes.written(0, need(), left=OURS, now=CALM_S + 49.5)
     assert len(writes) == 51
+
+
+def test_of_many_deletions_the_undone_ones_are_remembered() -> None:
+    writes, need = Overwrites(), Need(wanted=None, found="there")
+    for key in ("restored", "restored", *range(1000)):
+        writes.written(key, need, left=None, now=0)
+        writes.deleted(key)
+    assert len(writes) == MAX_DELETIONS + 1
+    assert writes.wait_s("restored", need, now=0) > 0

@@ -232,6 +232,7 @@ clean: ### remove everything that make made
 # Each target test-NAME from here on is also `make test-long SUITE=NAME`. One line adds a suite.
 
 test-cgroups: can-run-nodes envtest-build ; @unshare --mount --net $(BIN)/python -m tests.nodes.static_pod ## one node with a static Pod, on the cgroups of this machine (as root)
+test-churn: $(STAMP) ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## memory and metric series while 15,000 Services come and go (as root)
 test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root)
 test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## MetalLB's manifests with our images, on real nodes (as root)
 test-network-managers: $(STAMP) ; @$(RUN_PYTEST) tests/network_managers ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian)
@@ -239,6 +240,7 @@ test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.p
 test-rootless: $(STAMP) ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## the tests that make networks, without any right (root gives all of them up)
 test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
 test-upgrades: $(NODES) ; @$(RUN_PYTEST) tests/nodes/test_upgrades.py ## from each earlier release to this one and back, under traffic (as root)
+test-vip: $(STAMP) envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## vip under systemd, with expiring certificates, other keys and earlier releases (as root)
 test-variants: ; $(LONG) $(MAKE) -k test test-simulation test-lab test-tools envtest ## the repetitions and variants that CI leaves out (needs Go)
 
 test-assignments: has-metallb $(STAMP) ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300

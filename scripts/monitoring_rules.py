@@ -173,6 +173,14 @@ ALERTS: Final = (
         "Run `ferrolb vip status` on the control-plane nodes.",
     ),
     Alert(
+        "FerroLBVipCertificateExpires",
+        "warning",
+        "5m",
+        "ferrolb_vip_certificate_expiry_timestamp_seconds - time() < 30 * 86400",
+        "An API server's certificate expires within 30 days.",
+        "Renew the certificates of the control-plane node {{ $labels.instance }}.",
+    ),
+    Alert(
         "FerroLBWritesFail",
         "warning",
         "10m",

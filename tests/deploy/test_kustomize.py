@@ -1,6 +1,7 @@
 """The Kustomize base and its components."""
 
 import json
+import shutil
 import sys
 
 import pytest
@@ -38,6 +39,7 @@ def test_components_build_alone_and_together(tmp_path):
     assert {one["port"] for one in ingress["ports"]} <= ports
 
 
+@pytest.mark.skipif(not shutil.which("micromamba"), reason="flux comes from conda-forge")
 @pytest.mark.parametrize("component", COMPONENTS)
 def test_flux_finds_no_variable_to_substitute(tmp_path, component):
     flux = run(ROOT / "scripts" / "fetch_tool.sh", "flux").strip()

@@ -3,13 +3,15 @@
 import signal
 import sys
 import time
-from contextlib import contextmanager
+from datetime import UTC, datetime
 from itertools import permutations
 
 import pytest
-from tests.support import vip_client
 from tests.support.repetitions import IS_LONG
-from tests.support.vip_lab import FERROLB, NODES, PATIENT, VIP, VIP6, vip_lab
+from tests.support.tls import key_pem, pem, signed
+from tests.support.vip_lab import FERROLB, NODES, PATIENT, VIP, VIP6, longest_gap, vip_lab
+
+from ferrolb.vip.readiness import SERVER_NAME
 
 
 @pytest.fixture
@@ -66,25 +68,29 @@ def test_kubectl_reaches_the_address_from_the_first_node_to_the_last(lab):
     lab.wait("the former owner lets go", lambda: lab.holders() == [third])
 
 
-@contextmanager
-def longest_gap(lab, gaps):
-    argv = (sys.executable, "-P", vip_client.__file__, VIP, f"{lab.folder}/ca.crt")
-    lab.wait_ready(*NODES)
-    time.sleep(3)
-    client = lab.world.start(*argv, at="client")
-    assert client.stdout.readline() == "connected\n"
-    (owner,) = lab.holders()
-    yield owner
-    time.sleep(6)
-    gaps.append(round(float(client.communicate()[0]), 3))
-
-
 def start_all(lab):
     lab.start_etcd()
     for node in NODES:
         lab.start_server(node)
         lab.start_vip(node)
         lab.wait_ready(node)
+
+
+def assert_stays(lab, owner, seconds):
+    def changes():
+        return (lab.folder / f"vip-{owner}.log").read_text().count("addresses of this node")
+
+    before = changes()
+    time.sleep(seconds)
+    assert (lab.holders(), changes()) == ([owner], before)
+
+
+def issue(lab, authority, node, lasts_s):
+    """Give a server a certificate, which it loads by itself; return the Unix time of its end."""
+    certificate, key = signed(SERVER_NAME, authority=authority, lasts_s=lasts_s)
+    (lab.folder / "new.pem").write_bytes(pem(certificate) + key_pem(key))
+    (lab.folder / "new.pem").rename(lab.folder / f"{node}.pem")
+    return certificate.not_valid_after_utc.timestamp()
 
 
 if IS_LONG:
@@ -138,6 +144,47 @@ if IS_LONG:
         lab.kill("etcd", "client", signal.SIGCONT)
         lab.wait_ready(*NODES)
         assert_served(lab)
+
+    @pytest.mark.alone
+    def test_the_address_leaves_an_expired_certificate_unless_all_have_expired(lab):
+        authority, year_s = signed("cluster", is_authority=True), 365 * 86400
+        (lab.folder / "ca.crt").write_bytes(pem(authority[0]))
+        lab.start_etcd()
+        for node in NODES:
+            issue(lab, authority, node, year_s)
+            lab.start_server(
+                node, f"--tls-cert-file={node}.pem", f"--tls-private-key-file={node}.pem"
+            )
+            lab.start_vip(node)
+            lab.wait_ready(node)
+        lab.wait_ready(*NODES)
+        (first,) = lab.holders()
+        end = issue(lab, authority, first, 15)
+        lab.wait(
+            "it warns", lambda: "expires on" in lab.world.run(*FERROLB, "vip", "status", at=first)
+        )
+        second = wait_successor(lab, first)
+        took_s = datetime.now(UTC).timestamp() - end
+        sys.stdout.write(f"moved {took_s:.1f} s after the certificate's end\n")
+        assert 0 < took_s < 10
+
+        issue(lab, authority, first, year_s)
+        lab.wait_ready(*NODES)
+        end = int(datetime.now(UTC).timestamp()) + 5.5
+        for node in NODES:
+            issue(lab, authority, node, end - datetime.now(UTC).timestamp())
+        assert_stays(lab, second, 25)
+        for node in NODES:
+            assert "has expired" in lab.world.run(*FERROLB, "vip", "status", at=node)
+
+    @pytest.mark.alone
+    def test_four_busy_loops_for_five_minutes_move_nothing(lab):
+        start_all(lab)
+        lab.wait_ready(*NODES)
+        (owner,) = lab.holders()
+        for _ in range(4):
+            lab.world.start("timeout", "300", "sh", "-c", "while :; do :; done")
+        assert_stays(lab, owner, 300)
 
     @pytest.mark.parametrize(("number", "order"), [*enumerate(permutations(NODES))])
     def test_one_node_has_the_address_after_a_cold_start(lab, number, order):

@@ -57,6 +57,10 @@ FAULTS = [
     ("FerroLBAddressFlaps", {MOVES: "0+1x20"}),
     ("FerroLBGossipSplit", {N1.replace("n1", "n3"): "2x20", N1.replace("n1", "n4"): "2x20"}),
     ("FerroLBSpeakerLacksAPI", {NO_API: "1x20"}),
+    (
+        "FerroLBVipCertificateExpires",
+        {"ferrolb_vip_certificate_expiry_timestamp_seconds": "2500000x20"},
+    ),
     ("FerroLBVipDegraded", {'ferrolb_vip_held{ip="a"}': "0x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_ready{ip="a"}': "0x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_absent_peers{ip="a"}': "1x20"}),
@@ -66,6 +70,7 @@ FAULTS = [
 HARMLESS = {
     "shared address": {announced(service="dns"): "1x20"},
     "BGP from two nodes": {announced(node, protocol="bgp"): "1x20" for node in ("n1", "n2")},
+    "renewed certificate": {"ferrolb_vip_certificate_expiry_timestamp_seconds": "2700000x20"},
     "standby vip": {f'ferrolb_vip_held{{pod="n{n}"}}': f"{n}x20" for n in (0, 1)},
     "no gossip": {N1: "0x20", N2: "0x20"},
     "another installation": {'ferrolb_gossip_members{namespace="other"}': "1x20"},

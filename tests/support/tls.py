@@ -15,7 +15,13 @@ from cryptography.x509.oid import NameOID
 Signed = tuple[x509.Certificate, ec.EllipticCurvePrivateKey]
 
 
-def signed(name: str, *, authority: Signed | None = None, is_authority: bool = False) -> Signed:
+def signed(
+    name: str,
+    *,
+    authority: Signed | None = None,
+    is_authority: bool = False,
+    lasts_s: float = 86400,
+) -> Signed:
     """A certificate and its key as clusters of some years ago have them: no key identifiers."""
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
@@ -34,7 +40,7 @@ def signed(name: str, *, authority: Signed | None = None, is_authority: bool = F
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
         .not_valid_before(now - timedelta(days=1))
-        .not_valid_after(now + timedelta(days=1))
+        .not_valid_after(now + timedelta(seconds=lasts_s))
         .add_extension(x509.BasicConstraints(ca=is_authority, path_length=None), critical=False)
         .add_extension(x509.SubjectAlternativeName([known_as]), critical=False)
         .sign(issuer_key, hashes.SHA256())

@@ -9,9 +9,10 @@ import os
 import select
 import signal
 import sys
+import time
 from contextlib import contextmanager
 
-from tests.support import vip_server, vip_watch
+from tests.support import vip_client, vip_server, vip_watch
 from tests.support.cluster import wait_until
 from tests.support.netns import new_world
 from tests.support.tls import key_pem, pem, signed
@@ -86,10 +87,12 @@ class VipLab:
     def start_etcd(self):
         self.start("etcd", "client", *etcd_argv(self._envtest(), self.folder))
 
-    def start_server(self, node):
+    def server_argv(self):
         argv = api_server_argv(self._envtest(), self.folder, address="::", port=6443)
-        more = ("--anonymous-auth=false", "--client-ca-file=clients.crt")
-        self.start("server", node, *argv, *more, "--shutdown-delay-duration=5s")
+        return (*argv, "--anonymous-auth=false", "--client-ca-file=clients.crt")
+
+    def start_server(self, node, *flags):
+        self.start("server", node, *self.server_argv(), "--shutdown-delay-duration=5s", *flags)
 
     def start_stand_in(self, node, address="::"):
         self.start("server", node, sys.executable, "-P", vip_server.__file__, address)
@@ -146,3 +149,17 @@ def vip_lab(folder):
         finally:
             for log in sorted(folder.glob("vip-*.log")):
                 sys.stderr.write(f"{log}\n{log.read_text()[-3000:]}")
+
+
+@contextmanager
+def longest_gap(lab, gaps):
+    """Yield the holder; append the longest time in which the client could not connect."""
+    argv = (sys.executable, "-P", vip_client.__file__, VIP, f"{lab.folder}/ca.crt")
+    lab.wait_ready(*NODES)
+    time.sleep(3)
+    client = lab.world.start(*argv, at="client")
+    assert client.stdout.readline() == "connected\n"
+    (owner,) = lab.holders()
+    yield owner
+    time.sleep(6)
+    gaps.append(round(float(client.communicate()[0]), 3))

@@ -1,6 +1,6 @@
 """`ferrolb vip`, which keeps a virtual IP for the Kubernetes API servers.
 
-Its subcommands are `key`, `manifest` and `status`.
+Its subcommands are `key`, `manifest`, `unit` and `status`.
 """
 
 from __future__ import annotations
@@ -142,6 +142,22 @@ def manifest(
     print_object(pod, "yaml")
 
 
+@command.command(
+    params=[
+        *_FLAGS,
+        _flag("--program", "`ferrolb` on the node.", default="/usr/local/bin/ferrolb", **_FILE),
+    ],
+    epilog="\b\nExamples:\n  ferrolb vip unit --address 10.0.0.9 --peer 10.0.0.1",
+)
+@click.pass_context
+def unit(ctx: click.Context, /, program: Path, **flags: object) -> None:
+    """Print the systemd unit that runs `ferrolb vip` with these flags."""
+    from ferrolb.vip import systemd_unit
+
+    _options(flags)  # refuses what the program would
+    click.echo(systemd_unit(program, _given_flags(ctx)), nl=False)
+
+
 @command.command(params=[_LISTEN], epilog="\b\nExamples:\n  ferrolb vip status -o json")
 @click.option("-o", "--output", type=OUTPUT, default="text", help="text, json or yaml.")
 def status(listen: ListenAddress, output: str) -> None:
@@ -163,7 +179,7 @@ def status(listen: ListenAddress, output: str) -> None:
         state = "running" if node["running"] else "absent"
         rows.append((node["node"], state, node["apiServer"], held))
     print_table(rows)
-    for problem in problems:
+    for problem in (*problems, *shown.get("warnings", ())):
         click.echo(f"This node: {problem}.")
 
 

@@ -12,14 +12,14 @@ def new_client_context(authorities: bytes | None) -> ssl.SSLContext:
     identifiers, as older clusters have them, and a chain that ends at an intermediate CA.
 
     Raises:
-        ssl.SSLError: `authorities` has no certificate.
+        ssl.SSLError: `authorities` is not empty, but has no certificate.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     if authorities is None:
         context.load_default_certs()
-    else:
+    elif authorities:
         # a comment between the certificates may be written in any language
         context.load_verify_locations(cadata=authorities.decode("ascii", "ignore") + "\n")
     return context

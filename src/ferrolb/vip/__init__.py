@@ -13,5 +13,6 @@ from ferrolb.vip.manifest import static_pod
 from ferrolb.vip.options import VipOptions
 from ferrolb.vip.peers import new_key
 from ferrolb.vip.program import run_vip
+from ferrolb.vip.unit import systemd_unit
 
-__all__ = ["STOP_S", "VipOptions", "new_key", "run_vip", "static_pod"]
+__all__ = ["STOP_S", "VipOptions", "new_key", "run_vip", "static_pod", "systemd_unit"]

@@ -47,6 +47,7 @@ from ferrolb.model import (
     ServiceKey,
 )
 from ferrolb.protocols.arp_ndp import Announcer, ArpBudget
+from ferrolb.vip.cluster_words import ClusterWords
 from ferrolb.vip.server import Check, Checks, LastChecks, Server
 
 if TYPE_CHECKING:
@@ -100,6 +101,7 @@ class Holder:
         """
         self.node: Final = node
         self._addresses = addresses
+        self.cluster: Final = ClusterWords(addresses)
         self._is_routed = is_routed
         self._lifetime_s, self._acted_at = lifetime_s, now
         self.held = inherited
@@ -227,7 +229,8 @@ class Holder:
         return to_send
 
     def _run_machine(self, now: float) -> list[Send | Probe]:
-        metadata = " ".join((*self._checks.state.value, _HOLDS if self.held else "")).encode()
+        words = (*self._checks.state.value, *self.cluster.own, _HOLDS if self.held else "")
+        metadata = " ".join(words).encode()
         if metadata != self._metadata:
             self._metadata, self._decide_at = metadata, now
             self.machine.set_metadata(metadata)
@@ -302,16 +305,19 @@ class Holder:
         """Let this node announce the virtual IPs by BGP if its API server passes its checks.
 
         If no node's API server is better, the nodes that already announce them continue. If there
-        are no such nodes, the first node by name announces them.
+        are no such nodes, the first of the best by name announces them.
         """
         present = sorted(filter(self.is_present, self.members))
-        keepers = [*filter(self.holds, present)] or present[:1]
-        server = self.server_of(self.node)
-        is_best = not any(self.server_of(node) in server.successors for node in present)
+        servers = {*map(self.server_of, present)}
+        best = [node for node in present if servers.isdisjoint(self.server_of(node).successors)]
+        keepers = [*filter(self.holds, present)] or best[:1]
+        server, is_best = self.server_of(self.node), self.node in best
         is_fit = server in (Server.READY, Server.SLOW) or (bool(self.held) and server.may_keep)
         self.has_let_go = not (is_fit or (is_best and self.node in keepers))
         self.held = () if self.has_let_go else self._addresses
 
     def _words(self, node: NodeName) -> list[str]:
         facts = self.machine.facts.get(node)
-        return [] if facts is None else facts.metadata.decode(errors="replace").split()
+        if facts is None or self.cluster.foreign(facts.metadata):
+            return []
+        return facts.metadata.decode(errors="replace").split()

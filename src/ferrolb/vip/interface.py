@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.net import add_address, remove_address, source_address
 from ferrolb.platform.runtime import StartupError
+from ferrolb.platform.telemetry import get_logger
 from ferrolb.protocols.gossip import SocketAddress
 
 if TYPE_CHECKING:
@@ -14,8 +16,22 @@ if TYPE_CHECKING:
     from ipaddress import IPv4Interface, IPv6Interface
 
     from ferrolb.model import IPAddress
-    from ferrolb.platform.net import KernelInterface
+    from ferrolb.platform.net import InterfaceMonitor, KernelInterface
     from ferrolb.vip.options import VipOptions
+
+_POLL_S: Final = 0.2
+
+
+async def wait_for_network(options: VipOptions, monitor: InterfaceMonitor) -> None:
+    """Return when the node has an address for the gossip: it may boot before its DHCP server."""
+    if _gossip_address(options, monitor.by_index.values()) is None:
+        get_logger().warning("waiting for a route to --peer", peer=str(options.peers[0]))
+    while True:
+        interfaces = monitor.by_index.values()
+        own = _gossip_address(options, interfaces)
+        if any(own in interface.addresses for interface in interfaces):
+            return
+        await asyncio.sleep(_POLL_S)
 
 
 class VipInterface:
@@ -72,11 +88,19 @@ class VipInterface:
                 )
 
 
-def _node_address(options: VipOptions, interfaces: Collection[KernelInterface]) -> IPAddress:
+def _gossip_address(
+    options: VipOptions, interfaces: Collection[KernelInterface]
+) -> IPAddress | None:
     listed = (
         ip for ip in options.peers if any(ip in interface.addresses for interface in interfaces)
     )
-    own = next(listed, None) or source_address(SocketAddress(options.peers[0], options.gossip_port))
+    return next(listed, None) or source_address(
+        SocketAddress(options.peers[0], options.gossip_port)
+    )
+
+
+def _node_address(options: VipOptions, interfaces: Collection[KernelInterface]) -> IPAddress:
+    own = _gossip_address(options, interfaces)
     if own is None:
         raise StartupError(f"no route to --peer {options.peers[0]}: name the nodes' own addresses")
     for ip in options.addresses:

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 import json
+from math import nan
 from typing import TYPE_CHECKING
 
 from prometheus_client import Gauge
 
 from ferrolb.platform.runtime import Page, Pages
 from ferrolb.platform.telemetry import new_registry, render
+from ferrolb.vip.certificates import expiry_warnings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
+    from datetime import datetime
 
     from ferrolb.model import IPAddress, NodeName
     from ferrolb.vip.holder import Holder
@@ -25,6 +28,7 @@ def pages(
     peers: Peers,
     problems: Callable[[], list[str]],
     warnings: Callable[[], list[str]],
+    certificate_end: Callable[[], datetime | None],
 ) -> Pages:
     """Return the HTTP application that serves the probes, metrics and status of `ferrolb vip`.
 
@@ -46,6 +50,11 @@ def pages(
         "ferrolb_vip_peer_connections",
         "Connections to other nodes that this one would end after replacing them.",
         lambda: len(peers.connections),
+    )
+    gauge(
+        "ferrolb_vip_certificate_expiry_timestamp_seconds",
+        "When the certificate of this node's API server expires; NaN until one was verified.",
+        lambda: end.timestamp() if (end := certificate_end()) else nan,
     )
 
     def metrics() -> Page:
@@ -70,6 +79,7 @@ def pages(
             "addresses": [*map(str, addresses)],
             "nodes": [*map(row, sorted({*nodes, *holder.members}))],
             "problems": problems() + warnings(),
+            "warnings": expiry_warnings(certificate_end()),
         }
         return Page(body=json.dumps(shown).encode(), content_type="application/json")
 

@@ -16,6 +16,9 @@ from ferrolb.platform.net import GossipBindError, GossipDriver, aes_gcm
 from ferrolb.platform.runtime import StartupError
 from ferrolb.protocols.gossip import (
     LAN,
+    JoinFailed,
+    JoinFailure,
+    JoinSucceeded,
     Keyring,
     MemberCrashed,
     MemberHeard,
@@ -27,7 +30,7 @@ from ferrolb.protocols.gossip import (
 from ferrolb.protocols.tickles import PeerLists, is_list
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from ferrolb.model import IPAddress
@@ -45,6 +48,9 @@ It is less than `JOIN_S`, so a restarted node is found in time even if it knows 
 """
 
 _STARTING: Final = b"starting"
+"""Earlier releases compare the whole metadata with this, so it cannot name the addresses."""
+
+_OTHER_KEY: Final = (JoinFailure.MALFORMED, JoinFailure.REMOTE_ERROR)
 _RUNNING: Final = Speaker(PROTOCOL)
 
 
@@ -54,15 +60,16 @@ def new_key() -> str:
 
 
 def read_key(path: Path) -> Keyring:
-    """Return the gossip encryption key in a file, or raise `StartupError`."""
+    """Return the gossip's keys in a file, of which the first encrypts; or raise `StartupError`."""
     remedy = "write the output of `ferrolb vip key` to it, the same on every node"
     try:
-        text = path.read_bytes().strip()
+        lines = path.read_bytes().split()
     except OSError as error:
         raise StartupError(f"cannot read --key-file {path} ({error.strerror}): {remedy}") from error
-    if not re.fullmatch(rb"[0-9a-fA-F]{64}", text):
+    if not (lines and all(re.fullmatch(rb"[0-9a-fA-F]{64}", line) for line in lines)):
         raise StartupError(f"--key-file {path} holds no key: {remedy}")
-    return Keyring([bytes.fromhex(text.decode())], aead=aes_gcm, nonce=lambda: os.urandom(12))
+    keys = [bytes.fromhex(line.decode()) for line in lines]
+    return Keyring(keys, aead=aes_gcm, nonce=lambda: os.urandom(12))
 
 
 class Peers:
@@ -97,6 +104,8 @@ class Peers:
         self._membership.keep_lifelines(lambda _: True)
         self._driver = GossipDriver(self._membership, on_event=self._on_event)
         self.configured: Final = {NodeName(str(ip)) for ip in options.peers}
+        self._foreign: dict[NodeName, list[str]] = {}  # members, with the addresses that they name
+        self._with_other_key: set[NodeName] = set()
 
     async def listen(self) -> None:
         """Gossip until cancelled; other nodes detect that stop by their closed TCP connections."""
@@ -112,23 +121,33 @@ class Peers:
         asyncio.get_running_loop().call_later(JOIN_S, self._stop_waiting)
         while True:
             running = {name for name, one in self._holder.members.items() if one == _RUNNING}
+            running.update(self._foreign)
             missing = [ip for name, ip in self.addresses.items() if name not in running]
             self._driver.join(SocketAddress(ip, self.port) for ip in missing)
             await asyncio.sleep(REJOIN_S)
 
-    @property
-    def warning(self) -> str:
-        """Why the nodes would not find each other if all restarted; empty if they would."""
+    def warnings(self) -> Iterator[str]:
+        """Yield what is wrong with the keys and the lists of peers."""
         if self.configured.isdisjoint(self._holder.members):
-            return (
+            yield (
                 "no --peer is a member, so nodes that start together will not find each other: "
                 "name today's control-plane nodes with --peer, on each of them"
             )
-        return ""
+        for name in sorted(self._with_other_key):
+            yield (
+                f"{name} answers with another key, so the address cannot move between the two: "
+                "give both the same --key-file"
+            )
+        for name, addresses in self._foreign.items():
+            yield (
+                f"{name} has the same key, but is ignored because it keeps {', '.join(addresses)}: "
+                "correct --address or --peer, and give each cluster its own key"
+            )
 
     def report_start(self) -> None:
         """Tell the other nodes that this one has finished starting, and can take the virtual IP."""
-        self._membership.describe(b"", now=now(), is_urgent=True)
+        metadata = " ".join(self._holder.cluster.own).encode()
+        self._membership.describe(metadata, now=now(), is_urgent=True)
         self._driver.wake()
         self._follow_members()
 
@@ -158,20 +177,35 @@ class Peers:
 
     def _on_event(self, event: Event) -> None:
         machine = self._holder.machine
-        if isinstance(event, UserMessage) and is_list(event.data):
-            if (sender := NodeName(str(event.source.ip))) in self._holder.members:
-                self.connections.on_datagram(sender, event.data, now=now())
-        elif isinstance(event, UserMessage):
-            machine.on_datagram(event.data, now=now())
+        if isinstance(event, UserMessage):
+            self._on_message(NodeName(str(event.source.ip)), event.data)
+        elif isinstance(event, JoinFailed) and event.reason in _OTHER_KEY:
+            self._with_other_key.add(NodeName(str(event.peer.ip)))
+        elif isinstance(event, JoinFailed | JoinSucceeded):
+            self._with_other_key.discard(NodeName(str(event.peer.ip)))
         elif isinstance(event, MemberHeard):
             machine.on_echo_reply(event.member.name, None, is_echo=False, now=now())
-        elif isinstance(event, MemberCrashed):
+        elif isinstance(event, MemberCrashed) and event.member.name not in self._foreign:
             machine.on_ended(event.member.name, now=now())
         self._follow_members()
 
+    def _on_message(self, sender: NodeName, data: bytes) -> None:
+        if is_list(data):
+            if sender in self._holder.members:
+                self.connections.on_datagram(sender, data, now=now())
+        elif sender not in self._foreign:
+            self._holder.machine.on_datagram(data, now=now())
+
     def _follow_members(self) -> None:
-        speakers = {}
+        speakers, self._foreign = {}, {}
         for member in self._membership.members:
+            if member.state is MemberState.ALIVE:
+                self._with_other_key.discard(member.name)
+            if addresses := self._holder.cluster.foreign(member.meta):
+                self._foreign[member.name] = addresses
+                if member.name not in self.configured:
+                    self.addresses.pop(member.name, None)
+                continue
             self.addresses[member.name] = member.address.ip
             is_suspected = member.state is MemberState.SUSPECT
             speakers[member.name] = Speaker(PROTOCOL, is_suspected, member.meta == _STARTING)

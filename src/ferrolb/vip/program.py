@@ -26,9 +26,10 @@ from ferrolb.platform.net import (
 from ferrolb.platform.runtime import StartupError, bind_socket, serve_http
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.protocols.records import NodeInterface
+from ferrolb.vip.certificates import expiry_warnings
 from ferrolb.vip.clients import Clients
 from ferrolb.vip.holder import Holder
-from ferrolb.vip.interface import VipInterface
+from ferrolb.vip.interface import VipInterface, wait_for_network
 from ferrolb.vip.pages import pages
 from ferrolb.vip.peers import Peers, read_key
 from ferrolb.vip.predecessor import wait_for_ports
@@ -36,6 +37,8 @@ from ferrolb.vip.readiness import WITHOUT_ETCD, follow_readiness
 from ferrolb.vip.routers import Router
 
 if TYPE_CHECKING:
+    from datetime import datetime
+
     from ferrolb.model import IPAddress, MacAddress
     from ferrolb.protocols.gossip import Keyring
     from ferrolb.vip.options import VipOptions
@@ -61,6 +64,7 @@ async def run_vip(options: VipOptions) -> None:
     async with asyncio.TaskGroup() as group:
         monitoring = group.create_task(monitor.run(), name="interfaces")
         await interfaces_changed.wait()
+        await wait_for_network(options, monitor)
         await wait_for_ports(options, VipInterface(options, monitor.by_index.values()).node_address)
         with closing(_Program(options, monitor, key)) as program:
             program.start(group)
@@ -107,6 +111,7 @@ class _Program:
         self._held: tuple[IPAddress, ...] | None = None
         self._has_let_go = False
         self._server_problem = "the API server has not been checked yet"
+        self._certificate_end: datetime | None = None
 
     def start(self, group: asyncio.TaskGroup) -> None:
         options = self._options
@@ -116,6 +121,7 @@ class _Program:
             peers=self._peers,
             problems=self._problems,
             warnings=self._warnings,
+            certificate_end=lambda: self._certificate_end,
         )
         listener = bind_socket(*options.listen)
         group.create_task(serve_http(app, listener), name="pages")
@@ -217,12 +223,14 @@ class _Program:
                 raise StartupError(interface.refusal)
             was_refused = bool(interface.refusal)
             before, logged = logged, self._problems() + self._warnings()
+            logged += expiry_warnings(self._certificate_end)
             for problem in logged:
                 if problem not in before:
                     get_logger().warning(problem)
 
     def _on_check(self, result: Result) -> None:
         self._server_problem = result.problem
+        self._certificate_end = result.certificate_end or self._certificate_end
         self._holder.on_check(result.check, now=now())
         self._act()
 
@@ -291,8 +299,8 @@ class _Program:
 
     def _warnings(self) -> list[str]:
         """Return what will make a later failure worse."""
-        found = (self._peers.warning, self._clients.warning) if self._holder.has_started else ()
-        return [*filter(None, found)]
+        found = (*self._peers.warnings(), self._clients.warning)
+        return [*filter(None, found)] if self._holder.has_started else []
 
     def _node_at(self, mac: MacAddress) -> NodeName | None:
         ips = addresses_of(mac)

@@ -1,4 +1,4 @@
-"""Asks the local API server for `/readyz`, on one connection for as long as it is ready."""
+"""Asks the local API server for `/readyz`, and regularly connects as a new client would."""
 
 from __future__ import annotations
 
@@ -12,15 +12,25 @@ import h11
 
 from ferrolb.platform.net import listening_addresses
 from ferrolb.platform.timeouts import timeout
+from ferrolb.vip.certificates import end_of_peer, judge_distrust, load_context, refusal
 from ferrolb.vip.server import UNREADY_S, Check
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from datetime import datetime
+    from pathlib import Path
 
     from ferrolb.vip.options import VipOptions
 
 CHECK_S: Final = 0.5
 """Seconds between an answer and the next request for the API server's `/readyz`."""
+
+CHECKS_PER_CONNECTION: Final = 3
+"""An open connection outlasts the server's certificate, and its ability to accept new ones.
+
+These checks take less than `STEADY_S`. So if all certificates expire together, every node has seen
+that before the first server counts as failing.
+"""
 
 MAX_WAITING: Final = 3
 """The most unanswered requests at a time, each on its own connection.
@@ -40,6 +50,7 @@ read `/readyz/shutdown`.
 
 _HEADERS: Final = (("Host", SERVER_NAME), ("User-Agent", "ferrolb-vip"))
 _READ_BYTES: Final = 16_384
+_REFUSED_CLIENT: Final = re.compile(r"ALERT_\w*(CERTIFICATE|UNKNOWN_CA)\w*")
 _FAILED_CHECK: Final = re.compile(rb"^\[-\]([\w/-]{1,80}) failed", re.MULTILINE)
 
 
@@ -48,6 +59,8 @@ class Result(NamedTuple):
 
     check: Check
     problem: str = ""
+    certificate_end: datetime | None = None
+    """When the server's certificate expires, if this check has verified it."""
 
 
 async def follow_readiness(
@@ -92,13 +105,14 @@ async def _first_answer(
 
 
 class _Client:
-    """Makes readiness checks, and keeps its connection while they pass."""
+    """Makes readiness checks, and keeps its connection for a few that pass."""
 
     def __init__(self, options: VipOptions, target: str) -> None:
         self._options = options
         self._get = h11.Request(method="GET", target=target, headers=[*_HEADERS])
         self._streams: tuple[asyncio.StreamReader, asyncio.StreamWriter] | None = None
         self._http = h11.Connection(h11.CLIENT)
+        self._checks_left = 0
 
     def close(self) -> None:
         if self._streams:
@@ -113,7 +127,8 @@ class _Client:
         except TimeoutError:
             pass
         finally:
-            if result.problem or self._http.their_state is not h11.DONE:
+            self._checks_left -= 1
+            if result.problem or self._checks_left <= 0 or self._http.their_state is not h11.DONE:
                 self.close()
         return result
 
@@ -131,32 +146,18 @@ class _Client:
     async def _ask_anew(self) -> Result:
         """Ask on a new connection. The certificates may have been written or renewed by now."""
         options = self._options
-        context, flags = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), f"--ca-file {options.ca_file}"
+        context, unloaded = load_context(options)
+        self._checks_left = CHECKS_PER_CONNECTION
         try:
-            context.load_verify_locations(options.ca_file)
-            if options.client_cert:
-                flags = "--client-cert and --client-key"
-                context.load_cert_chain(options.client_cert, options.client_key, password="")
-        except OSError as error:
-            text = f"cannot load {flags} ({error.strerror}): name the cluster's files, in PEM"
-            return Result(Check.FAILED, text)
-        try:
-            self._streams = await asyncio.open_connection(
+            self._streams = reader, writer = await asyncio.open_connection(
                 *options.api_server, ssl=context, server_hostname=SERVER_NAME
             )
-            result = await self._request(*self._streams)
-        except ssl.SSLCertVerificationError as error:
-            result = Result(
-                Check.FAILED,
-                f"the API server's certificate is not trusted ({error.verify_message}): "
-                "name its authority with --ca-file",
-            )
+            end = end_of_peer(writer)
+            result = (await self._request(reader, writer))._replace(certificate_end=end)
         except (OSError, h11.RemoteProtocolError) as error:
-            host, port = options.api_server
-            result = Result(
-                Check.DOWN if isinstance(error, ConnectionRefusedError) else Check.FAILED,
-                f"no API server answers at {host}, port {port}: start it, or set --api-server",
-            )
+            result = _judge_error(error, options)
+        if unloaded and result.check in (Check.PASSED, Check.UNCHECKED):
+            result = result._replace(check=Check.UNCHECKED, problem=unloaded)
         return _check_listeners(options) or result
 
     async def _request(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> Result:
@@ -169,22 +170,30 @@ class _Client:
                 status = event.status_code
             elif isinstance(event, h11.Data):
                 body = (body + event.data)[:_READ_BYTES]
-        return _judge(status, body)
+        return _judge(status, body, self._options.client_cert)
 
 
 def _late(options: VipOptions) -> Result:
     return Result(Check.LATE, f"the API server has not answered within {options.api_timeout_s:g} s")
 
 
-def _judge(status: int, body: bytes) -> Result:
+def _judge_error(error: Exception, options: VipOptions) -> Result:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return Result(*judge_distrust(error))
+    if isinstance(error, ssl.SSLError) and (alert := _REFUSED_CLIENT.search(str(error))):
+        return Result(Check.UNCHECKED, refusal(alert[0], options.client_cert))
+    host, port = options.api_server
+    return Result(
+        Check.DOWN if isinstance(error, ConnectionRefusedError) else Check.FAILED,
+        f"no API server answers at {host}, port {port}: start it, or set --api-server",
+    )
+
+
+def _judge(status: int, body: bytes, client_cert: Path | None) -> Result:
     if status == HTTPStatus.OK:
         return Result(Check.PASSED)
     if status in {HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN}:
-        return Result(
-            Check.FAILED,
-            f"the API server refuses the check with status {status}: unless it is starting, "
-            "give --client-cert and --client-key, or allow anonymous requests to /readyz",
-        )
+        return Result(Check.UNCHECKED, refusal(f"status {status}", client_cert))
     failed = [name.decode() for name in _FAILED_CHECK.findall(body)]
     if "shutdown" in failed:
         return Result(Check.DOWN, "the API server is shutting down")

@@ -43,6 +43,8 @@ class Check(Enum):
     PASSED = auto()
     LATE = auto()
     """No answer has come within `--api-timeout`. It may still come."""
+    UNCHECKED = auto()
+    """The server answers, but one side refuses the other's credentials; clients may have better."""
     FAILED = auto()
     DOWN = auto()
     """The server's port is closed, it is shutting down, or it does not listen on the address."""
@@ -59,6 +61,8 @@ class Server(Enum):
     """It passes its checks, but an answer has recently been late."""
     CHANGING = ("changing",)
     """Its readiness is unknown, or has changed less than `STEADY_S` ago."""
+    UNCHECKED = ("unready", "unchecked")
+    """It has answered for `STEADY_S`, but this node cannot learn whether it is ready."""
     FAILING = ("unready", "failing")
     """It has passed no check for `STEADY_S`."""
     UNREADY = ("unready",)
@@ -75,7 +79,7 @@ class Server(Enum):
     @property
     def summary(self) -> str:
         """The word for this state in `ferrolb vip status`."""
-        return "slow" if self is Server.SLOW else self.value[0]
+        return self.name.lower() if self in (Server.SLOW, Server.UNCHECKED) else self.value[0]
 
     @property
     def may_keep(self) -> bool:
@@ -89,9 +93,10 @@ class Server(Enum):
 
 
 _REPLACED_BY: Final = {
+    Server.UNCHECKED: (Server.READY,),
     Server.FAILING: (Server.READY,),
-    Server.UNREADY: (Server.READY, Server.SLOW),
-    Server.DOWN: (Server.READY, Server.SLOW, Server.CHANGING),
+    Server.UNREADY: (Server.READY, Server.SLOW, Server.UNCHECKED),
+    Server.DOWN: (Server.READY, Server.SLOW, Server.CHANGING, Server.UNCHECKED),
 }
 _MOST_WORDS_FIRST: Final = sorted(Server, key=lambda state: -len(state.value))
 
@@ -104,11 +109,20 @@ class Checks:
 
     def __init__(self) -> None:
         self.state = Server.CHANGING
-        self._passing_since = self._failing_since = inf
+        self._passing_since = self._failing_since = self._unchecked_since = inf
         self._late_at = -inf
 
     def on_check(self, check: Check, *, now: float) -> None:
         """Update `state`; `now` is monotonic seconds."""
+        is_unchecked = check is Check.UNCHECKED
+        if check is not Check.LATE:
+            self._unchecked_since = min(self._unchecked_since, now) if is_unchecked else inf
+        if is_unchecked and now >= self._unchecked_since + STEADY_S:
+            self.state, self._failing_since = Server.UNCHECKED, inf
+        else:  # a starting server refuses anonymous requests for a moment
+            self._judge(Check.FAILED if is_unchecked else check, now)
+
+    def _judge(self, check: Check, now: float) -> None:
         if check is Check.PASSED:
             self._passing_since, self._failing_since = min(self._passing_since, now), inf
         else:
@@ -142,4 +156,5 @@ class LastChecks:
         self._misses = self._misses + 1 if check is Check.LATE else 0
         has_fallen_silent = self._was_prompt and self._misses >= LAST_MISSES
         self.is_ending |= check in (Check.FAILED, Check.DOWN) or has_fallen_silent
-        self.stays = check is Check.PASSED and not self.is_ending and now >= self.since + STAYS_S
+        answers = check in (Check.PASSED, Check.UNCHECKED)
+        self.stays = answers and not self.is_ending and now >= self.since + STAYS_S

@@ -7,9 +7,10 @@ from ipaddress import ip_address
 from types import SimpleNamespace
 
 import pytest
-from tests.support.tls import abort, pem, serving, signed
+from tests.support.tls import abort, key_pem, pem, serving, signed
 
-from ferrolb.vip.readiness import SERVER_NAME, follow_readiness
+from ferrolb.vip.certificates import expiry_warnings
+from ferrolb.vip.readiness import CHECKS_PER_CONNECTION, SERVER_NAME, follow_readiness
 from ferrolb.vip.server import Check
 
 AUTHORITY = signed("cluster", is_authority=True)
@@ -25,7 +26,17 @@ def failing(*checks):
 
 
 async def reports_of(
-    folder, responses=(b"",), *, name=SERVER_NAME, signer=AUTHORITY, ca="ca.crt", silent=0, count=0
+    folder,
+    responses=(b"",),
+    *,
+    name=SERVER_NAME,
+    signer=AUTHORITY,
+    trusted=AUTHORITY,
+    lasts_s=86400,
+    ca="ca.crt",
+    client_cert=None,
+    silent=0,
+    count=0,
 ):
     """Return `count` reports, or one for each response; each connection gets those in order.
 
@@ -42,15 +53,17 @@ async def reports_of(
                 writer.write(data)
         abort(writer)
 
-    (folder / "ca.crt").write_bytes(pem(AUTHORITY[0]))
-    context, reports = serving(signed(name, authority=signer), folder), asyncio.Queue()
+    (folder / "ca.crt").write_bytes(pem(trusted[0]))
+    shown = signed(name, authority=signer, lasts_s=lasts_s)
+    context, reports = serving(shown, folder), asyncio.Queue()
     async with await asyncio.start_server(answer, "127.0.0.1", 0, ssl=context) as server:
         options = SimpleNamespace(
             api_server=server.sockets[0].getsockname(),
             addresses=[ip_address("127.0.0.1")],
             api_timeout_s=0.05 if silent else 600.0,
             ca_file=folder / ca,
-            client_cert=None,
+            client_cert=client_cert,
+            client_key=None,
         )
         task = asyncio.create_task(follow_readiness(options, reports.put_nowait, pause_s=0))
         seen = [await reports.get() for _ in range(count or len(responses))]
@@ -84,7 +97,7 @@ def test_the_end_of_a_kept_connection_is_no_fault(tmp_path):
 
 def test_a_late_answer_is_asked_for_on_another_connection(tmp_path):
     first, *_, last = asyncio.run(reports_of(tmp_path, [response()], silent=1))
-    assert (first, last.check) == (
+    assert (first[:2], last.check) == (
         (Check.LATE, "the API server has not answered within 0.05 s"),
         Check.PASSED,
     )
@@ -112,3 +125,39 @@ def test_only_a_shutdown_counts_at_once(tmp_path):
 )
 def test_a_problem_is_named(tmp_path, case, words):
     assert words in asyncio.run(reports_of(tmp_path, **case))[0].problem
+
+
+def test_a_connection_serves_only_a_few_checks(tmp_path):
+    responses = [response()] * CHECKS_PER_CONNECTION + [response(503)]
+    assert asyncio.run(reports_of(tmp_path, responses))[-1].check is Check.PASSED
+
+
+INTERMEDIATE = signed("intermediate", authority=AUTHORITY, is_authority=True)
+
+
+@pytest.mark.parametrize(
+    ("case", "check"),
+    [
+        ({"signer": INTERMEDIATE, "trusted": INTERMEDIATE}, Check.PASSED),
+        ({"trusted": INTERMEDIATE}, Check.UNCHECKED),
+        ({"ca": "none"}, Check.UNCHECKED),
+        ({"lasts_s": -60}, Check.FAILED),
+    ],
+)
+def test_only_an_expired_certificate_counts_against_the_server(tmp_path, case, check):
+    assert asyncio.run(reports_of(tmp_path, [response()], **case))[0].check is check
+
+
+@pytest.mark.parametrize(("lasts_s", "words"), [(-60, "has expired on"), (600, "its client CA")])
+def test_a_refused_client_certificate_is_named_with_the_cause(tmp_path, lasts_s, words):
+    certificate, key = signed("client", lasts_s=lasts_s)
+    (file := tmp_path / "client.pem").write_bytes(key_pem(key) + pem(certificate))
+    (report,) = asyncio.run(reports_of(tmp_path, [response(401)], client_cert=file))
+    assert report.check is Check.UNCHECKED
+    assert words in report.problem
+
+
+@pytest.mark.parametrize(("days", "count"), [(29, 1), (31, 0)])
+def test_a_warning_comes_30_days_before_the_certificate_expires(tmp_path, days, count):
+    (report,) = asyncio.run(reports_of(tmp_path, [response()], lasts_s=days * 86400))
+    assert len(expiry_warnings(report.certificate_end)) == count

@@ -144,6 +144,14 @@ spec:
       annotations:
         summary: A control-plane node cannot serve the API server's address.
         description: '{{ $labels.ip }} has no node, or fewer to move to. Run `ferrolb vip status` on the control-plane nodes.'
+    - alert: FerroLBVipCertificateExpires
+      expr: ferrolb_vip_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: An API server's certificate expires within 30 days.
+        description: Renew the certificates of the control-plane node {{ $labels.instance }}.
     - alert: FerroLBWritesFail
       expr: sum by (namespace, resource) (rate(ferrolb_api_writes_total{outcome="error"}[5m])) > 0
       for: 10m

@@ -13,7 +13,7 @@ from ferrolb.model import Community, IPNetwork
 from ferrolb.protocols.bgp import AddressFamily, BgpError, Drop, PathAttributes, SessionTerms, State
 from ferrolb.protocols.bgp.adj_rib_out import AdjRibOut, Outbound
 from ferrolb.protocols.bgp.framing import Framer
-from ferrolb.protocols.bgp.prefixes import decode_prefix, encode_prefix
+from ferrolb.protocols.bgp.prefixes import encode_prefix
 from ferrolb.protocols.bgp.update import decode_update
 
 FAMILIES = frozenset((V4, V6))
@@ -40,6 +40,14 @@ attributes = st.builds(
     local_pref=st.none() | numbers,
     communities=st.frozensets(communities, max_size=5),
 )
+
+
+def decode_prefix(prefix, family):
+    """Convert a prefix from its encoding in a BGP UPDATE to an IP network."""
+    address = prefix[1:].ljust(family.bits // 8, b"\0")
+    if family is AddressFamily.IPV4:
+        return IPv4Network((address, prefix[0]))
+    return IPv6Network((address, prefix[0]))
 
 
 @st.composite

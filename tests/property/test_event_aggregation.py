@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 from typing_extensions import override
 
-from ferrolb.model import EventNote, EventType
-from ferrolb.platform.reconcile.event_text import MAX_MESSAGE_BYTES, MAX_NAME
+from ferrolb.model import MESSAGE_LIMIT_BYTES, EventNote, EventType
+from ferrolb.platform.reconcile.event_text import MAX_NAME
 from ferrolb.platform.reconcile.events import (
     REFRESH_FROM_S,
     REFRESH_GAP_S,
@@ -151,8 +151,8 @@ def test_any_text_gives_a_valid_name_and_a_bounded_message(
     assert write is not None
     assert DNS_SUBDOMAIN.fullmatch(write.key.name)
     assert len(write.key.name) <= MAX_NAME
-    assert len(write.note.message.encode()) <= MAX_MESSAGE_BYTES
-    if len(message.encode()) <= MAX_MESSAGE_BYTES:
+    assert len(write.note.message.encode()) <= MESSAGE_LIMIT_BYTES
+    if len(message.encode()) <= MESSAGE_LIMIT_BYTES:
         assert write.note.message == message
 
 

@@ -33,6 +33,17 @@ OLD_NAMES: Final = {
     "ferrolb.platform.net.LinkMonitor": "ferrolb.platform.net:InterfaceMonitor",
     "ferrolb.platform.runtime.SilenceTeller": "ferrolb.platform.runtime:UnannouncedWarner",
     "ferrolb.platform.runtime.settle": "ferrolb.platform.runtime:freeze_loaded_objects",
+    **{
+        f"ferrolb.{path}": f"ferrolb._compat.functions:{path.rpartition('.')[2]}"
+        for path in (
+            "decisions.announce.explain_unannounced",
+            "decisions.announce.merge_routes",
+            "decisions.election.MARK_WATCHING",
+            "decisions.election.is_watching",
+            "decisions.election.without_interfaces",
+            "platform.kube.find_owner",
+        )
+    },
 }
 """Maps each renamed class or function's old dotted name to its current module and name."""
 
@@ -40,11 +51,15 @@ OLD_METHODS: Final = {
     "ferrolb.decisions.announce.former.Former": {"beside": "with_deletions", "says": "matches"},
     "ferrolb.decisions.announce.unannounced.WarningDelays": {"judge": "update"},
     "ferrolb.decisions.announce.view.View": {
-        "refuses_shared": "ferrolb._compat.views:refuses_shared",
+        "refuses_shared": "ferrolb._compat.methods:refuses_shared",
         "standing": "eligibility",
     },
     "ferrolb.decisions.assign.engine.Engine": {"settle": "on_status_written"},
-    "ferrolb.decisions.ipam.allocator.Allocator": {"hold": "hold_frozen"},
+    "ferrolb.decisions.ipam.allocator.Allocator": {
+        "allocate_additional": "ferrolb._compat.methods:allocate_additional",
+        "hold": "hold_frozen",
+    },
+    "ferrolb.protocols.gossip.membership.Membership": {"attend": "ferrolb._compat.methods:attend"},
     "ferrolb.platform.net.frames.FrameDriver": {
         name: f"ferrolb._compat.probes:{name}" for name in ("ask", "challenge", "probe", "search")
     },

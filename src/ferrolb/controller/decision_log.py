@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.assign import address_request_of, reason_of
 from ferrolb.decisions.ipam import claim_of, is_compatible
-from ferrolb.model import MAX_ADDRESS_COUNT, NO_RULES, Reason
+from ferrolb.model import MAX_ADDRESS_COUNT, NO_RULES, Reason, abbreviate
 from ferrolb.platform.kube import service_from
 
 if TYPE_CHECKING:
@@ -225,7 +225,7 @@ def _ranges(pool: Pool) -> list[str]:
 
 
 def _cut(text: str) -> str:
-    return text if len(text) <= _MAX_TEXT else f"{text[:_MAX_TEXT]}..."
+    return abbreviate(text, _MAX_TEXT)
 
 
 def _without_empty(**fields: object) -> dict[str, object]:

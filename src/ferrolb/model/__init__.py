@@ -38,7 +38,7 @@ from ferrolb.model.classes import (
     parse_classes,
     served_classes,
 )
-from ferrolb.model.event import EventNote, EventType
+from ferrolb.model.event import MESSAGE_LIMIT_BYTES, EventNote, EventType, cut_message
 from ferrolb.model.fitness import FailedInterface, Fitness
 from ferrolb.model.json import Json, JsonArray, JsonObject, array_at, object_at, text_at
 from ferrolb.model.layer2 import (
@@ -95,7 +95,17 @@ from ferrolb.model.service import (
     Service,
 )
 from ferrolb.model.tables import hanging_lines, table_lines
-from ferrolb.model.text import quote, quote_list, quote_short, quote_some, read_boolean
+from ferrolb.model.text import (
+    abbreviate,
+    clip,
+    join_some,
+    quote,
+    quote_list,
+    quote_short,
+    quote_some,
+    read_boolean,
+)
+from ferrolb.model.token_bucket import TokenBucket
 from ferrolb.model.verdict import AddressRule, PoolVerdict, Reason, Verdict
 
 __all__ = [
@@ -112,6 +122,7 @@ __all__ = [
     "MAINTENANCE_ANNOTATION",
     "MAX_ADDRESS_COUNT",
     "MAX_EXTERNAL_IPS",
+    "MESSAGE_LIMIT_BYTES",
     "NEXT_DELETION_S",
     "NO_CLASS",
     "NO_RULES",
@@ -174,9 +185,13 @@ __all__ = [
     "Service",
     "ServiceAllocation",
     "ServiceKey",
+    "TokenBucket",
     "Verdict",
     "Withheld",
+    "abbreviate",
     "array_at",
+    "clip",
+    "cut_message",
     "describe_classes",
     "families_of",
     "family_of",
@@ -185,6 +200,7 @@ __all__ = [
     "is_maintenance",
     "is_served",
     "is_virtual_router",
+    "join_some",
     "label_keys",
     "object_at",
     "other_family",

@@ -1,11 +1,11 @@
-"""Quoting as MetalLB's messages have it (Go's `%q`)."""
+"""Quoting as MetalLB's messages have it (Go's `%q`), and the shortening of texts and lists."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
 _SHORT_CHARS: Final = 128
 """Characters of a user's value that a message repeats; the remedy after it must still fit."""
@@ -41,13 +41,30 @@ def quote_list(values: Iterable[object]) -> str:
 
 def quote_short(text: str) -> str:
     """Return the text as `quote` does, but only the beginning of a long one."""
-    return quote(text if len(text) <= _SHORT_CHARS else f"{text[:_SHORT_CHARS]}...")
+    return quote(abbreviate(text, _SHORT_CHARS))
 
 
 def quote_some(values: Sequence[object]) -> str:
     """Return `"a", "b" and 3 more`: the first few values, and the number of the others."""
-    text = ", ".join(quote_short(str(value)) for value in values[:_SOME])
-    return f"{text} and {len(values) - _SOME} more" if len(values) > _SOME else text
+    return join_some(values, _SOME, show=quote_short)
+
+
+def join_some(
+    values: Sequence[object], limit: int, *, by: str = ", ", show: Callable[[str], str] = str
+) -> str:
+    """Return `a, b and 3 more`: the first `limit` values, and the number of the others."""
+    text = by.join(show(str(value)) for value in values[:limit])
+    return f"{text} and {len(values) - limit} more" if len(values) > limit else text
+
+
+def abbreviate(text: str, kept: int) -> str:
+    """Return the first `kept` characters, followed by three dots if there are more."""
+    return text if len(text) <= kept else f"{text[:kept]}..."
+
+
+def clip(text: str, limit: int) -> str:
+    """Return at most `limit` characters, of which the last is an ellipsis if there are more."""
+    return text if len(text) <= limit else text[: limit - 1] + "…"
 
 
 def _escape(char: str) -> str:

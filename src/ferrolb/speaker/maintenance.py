@@ -10,6 +10,7 @@ from ferrolb.model import (
     EventNote,
     EventType,
     is_maintenance,
+    join_some,
     quote,
 )
 from ferrolb.platform.kube import NODES
@@ -120,11 +121,9 @@ def explain(text: str, kept: Collection[ServiceKey]) -> EventNote | None:
         return EventNote(
             EventType.NORMAL, "addressesHandedOver", "no Service is announced from this node"
         )
-    rest = len(kept) - MAX_NAMES
-    names = " ".join(quote(str(key)) for key in list(kept)[:MAX_NAMES])
-    more = f" and {rest} more" if rest > 0 else ""
+    names = join_some([*kept], MAX_NAMES, by=" ", show=quote)
     return EventNote(
         EventType.WARNING,
         "addressesKept",
-        f"still announced from this node, as no other may: {names}{more}",
+        f"still announced from this node, as no other may: {names}",
     )

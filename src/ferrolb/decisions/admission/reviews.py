@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import object_at
+from ferrolb.model import clip, object_at
 
 if TYPE_CHECKING:
     from ferrolb.decisions.config import ConfigError, Issue
@@ -58,7 +58,7 @@ class Refusal:
     @classmethod
     def of(cls, error: ConfigError | Issue) -> Refusal:
         """Convert a configuration error to a refusal, shortening long texts."""
-        return cls(_clip(error.path, MAX_REFUSAL_CHARS), _clip(error.text, MAX_REFUSAL_CHARS))
+        return cls(clip(error.path, MAX_REFUSAL_CHARS), clip(error.text, MAX_REFUSAL_CHARS))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,7 +102,7 @@ def answer(review: Review, decision: Decision) -> JsonObject:
     response: JsonObject = {"uid": review.uid, "allowed": decision.is_allowed}
     if decision.warnings:
         response["warnings"] = [
-            _clip(text, MAX_WARNING_CHARS) for text in decision.warnings[:MAX_REPORTED]
+            clip(text, MAX_WARNING_CHARS) for text in decision.warnings[:MAX_REPORTED]
         ]
     if decision.is_allowed:
         response["status"] = {"code": 200}
@@ -135,7 +135,3 @@ def answer_to_unreadable(bad: BadReview) -> JsonObject:
 
 def _review(response: JsonObject) -> JsonObject:
     return {"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": response}
-
-
-def _clip(text: str, limit: int) -> str:
-    return text if len(text) <= limit else text[: limit - 1] + "…"

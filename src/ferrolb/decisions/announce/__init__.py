@@ -7,7 +7,7 @@ router. Wire formats are handled elsewhere.
 
 from __future__ import annotations
 
-from ferrolb.decisions.announce.coverage import explain_unannounced, find_unannounced
+from ferrolb.decisions.announce.coverage import find_unannounced
 from ferrolb.decisions.announce.decision import (
     Announce,
     Judgement,
@@ -56,7 +56,6 @@ from ferrolb.decisions.announce.routes import (
     Advertise,
     decide_routes,
     is_giving_way,
-    merge_routes,
     routes_by_peer,
 )
 from ferrolb.decisions.announce.sharers import Joint, Sharers
@@ -120,7 +119,6 @@ __all__ = [
     "decide",
     "decide_routes",
     "deliver",
-    "explain_unannounced",
     "explain_undelivered",
     "explain_unrouted",
     "failed_interfaces",
@@ -134,7 +132,6 @@ __all__ = [
     "is_shared",
     "judge",
     "keyed_parts",
-    "merge_routes",
     "node_assigned",
     "node_matters",
     "not_announced",

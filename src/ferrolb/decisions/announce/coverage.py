@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce.events import cut
 from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.ranking import is_shared
 from ferrolb.decisions.announce.unannounced import Unannounced, UnannouncedReason
 from ferrolb.decisions.announce.unrouted import explain_unrouted
 from ferrolb.decisions.announce.verdict import NodeRule
 from ferrolb.decisions.announce.view import Hindrance, interfaces_of
-from ferrolb.model import EXCLUDE_LABEL, quote, quote_list, quote_some
+from ferrolb.model import EXCLUDE_LABEL, cut_message, join_some, quote, quote_list, quote_some
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -35,19 +34,6 @@ _WORDS: Final = {
     NodeRule.NOT_A_MEMBER: "no speaker there",
     NodeRule.NO_ENDPOINT: "no usable endpoint there, which the policy Local asks for",
 }
-
-
-def explain_unannounced(
-    service: Service,
-    endpoints: Endpoints | None,
-    view: View,
-    *,
-    reach: Mapping[PoolName, Sequence[BgpReach]] | None = None,
-    advice: str = "",
-) -> str | None:
-    """Return why no node may announce the Service, as text; see `find_unannounced`."""
-    found = find_unannounced(service, endpoints, view, reach=reach, advice=advice)
-    return None if found is None else found.message
 
 
 def find_unannounced(
@@ -93,7 +79,7 @@ def find_unannounced(
     if why is None:
         return None
     return Unannounced(
-        why.reason, cut(f"no node may announce {quote_list(addresses)}: {why.message}")
+        why.reason, cut_message(f"no node may announce {quote_list(addresses)}: {why.message}")
     )
 
 
@@ -178,6 +164,4 @@ def _listed(advertisements: Sequence[L2Advertisement]) -> str:
 
 
 def _some(names: Sequence[str]) -> str:
-    rest = len(names) - MAX_NAMES
-    text = " ".join(quote(name) for name in names[:MAX_NAMES])
-    return f"{text} and {rest} more" if rest > 0 else text
+    return join_some(names, MAX_NAMES, by=" ", show=quote)

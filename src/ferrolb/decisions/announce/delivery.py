@@ -5,8 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from ferrolb.decisions.announce.events import cut
-from ferrolb.model import quote
+from ferrolb.model import cut_message, quote
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -101,7 +100,7 @@ def explain_undelivered(delivery: Delivery, others: OtherNodes) -> str | None:
                 f"node {quote(others.node)} cannot announce {quote(address)} to any router, "
                 f"and no other node is known to: {'; '.join(causes)}"
             )
-    return cut(". ".join(lines)) or None
+    return cut_message(". ".join(lines)) or None
 
 
 def _explain_password(others: OtherNodes) -> str | None:
@@ -125,7 +124,9 @@ def _explain_password(others: OtherNodes) -> str | None:
     if replace(others, bgp=replace(bgp, peers=tuple(found))).has_earlier_reporter():
         return None
     causes = "; ".join(f"BGPPeer {quote(peer.name)}: {error}" for peer, error in found.items())
-    return cut(f"node {quote(others.node)} cannot announce the Service to any router: {causes}")
+    return cut_message(
+        f"node {quote(others.node)} cannot announce the Service to any router: {causes}"
+    )
 
 
 def _is_served(address: IPAddress, others: OtherNodes, *, is_family: bool) -> bool:

@@ -13,11 +13,6 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress, NodeName
     from ferrolb.protocols.arp_ndp import Twins
 
-MESSAGE_LIMIT_BYTES: Final = 1024
-"""The API server's limit on an event's message, in bytes of UTF-8."""
-
-_ELLIPSIS: Final = "..."
-
 IPVS_INTERFACE: Final = "kube-ipvs0"
 """The interface on which kube-proxy in IPVS mode configures all Service addresses."""
 
@@ -148,12 +143,3 @@ def speaker_lacks_api(node: NodeName) -> EventNote:
 def not_announced(explanation: str) -> EventNote:
     """Return the warning that no node may announce an address."""
     return EventNote(EventType.WARNING, "notAnnounced", explanation)
-
-
-def cut(message: str) -> str:
-    """Truncate an event's message to `MESSAGE_LIMIT_BYTES`, ending it with an ellipsis."""
-    encoded = message.encode(errors="replace")
-    if len(encoded) <= MESSAGE_LIMIT_BYTES:
-        return message
-    kept = encoded[: MESSAGE_LIMIT_BYTES - len(_ELLIPSIS)]
-    return kept.decode(errors="ignore") + _ELLIPSIS

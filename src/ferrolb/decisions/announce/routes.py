@@ -152,13 +152,6 @@ def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
     return replace(wanted, routes=routes)
 
 
-def merge_routes(
-    told: Iterable[Advertise], peers: Iterable[BgpPeer]
-) -> dict[str, tuple[Route, ...]]:
-    """Merge the routes of these decisions by BGPPeer name, with one route per prefix."""
-    return routes_by_peer((decision.routes for decision in told), peers)
-
-
 def routes_by_peer(
     services: Iterable[Mapping[str, tuple[Route, ...]]], peers: Iterable[BgpPeer]
 ) -> dict[str, tuple[Route, ...]]:

@@ -14,7 +14,6 @@ from ferrolb.decisions.assign.condition import (
     refusal_text,
 )
 from ferrolb.decisions.assign.engine import Engine
-from ferrolb.decisions.assign.events import MESSAGE_LIMIT_BYTES
 from ferrolb.decisions.assign.ignored import explain_other_class, meant_annotation
 from ferrolb.decisions.assign.near_misses import find_near_misses
 from ferrolb.decisions.assign.outcome import Outcome
@@ -22,6 +21,7 @@ from ferrolb.decisions.assign.shadow import Shadow
 from ferrolb.decisions.assign.urgency import Urgency
 from ferrolb.decisions.assign.uses import uses_of_node, uses_of_service
 from ferrolb.decisions.ipam import Breach
+from ferrolb.model import MESSAGE_LIMIT_BYTES
 
 __all__ = [
     "MESSAGE_LIMIT_BYTES",

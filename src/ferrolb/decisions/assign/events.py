@@ -15,6 +15,7 @@ from ferrolb.model import (
     EventType,
     Reason,
     ServiceKey,
+    cut_message,
     quote,
     quote_list,
     quote_short,
@@ -26,10 +27,6 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.ipam import ForeignUse, Refused
     from ferrolb.model import IPAddress, PoolName, PoolSet, RequestedAddress, Withheld
-
-MESSAGE_LIMIT_BYTES: Final = 1024
-"""The API server's limit on an event's message, in bytes of UTF-8. Messages quote user input, so
-any of them may need truncating."""
 
 NO_POOLS_TEXT: Final = "no address pools are configured"
 """The reason given for a failed address assignment when no pool is configured."""
@@ -59,8 +56,6 @@ _ADVICE: Final = {
     UseKind.NODE: "its ports that the Service does not use are reachable at that address, too",
     UseKind.SUBNET_ROUTERS: "a router may answer in place of the Service (RFC 4291 section 2.6.1)",
 }
-
-_ELLIPSIS: Final = "..."
 
 
 def allocation_failed(key: ServiceKey, error: str) -> EventNote:
@@ -288,16 +283,8 @@ def search_error(refused: Refused, namespace: str = "") -> str:
 
 
 def _normal(reason: str, message: str) -> EventNote:
-    return EventNote(EventType.NORMAL, reason, _cut(message))
+    return EventNote(EventType.NORMAL, reason, cut_message(message))
 
 
 def _warn(reason: str, message: str) -> EventNote:
-    return EventNote(EventType.WARNING, reason, _cut(message))
-
-
-def _cut(message: str) -> str:
-    encoded = message.encode(errors="replace")
-    if len(encoded) <= MESSAGE_LIMIT_BYTES:
-        return message
-    kept = encoded[: MESSAGE_LIMIT_BYTES - len(_ELLIPSIS)]
-    return kept.decode(errors="ignore") + _ELLIPSIS
+    return EventNote(EventType.WARNING, reason, cut_message(message))

@@ -8,7 +8,7 @@ from ferrolb.decisions.config.frr_neighbors import frr_endpoints
 from ferrolb.decisions.config.path_annotations import MED, PREPEND
 from ferrolb.decisions.config.reading import object_name
 from ferrolb.decisions.config.state import Condition, ConditionReason
-from ferrolb.model import object_at
+from ferrolb.model import join_some, object_at
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -171,6 +171,4 @@ def _left(configuration: Json, peers: Sequence[BgpPeer]) -> str:
 
 
 def _names(found: Sequence[BgpPeer | BgpAdvertisement]) -> str:
-    names = sorted(resource.name for resource in found)
-    more = len(names) - _NAMES_SHOWN
-    return " ".join(names[:_NAMES_SHOWN]) + (f" and {more} more" if more > 0 else "")
+    return join_some(sorted(resource.name for resource in found), _NAMES_SHOWN, by=" ")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.addresses import BadEntry, parse_entry
 from ferrolb.decisions.config.slips import SLIPS, Slip, odd_characters, plain
-from ferrolb.model import BadAddress, parse_address, quote
+from ferrolb.model import BadAddress, abbreviate, parse_address, quote
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -139,7 +139,7 @@ def _unmendable_address(text: str) -> str:
 
 
 def _short(text: str) -> str:
-    short = text if len(text) <= _SHORT_CHARS else f"{text[:_SHORT_CHARS]}..."
+    short = abbreviate(text, _SHORT_CHARS)
     return short if short.isprintable() else quote(short)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from ferrolb.model import ObjectRef, quote
+from ferrolb.model import ObjectRef, clip, quote
 
 MAX_MESSAGE_CHARS: Final = 1024
 """The length limit for a configuration error's message.
@@ -84,16 +84,16 @@ def errors_of(ref: ObjectRef, issues: list[Issue]) -> tuple[ConfigError, ...]:
     errors = [
         ConfigError(
             object=ref,
-            path=_clip(issue.path, MAX_PATH_CHARS),
-            message=_clip(issue.message, MAX_MESSAGE_CHARS),
+            path=clip(issue.path, MAX_PATH_CHARS),
+            message=clip(issue.message, MAX_MESSAGE_CHARS),
             transient=issue.transient,
-            cause=_clip(issue.cause, MAX_CAUSE_CHARS),
+            cause=clip(issue.cause, MAX_CAUSE_CHARS),
         )
         for issue in issues[:MAX_ERRORS_PER_OBJECT]
     ]
     left_out = len(issues) - len(errors)
     if left_out:
-        text = _clip(f"{ref}: {left_out} more errors", MAX_MESSAGE_CHARS)
+        text = clip(f"{ref}: {left_out} more errors", MAX_MESSAGE_CHARS)
         errors.append(ConfigError(object=ref, path="", message=text))
     return tuple(errors)
 
@@ -103,8 +103,8 @@ def remarks_of(ref: ObjectRef, issues: list[Issue]) -> tuple[ConfigRemark, ...]:
     remarks = [
         ConfigRemark(
             object=ref,
-            path=_clip(issue.path, MAX_PATH_CHARS),
-            message=_clip(issue.message, MAX_MESSAGE_CHARS),
+            path=clip(issue.path, MAX_PATH_CHARS),
+            message=clip(issue.message, MAX_MESSAGE_CHARS),
         )
         for issue in issues[:MAX_ERRORS_PER_OBJECT]
     ]
@@ -117,9 +117,5 @@ def remarks_of(ref: ObjectRef, issues: list[Issue]) -> tuple[ConfigRemark, ...]:
 def _text(message: str, cause: str) -> str:
     if not cause:
         return message
-    cause = _clip(cause, MAX_CAUSE_CHARS)
-    return f"{_clip(message, MAX_MESSAGE_CHARS - len(cause) - 2)}: {cause}"
-
-
-def _clip(text: str, limit: int) -> str:
-    return text if len(text) <= limit else text[: limit - 1] + "…"
+    cause = clip(cause, MAX_CAUSE_CHARS)
+    return f"{clip(message, MAX_MESSAGE_CHARS - len(cause) - 2)}: {cause}"

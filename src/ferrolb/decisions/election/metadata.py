@@ -22,9 +22,6 @@ A speaker with a higher number supports the earlier rules too. MetalLB's speaker
 metadata, nor do FerroLB releases from before this word was introduced.
 """
 
-MARK_WATCHING: Final = b"ferrolb/2"
-"""The first word of gossip metadata in FerroLB up to 0.5, if fast failure detection is on."""
-
 DRAINS: Final = b" +drain"
 """The gossip metadata flag of a speaker that avoids nodes with terminating endpoints.
 
@@ -46,21 +43,6 @@ def knows_preferences(mark: bytes) -> bool:
     speakers that started at different times could elect different nodes.
     """
     return _MARK.fullmatch(mark) is not None
-
-
-def is_watching(mark: bytes) -> bool:
-    """Return whether gossip metadata comes from FerroLB up to 0.5 with fast failure detection."""
-    found = _MARK.fullmatch(mark)
-    return found is not None and int(found[1]) > 1
-
-
-def without_interfaces(mark: bytes, names: Iterable[str]) -> bytes:
-    """Return gossip metadata that lists a speaker's unusable interfaces: `ferrolb/1 -eth1`.
-
-    Spaces are safe separators, since interface names cannot contain any. Names that would exceed
-    the metadata's size limit are left out.
-    """
-    return shortened(with_lost(mark, names)).removesuffix(_MORE)
 
 
 def with_lost(metadata: bytes, names: Iterable[str]) -> bytes:

@@ -384,11 +384,6 @@ class Allocator:
         verdict = self._with_cause(why_not(claim, state, found), claim)
         return none_available(verdict, claim.family if any(found) else None)
 
-    def allocate_additional(self, claim: Claim) -> Assigned | Refused:
-        """Give a Service that holds addresses of one family one of the other."""
-        version = self._allocations[claim.key].ips[0].version
-        return self.allocate_another(claim, other_family(version))
-
     def allocate_another(
         self,
         claim: Claim,

@@ -17,7 +17,6 @@ from ferrolb.diagnostics.collect.intent import (
     find_kind,
     parse_target,
     read_applied,
-    read_manifests,
 )
 from ferrolb.diagnostics.collect.live import LiveSource
 from ferrolb.diagnostics.collect.migrating import read_migration
@@ -54,7 +53,6 @@ __all__ = [
     "read_change",
     "read_documents",
     "read_everything",
-    "read_manifests",
     "read_migration",
     "read_pod_logs",
     "read_saved_logs",

@@ -107,11 +107,6 @@ def parse_target(text: str) -> Target:
     return Target(resource.kind, "".join(names[:-1]), names[-1])
 
 
-def read_manifests(name: str, *, is_recursive: bool = False) -> list[JsonObject]:
-    """Return what `kubectl apply -f NAME` would read; raise `SurveyError` if it would fail."""
-    return read_applied([name], is_recursive=is_recursive)
-
-
 def read_applied(
     files: Sequence[str], kustomizations: Sequence[str] = (), *, is_recursive: bool = False
 ) -> list[JsonObject]:

@@ -7,6 +7,8 @@ from enum import StrEnum
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.model import clip
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
@@ -107,5 +109,4 @@ def different(
 
 
 def _text(values: Iterable[object]) -> str:
-    text = ", ".join(sorted(map(str, values))) or "none"
-    return text if len(text) <= MAX_TEXT_CHARS else text[: MAX_TEXT_CHARS - 1] + "…"
+    return clip(", ".join(sorted(map(str, values))) or "none", MAX_TEXT_CHARS)

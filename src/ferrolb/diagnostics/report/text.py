@@ -6,6 +6,8 @@ import re
 import shlex
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.model import join_some
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
@@ -43,9 +45,7 @@ def at_a_cost(cost: str, *commands: str) -> tuple[str, ...]:
 
 def name_some(names: Iterable[object]) -> str:
     """Return the first names and a count of the rest, such as `a, b, c and 2 more`."""
-    texts = [str(name) for name in names]
-    shown = ", ".join(texts[:_NAMES_SHOWN])
-    return f"{shown} and {len(texts) - _NAMES_SHOWN} more" if texts[_NAMES_SHOWN:] else shown
+    return join_some([*names], _NAMES_SHOWN)
 
 
 def count_of(number: int, noun: str) -> str:

@@ -12,6 +12,7 @@ import markupsafe
 
 from ferrolb.diagnostics.report import count_of, escape, merge_unknown
 from ferrolb.diagnostics.ui.strips import MAX_CELLS
+from ferrolb.model import abbreviate
 
 if TYPE_CHECKING:
     from ferrolb.diagnostics.ui.messages import Question
@@ -48,8 +49,7 @@ def _as_text(value: object) -> object:
 
 
 def _cut(value: object) -> str:
-    text = str(value)
-    return text if len(text) <= _MAX_CHARS else f"{text[:_MAX_CHARS]}..."
+    return abbreviate(str(value), _MAX_CHARS)
 
 
 def _unbroken(text: str) -> markupsafe.Markup:

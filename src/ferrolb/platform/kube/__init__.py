@@ -88,7 +88,7 @@ from ferrolb.platform.kube.errors import (
 from ferrolb.platform.kube.jitter import half_to_full
 from ferrolb.platform.kube.login.access import Access, load_access
 from ferrolb.platform.kube.login.key_pair import load_key_pair
-from ferrolb.platform.kube.pods import each_pod, find_owner, find_pod, list_pods
+from ferrolb.platform.kube.pods import each_pod, find_pod, list_pods
 from ferrolb.platform.kube.resource import (
     ADDRESS_POOLS,
     BFD_PROFILES,
@@ -307,7 +307,6 @@ __all__ = [
     "each_page",
     "each_pod",
     "endpoints_from",
-    "find_owner",
     "find_pod",
     "find_subject",
     "half_to_full",

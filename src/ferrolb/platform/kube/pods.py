@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.kube.api.client import ListOptions, decode_answer
 from ferrolb.platform.kube.api.paging import each_page
-from ferrolb.platform.kube.decoding.service_status_objects import PodOwner
 from ferrolb.platform.kube.decoding.speaker_objects import PodObject, decode_pod
 from ferrolb.platform.kube.errors import NotFoundError
 from ferrolb.platform.kube.resource import PODS
@@ -58,13 +57,3 @@ async def find_pod(client: ApiClient, *, namespace: str, name: str) -> PodObject
     except NotFoundError:
         return None
     return decode_answer(answer, decode_pod, what=f"the Pod {name}")
-
-
-async def find_owner(client: ApiClient, *, namespace: str, pod: str) -> PodOwner | None:
-    """Return a Pod as an owner of objects; None where it does not exist.
-
-    Raises:
-        ApiError: the API refused or could not be reached.
-    """
-    found = await find_pod(client, namespace=namespace, name=pod)
-    return None if found is None else PodOwner(found.metadata.name, found.metadata.uid)

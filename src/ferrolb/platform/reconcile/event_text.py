@@ -1,4 +1,4 @@
-"""What an Event is called, and how long its message may be."""
+"""What an Event is called."""
 
 from __future__ import annotations
 
@@ -9,14 +9,10 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from ferrolb.model import EventNote
 
-MAX_MESSAGE_BYTES: Final = 1024
-"""The size at which an Event's message is cut; it may quote an annotation of 256 KiB."""
-
 MAX_NAME: Final = 253
 """The longest name of an Event, in characters: that of a DNS subdomain."""
 
 _HASH_BYTES: Final = 8
-_ELLIPSIS: Final = b"..."
 _NOT_IN_NAME: Final = re.compile(r"[^a-z0-9.-]")
 
 
@@ -44,12 +40,3 @@ def event_name(name: str, digest: bytes) -> str:
     text = _NOT_IN_NAME.sub("-", name.lower())[: MAX_NAME - len(suffix) - 1]
     labels = (label.strip("-") for label in text.split("."))
     return ".".join([*(label for label in labels if label), suffix])
-
-
-def cut_message(message: str) -> str:
-    """Return the message, cut between two characters if it is too long."""
-    data = message.encode("utf-8", "replace")
-    if len(data) <= MAX_MESSAGE_BYTES:
-        return data.decode("utf-8")
-    kept = data[: MAX_MESSAGE_BYTES - len(_ELLIPSIS)]
-    return (kept + _ELLIPSIS).decode("utf-8", "ignore")

@@ -13,8 +13,9 @@ from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final, Generic, NamedTuple, TypeAlias, TypeVar
 
+from ferrolb.model import TokenBucket, cut_message
 from ferrolb.model.deadlines import DueQueue
-from ferrolb.platform.reconcile.event_text import cut_message, event_digest, event_name
+from ferrolb.platform.reconcile.event_text import event_digest, event_name
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -144,12 +145,6 @@ class _Entry:
 
 
 @dataclass(slots=True)
-class _Bucket:
-    tokens: float
-    at: float
-
-
-@dataclass(slots=True)
 class _Similar:
     at: float
     messages: set[bytes] = field(default_factory=set)
@@ -191,7 +186,7 @@ class EventAggregator:
         self._limits = limits if limits is not None else EventLimits()
         self._known: _Recent[EventKey, _Entry] = _Recent(self._limits.known)
         self._similar: _Recent[tuple[_Identity, str, str], _Similar] = _Recent(self._limits.known)
-        self._buckets: _Recent[tuple[_Identity, str], _Bucket] = _Recent(self._limits.known)
+        self._buckets: _Recent[tuple[_Identity, str], TokenBucket] = _Recent(self._limits.known)
         self._deleted: set[tuple[str, str, str]] = set()  # kind, namespace, name
         # An entry is in at most one of these two, and may have left _known.
         self._pending: OrderedDict[EventKey, _Entry] = OrderedDict()
@@ -377,13 +372,8 @@ class EventAggregator:
         return False
 
     def _allow(self, key: tuple[_Identity, str], *, now: float) -> bool:
-        bucket = self._buckets.get(key, lambda: _Bucket(BURST, now))
-        bucket.tokens = min(BURST, bucket.tokens + (now - bucket.at) / REFILL_S)
-        bucket.at = now
-        if bucket.tokens < 1:
-            return False
-        bucket.tokens -= 1
-        return True
+        bucket = self._buckets.get(key, lambda: TokenBucket(burst=BURST, interval_s=REFILL_S))
+        return bucket.take(now=now)
 
     def _enqueue(self, entry: _Entry) -> Admission:
         if entry.key in self._in_flight:

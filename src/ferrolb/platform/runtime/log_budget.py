@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
+from ferrolb.model import TokenBucket
+
 _DAY_S: Final = 86_400
 
 _BURST: Final = 0.3
@@ -37,9 +39,9 @@ class LogBudget:
     """
 
     def __init__(self, bytes_per_day: int) -> None:
-        self._left = self._burst = _BURST * bytes_per_day
-        self._rate = (bytes_per_day - self._burst) / _DAY_S
-        self._filled_at = self._window_ends = float("-inf")
+        burst = _BURST * bytes_per_day
+        self._bytes = TokenBucket(burst=burst, interval_s=_DAY_S / max(1, bytes_per_day - burst))
+        self._window_ends = float("-inf")
         self._counts: dict[str, int] = {}
 
     def reserve_for(self, subject: str, *, now: float) -> float:
@@ -57,9 +59,4 @@ class LogBudget:
 
     def spend(self, size: int, *, reserve: float, now: float) -> bool:
         """Take `size` bytes of the log budget if `reserve` remains; return whether it did."""
-        self._left = min(self._burst, self._left + (now - self._filled_at) * self._rate)
-        self._filled_at = now
-        if self._left - size < reserve * self._burst:
-            return False
-        self._left -= size
-        return True
+        return self._bytes.take(size, leaving=reserve * self._bytes.burst, now=now)

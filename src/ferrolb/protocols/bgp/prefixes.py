@@ -5,13 +5,11 @@ Routes are kept in this form: it is small, quick to compare, and ready to be sen
 
 from __future__ import annotations
 
-from ipaddress import IPv4Network, IPv6Network
 from typing import TYPE_CHECKING, NewType
-
-from ferrolb.protocols.bgp.constants import AddressFamily
 
 if TYPE_CHECKING:
     from ferrolb.model import IPNetwork
+    from ferrolb.protocols.bgp.constants import AddressFamily
 
 Prefix = NewType("Prefix", bytes)
 
@@ -24,14 +22,6 @@ def encode_prefix(network: IPNetwork) -> Prefix:
     """Return the wire form of a network."""
     length = network.prefixlen
     return Prefix(bytes((length,)) + network.network_address.packed[: (length + 7) // 8])
-
-
-def decode_prefix(prefix: Prefix, family: AddressFamily) -> IPNetwork:
-    """Convert a prefix from its encoding in a BGP UPDATE to an IP network."""
-    address = prefix[1:].ljust(family.bits // 8, b"\0")
-    if family is AddressFamily.IPV4:
-        return IPv4Network((address, prefix[0]))
-    return IPv6Network((address, prefix[0]))
 
 
 def read_prefixes(data: bytes, start: int, end: int, family: AddressFamily) -> list[Prefix]:

@@ -221,14 +221,6 @@ class Membership:
         if self._detector is not None:
             context.set_timer(BEAT, now + context.random.random() * PING_S)
 
-    def attend(self, names: Iterable[NodeName]) -> None:
-        """Set additional members to ping many times a second, even if they are considered dead.
-
-        This has no effect unless `watch` has enabled fast failure detection.
-        """
-        if self._detector is not None:
-            self._detector.attended = tuple(names)
-
     def ping(self, name: NodeName, *, now: float) -> None:  # noqa: ARG002 - a released parameter
         """Ping a known member once, even a dead one; its reply causes a `MemberHeard` event."""
         if name != self._context.name and (node := self._roster.find(name)) is not None:

@@ -6,8 +6,8 @@ from itertools import pairwise
 
 import pytest
 
-from ferrolb.model import EventNote, EventType
-from ferrolb.platform.reconcile.event_text import MAX_MESSAGE_BYTES, MAX_NAME
+from ferrolb.model import MESSAGE_LIMIT_BYTES, EventNote, EventType
+from ferrolb.platform.reconcile.event_text import MAX_NAME
 from ferrolb.platform.reconcile.events import (
     BURST,
     COMBINED_PREFIX,
@@ -232,12 +232,12 @@ def test_any_name_gives_a_valid_bounded_event_name(driver: Driver, name: str) ->
 
 
 def test_a_message_of_the_allowed_length_is_whole(driver: Driver) -> None:
-    assert driver.say(warning("x" * MAX_MESSAGE_BYTES)).note.message == "x" * MAX_MESSAGE_BYTES
+    assert driver.say(warning("x" * MESSAGE_LIMIT_BYTES)).note.message == "x" * MESSAGE_LIMIT_BYTES
 
 
 def test_a_longer_message_is_cut_between_characters(driver: Driver) -> None:
-    message = driver.say(warning("é" * MAX_MESSAGE_BYTES)).note.message
-    assert len(message.encode()) <= MAX_MESSAGE_BYTES
+    message = driver.say(warning("é" * MESSAGE_LIMIT_BYTES)).note.message
+    assert len(message.encode()) <= MESSAGE_LIMIT_BYTES
     assert message == "é" * 510 + "..."
 
 

@@ -241,7 +241,6 @@ test-rootless: $(STAMP) ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## the te
 test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
 test-upgrades: $(NODES) ; @$(RUN_PYTEST) tests/nodes/test_upgrades.py ## from each earlier release to this one and back, under traffic (as root)
 test-vip: $(STAMP) envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## vip under systemd, with expiring certificates, other keys and earlier releases (as root)
-test-variants: ; $(LONG) $(MAKE) -k test test-simulation test-lab test-tools envtest ## the repetitions and variants that CI leaves out (needs Go)
 
 test-assignments: has-metallb $(STAMP) ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300
 	@$(IN_VENV) FERROLB_SEQUENCES=$(or $(SEQUENCES),300) $(BIN)/pytest -qs tests/interop/test_assignments.py $(ARGS)
@@ -270,3 +269,7 @@ test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second r
 
 test-pythons: $(STAMP) ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
 	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)
+
+test-variants: $(NODES) ## the repetitions and variants that CI leaves out (as root, needs Go)
+	$(LONG) $(MAKE) -k test test-simulation test-lab test-tools envtest test-kubernetes
+	@$(LONG) FERROLB_TEST_NODES=1 $(RUN_PYTEST) -m long tests/nodes

@@ -9,8 +9,11 @@ if [ $# -gt 0 ]; then
   exec .venv/bin/pytest "$@"
 fi
 
-tests=(tests/envtest tests/roles tests/integration/test_{controller,l2_status,manifest}.py tests/e2e tests/contract)
-if [ "${FERROLB_TEST_PROFILE:-}" = long ]; then # what has hardly ever found a difference
-  tests+=(tests/integration/test_{request_counts,not_announced}.py tests/lab/test_speakers.py tests/tools/demo/test_demo.py)
+tests=(tests/envtest tests/roles tests/integration/test_manifest.py tests/e2e)
+if [ "${FERROLB_TEST_PROFILE:-}" = long ]; then # CI runs these on the dev API server
+  tests+=(tests/integration/test_{controller,l2_status,request_counts,not_announced}.py tests/lab/test_speakers.py tests/tools/demo/test_demo.py)
+  tests+=(tests/contract)
+else # what the programs rely on most
+  tests+=(tests/contract/test_{custom_resources,leases,service_status,writes}.py)
 fi
 exec scripts/test.sh "${tests[@]}"

@@ -80,6 +80,8 @@ def _marked(module: ast.Module) -> Iterator[tuple[str, str]]:
                 test, marks = "", value.elts if isinstance(value, ast.List) else [value]
             case _:
                 continue
+        if any(ast.unparse(mark) == "pytest.mark.long" for mark in marks):
+            continue  # a rule needs a test that CI runs
         for mark in marks:
             if isinstance(mark, ast.Call) and ast.unparse(mark.func) == "pytest.mark.rule":
                 yield from ((test, ast.literal_eval(name)) for name in mark.args)

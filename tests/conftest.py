@@ -8,7 +8,7 @@ import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 from tests.fakes.devserver import DevServer, Kubectl, run_devserver
-from tests.support.repetitions import examples
+from tests.support.repetitions import IS_LONG, examples
 
 # The same examples in every run; `HYPOTHESIS_PROFILE=random make test` looks for new ones.
 _UNTIMED = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -33,6 +33,13 @@ def pytest_collection() -> Generator[None, object, object]:
     finally:
         gc.freeze()
         gc.enable()
+
+
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Leave the tests marked `long` to the long profile."""
+    for item in items:
+        if not IS_LONG and item.get_closest_marker("long"):
+            item.add_marker(pytest.mark.skip(reason="left to `make test-long SUITE=variants`"))
 
 
 @pytest.fixture

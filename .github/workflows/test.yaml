@@ -1,4 +1,4 @@
-# The part of .ci/run that needs no real nodes: those need cgroup v1, which hosted runners lack.
+# The part of .ci/run that needs no real nodes: those need the host's control groups.
 name: Test
 on:
   pull_request:

@@ -16,7 +16,6 @@ import pytest
 from tests.support.cluster import advertisement, pool, service, wait_until
 from tests.support.lab_cluster import FAILOVER_S, LabCluster, assert_kept, real_options
 from tests.support.lab_judge import PatientJudge
-from tests.support.repetitions import variants
 
 from ferrolb.sandbox.lab import ApiKind, Lab, ProxyKind
 
@@ -311,6 +310,7 @@ def test_failover_by_kill_is_within_the_bound_and_traffic_goes_on(cluster, judge
 
 
 @pytest.mark.rule("K1")
+@pytest.mark.long
 def test_api_outage_leaves_announcements_and_traffic_alone(cluster, judge):
     """The verdict at the end judges the wire; the pods are asked here."""
     ip = "192.168.100.10"
@@ -355,6 +355,7 @@ def test_killed_api_server_comes_back_and_meanwhile_nothing_was_withdrawn(cluste
     cluster.wait_silent(ip)
 
 
+@pytest.mark.long
 def test_frozen_api_server_is_silent_until_thawed_and_comes_back_if_killed_meanwhile(cluster):
     argv = ["curl", "-sk", "-m", "2", "https://127.0.0.1:6443/readyz"]
 
@@ -378,8 +379,9 @@ def test_frozen_api_server_is_silent_until_thawed_and_comes_back_if_killed_meanw
 
 @pytest.mark.parametrize(
     ("api", "kube_proxy"),
-    variants((ApiKind.REAL, ProxyKind.OWN), long=[(ApiKind.DEV, ProxyKind.REAL)]),
+    [(ApiKind.REAL, ProxyKind.OWN), (ApiKind.DEV, ProxyKind.REAL)],
 )
+@pytest.mark.long
 def test_either_api_server_goes_with_either_proxy(tmp_path, api, kube_proxy):
     ip = "192.168.100.1"
     options = real_options(name="mixed", nodes=2, root=tmp_path, api=api, kube_proxy=kube_proxy)
@@ -399,6 +401,7 @@ def test_either_api_server_goes_with_either_proxy(tmp_path, api, kube_proxy):
         wait_until("no endpoint is left", lambda: not ready(up, "web"))
 
 
+@pytest.mark.long
 def test_killing_the_supervisor_leaves_nothing_but_a_folder_that_goes_too(tmp_path):
     lab = Lab.up(real_options(name="gone", nodes=1, root=tmp_path))
     inside = processes_beside(lab.supervisor_pid)
@@ -434,6 +437,7 @@ WITHOUT_RIGHTS = ("setpriv", "--bounding-set=-all,+setfcap", "--inh-caps=-all", 
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="every lab is rootless here")
+@pytest.mark.long
 def test_without_rights_the_real_programs_run_in_a_user_namespace(tmp_path):
     ip = "192.168.100.1"
     options = real_options(name="rootless", nodes=1, root=tmp_path)

@@ -92,7 +92,7 @@ def test_the_end_of_one_child_is_the_end_of_all(tmp_path, name):
 
 
 @alone
-@pytest.mark.parametrize("moment_s", variants(0.3, 1.5, long=[0.1, 0.5, 0.7, 1.0, 2.5]))
+@pytest.mark.parametrize("moment_s", variants(1.5, long=[0.1, 0.3, 0.5, 0.7, 1.0, 2.5]))
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_nothing_outlives_a_start_that_is_broken_off(tmp_path, moment_s, number):
     with running(tmp_path) as program:
@@ -130,6 +130,7 @@ def test_data_keeps_objects_and_kubeconfig_over_a_kill_and_an_end(tmp_path):
     assert stat.S_IMODE(data.stat().st_mode) == 0o700
 
 
+@pytest.mark.long
 def test_two_do_not_share_data(tmp_path):
     data = str(tmp_path / "data")
     with running(tmp_path / "one", "--data", data) as first:
@@ -152,6 +153,7 @@ def test_port_in_use_is_told_before_anything_starts(tmp_path):
         assert not list(program.temporary.iterdir())
 
 
+@pytest.mark.long
 def test_port_of_another_one_is_in_use(tmp_path):
     with running(tmp_path / "one") as first:
         first.wait_ready()
@@ -161,6 +163,7 @@ def test_port_of_another_one_is_in_use(tmp_path):
             assert "cannot listen on" in second.output
 
 
+@pytest.mark.long
 def test_ipv6_and_names_are_in_the_certificate(tmp_path):
     with running(tmp_path, "--listen", "[::1]:0", "--name", "api.example") as program:
         program.wait_ready()
@@ -170,6 +173,7 @@ def test_ipv6_and_names_are_in_the_certificate(tmp_path):
             assert answer == "ok"
 
 
+@pytest.mark.long
 def test_ready_binaries_without_controller_manager_run_and_say_so(tmp_path, ready_binaries):
     env = {"KUBEBUILDER_ASSETS": str(ready_binaries), "FERROLB_ENVTEST_DIR": str(tmp_path)}
     with running(tmp_path, env=env) as program:
@@ -182,6 +186,7 @@ def test_ready_binaries_without_controller_manager_run_and_say_so(tmp_path, read
         assert program.kubectl("create", "namespace", "here") == "namespace/here created\n"
 
 
+@pytest.mark.long
 def test_other_controllers_run_when_asked_for(tmp_path):
     with running(tmp_path, "--controllers", "replicaset-controller") as program:
         program.wait_ready()
@@ -190,6 +195,7 @@ def test_other_controllers_run_when_asked_for(tmp_path):
         assert program.kubectl("get", "serviceaccounts", "-A", "-o", "name") == ""
 
 
+@pytest.mark.long
 def test_it_needs_no_route_to_anywhere(tmp_path):
     enter = ["unshare", "-rn", "--", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
     with running(tmp_path, before=enter) as program:

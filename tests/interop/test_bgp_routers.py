@@ -18,6 +18,7 @@ from tests.peers.bgp_routers import (
     new_network,
 )
 from tests.support.netns import PrivateWorld
+from tests.support.repetitions import variants
 
 KEY = "s3cret"
 COMMUNITY = rf"64512[:,] ?77|{64512 << 16 | 77}"
@@ -34,6 +35,12 @@ def world() -> Iterator[PrivateWorld]:
 @pytest.fixture(params=ROUTERS, ids=lambda kind: kind.__name__)
 def router(request: pytest.FixtureRequest, world: PrivateWorld, tmp_path: Path) -> Router:
     return make(request.param, world, tmp_path)
+
+
+def usually_with(kind: type[Router]) -> pytest.MarkDecorator:
+    """Run a test with one router, and in the long profile with all."""
+    kinds = variants(kind, long=[other for other in ROUTERS if other is not kind])
+    return pytest.mark.parametrize("router", kinds, indirect=True)
 
 
 def make(kind: type[Router], world: PrivateWorld, tmp_path: Path) -> Router:
@@ -77,6 +84,7 @@ def test_both_families_on_one_ipv6_session(
 
 
 @pytest.mark.rule("B-68", "B-83")
+@usually_with(Frr)
 def test_signed_sessions(router: Router, world: PrivateWorld, tmp_path: Path) -> None:
     """The right password leads to a session, in both families; another one or none is reported."""
     router.start(password=KEY)
@@ -98,6 +106,7 @@ def test_signed_sessions(router: Router, world: PrivateWorld, tmp_path: Path) ->
 
 
 @pytest.mark.rule("B-84")
+@usually_with(Bird)
 def test_what_a_router_has_against_a_node(
     router: Router, world: PrivateWorld, tmp_path: Path
 ) -> None:
@@ -112,6 +121,7 @@ def test_what_a_router_has_against_a_node(
     assert "check that it knows this node" in stranger.hear("failed")["cause"]
 
 
+@usually_with(Bird)
 def test_routers_that_dial(router: Router, world: PrivateWorld, tmp_path: Path) -> None:
     """Signed, in both families; where this node dials, nobody is."""
     router.start(password=KEY, dials=True)
@@ -124,6 +134,7 @@ def test_routers_that_dial(router: Router, world: PrivateWorld, tmp_path: Path) 
     router.wait_for(6, SIX)
 
 
+@usually_with(Frr)
 def test_both_dial_at_once_and_one_session_stays(
     router: Router, world: PrivateWorld, tmp_path: Path
 ) -> None:
@@ -140,6 +151,7 @@ def test_both_dial_at_once_and_one_session_stays(
 
 @pytest.mark.rule("B-81")
 @pytest.mark.parametrize("dials", [False, True])
+@usually_with(Bird)
 def test_routers_that_take_nothing_from_afar(
     router: Router, world: PrivateWorld, tmp_path: Path, *, dials: bool
 ) -> None:
@@ -155,7 +167,7 @@ def test_routers_that_take_nothing_from_afar(
 
 
 @pytest.mark.rule("C-5")
-@pytest.mark.parametrize("kind", [Frr, Bird])
+@pytest.mark.parametrize("kind", variants(Frr, long=[Bird]))
 def test_routes_go_after_the_restart_time_if_no_speaker_returns(
     kind: type[Router], world: PrivateWorld, tmp_path: Path
 ) -> None:

@@ -6,6 +6,7 @@ import pytest
 from tests.peers.bfd_routers import BfdNode
 from tests.peers.bgp_routers import NODE, NODE6, ROUTER, ROUTER6, ROUTERS, Bird, Frr, new_network
 from tests.support.cluster import wait_until
+from tests.support.repetitions import variants
 from tests.support.routing import peer_object
 
 pytestmark = pytest.mark.rule("B-114")
@@ -49,7 +50,7 @@ def scene(kind, tmp_path):
         yield Scene(world, tmp_path, kind)
 
 
-@pytest.mark.parametrize("kind", ROUTERS)
+@pytest.mark.parametrize("kind", variants(ROUTERS[0], long=ROUTERS[1:]))
 def test_the_ipv6_next_hop_of_an_ipv4_session_follows_the_interface(scene):
     scene.address("delete", f"{NODE6}/64")
     scene.address("add", "fd00:99::d/64 nodad preferred_lft 0")

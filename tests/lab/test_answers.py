@@ -2,8 +2,8 @@
 
 A request that fails has a finding that names its fault, or the manual lists the cause as one that
 the cluster cannot know. A healthy Service has no finding. After a pasted remedy the request
-succeeds, also while any one node is down. The long profile has more pairs, lets nodes fail after
-faults of the whole cluster too, and waits for the finding to end after each repair.
+succeeds, also while any one node is down. The long profile has all faults and more pairs, lets
+nodes fail after faults of the whole cluster too, and waits for the finding to end after a repair.
 `-k` runs only the selected trials; `-s` shows the counts.
 """
 
@@ -51,11 +51,13 @@ def with_faults(*faults: Fault) -> Trial:
     return Trial(name=" + ".join(one.name for one in faults), given=given, faults=faults)
 
 
-ALONE = [with_faults(one) for one in FAULTS]
+SAMPLE = {(one.code, one.repair): one for one in reversed(FAULTS)}.values()
+"""The first fault of each finding and kind of repair."""
+ALONE = [with_faults(one) for one in FAULTS if IS_LONG or one in SAMPLE]
 PAIRS = [
     with_faults(*pair) for pair in random.Random(1).sample(possible_pairs(), 80 if IS_LONG else 2)
 ]
-SOUND = [Trial(name=name, given=given) for name, given in HEALTHY.items()]
+SOUND = [Trial(name=name, given=given) for name, given in HEALTHY.items()][:: 1 if IS_LONG else 2]
 AS_INTENDED = [
     Trial(name=f"{name} with {state.name}", given=(*given, state))
     for state in INTENDED
@@ -128,6 +130,7 @@ def test_trial(trial):
 
 
 @pytest.mark.usefixtures("_trials_have_run")
+@pytest.mark.long
 def test_counts():
     passed = [one for one in ALONE if one.error is None]
     outages = [one for one in passed if one.has_failed_request]

@@ -6,6 +6,7 @@ import pytest
 from tests.support.cluster import advertisement, pool, wait_until
 from tests.support.lab_cluster import LabCluster
 from tests.support.lab_router import ROUTER, web
+from tests.support.repetitions import variants
 
 IP = "192.168.100.1"
 
@@ -50,7 +51,7 @@ def test_it_takes_no_address_from_a_healthy_node(cluster):
 
 
 @pytest.mark.rule("L2")
-@pytest.mark.parametrize("keeps_ipv6", [False, True])
+@pytest.mark.parametrize("keeps_ipv6", variants(True, long=[False]))
 def test_its_addresses_move_until_it_has_its_own_again(cluster, keeps_ipv6):
     with unaddressed(cluster, "n2", keeps_ipv6=keeps_ipv6):
         wait_until("another node answers", lambda: cluster.nodes_answering(IP) in ({"n1"}, {"n3"}))

@@ -84,6 +84,7 @@ def test_the_last_pod_goes_and_comes_back(cluster, judge):
 
 
 @pytest.mark.rule("C-25")
+@pytest.mark.long
 def test_speakers_go_one_after_the_other_and_come_back(cluster, judge):
     owner = cluster.wait_owner(WEB)
     judge.fault("kill", "n2")

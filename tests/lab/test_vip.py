@@ -3,6 +3,7 @@
 import signal
 
 import pytest
+from tests.support.repetitions import variants
 from tests.support.vip_lab import CLIENT, FERROLB, NODES, PATIENCE_S, VIP, VIP6, vip_lab
 
 BIRD = f"""
@@ -55,7 +56,7 @@ def test_it_waits_for_the_vip_that_it_replaces_but_not_for_ever(lab):
     lab.wait("the new one has it", lambda: f'held{{ip="{VIP}"}} 1' in lab.page("n1", "/metrics"))
 
 
-@pytest.mark.parametrize("length", [24, 32])
+@pytest.mark.parametrize("length", variants(24, long=[32]))
 def test_it_takes_over_from_another_program(lab, length):
     address = (f"{VIP}/{length}", "dev", "eth0")
     lab.world.run("ip", "address", "add", *address, at="n1")

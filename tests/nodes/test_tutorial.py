@@ -11,6 +11,7 @@ WITHOUT_A_REGISTRY = {
 }
 
 
+@pytest.mark.long
 def test_the_tutorial(tmp_path_factory: pytest.TempPathFactory) -> None:
     with running_nodes(tmp_path_factory.mktemp("tutorial")) as cluster:
         Reader(cluster, cluster.lab, WITHOUT_A_REGISTRY).follow("docs/tutorial.md")

@@ -24,6 +24,7 @@ def api_server(cluster):
         yield "127.0.0.1:16443"
 
 
+@pytest.mark.long
 def test_a_kubelet_runs_the_printed_manifest_and_its_removal_leaves_nothing(cluster, api_server):
     def run(*argv, stdin="", host="n1"):
         done = cluster.lab.exec(host, argv, stdin=stdin)

@@ -21,7 +21,7 @@ from ferrolb.model import EXCLUDE_LABEL
 
 CHANGES = 10
 """Made to each cluster, one after the other."""
-BATCHES, CLUSTERS = (10, 100) if IS_LONG else (1, 15)
+BATCHES, CLUSTERS = (10, 100) if IS_LONG else (1, 8)
 OBJECT_S = 2**-6
 """Between two objects of one `kubectl apply`."""
 SETTLE_S = 9

@@ -5,6 +5,7 @@ from itertools import product
 import pytest
 from tests.support.ownership_pairs import EVENTS, ROLES, Case, case_of, faults_of
 from tests.support.ownership_world import ANNOTATIONS, Network, Setup
+from tests.support.repetitions import variants
 
 from ferrolb.decisions.failover import as_successor, speakers, takeovers, watch
 from ferrolb.protocols.arp_ndp import ArpBudget
@@ -14,8 +15,9 @@ from ferrolb.protocols.records import Replica
 @pytest.mark.rule("L1", "L2")
 @pytest.mark.parametrize(("first", "second"), [*product(EVENTS, EVENTS)])
 def test_a_pair_of_events(first, second):
-    """At four offsets. Sizes, annotations and networks take turns; `make soak` tries more."""
-    for roles in ROLES:
+    """Roles, sizes, annotations and networks take turns; the long profile tries all roles."""
+    turn = sum(map([*EVENTS].index, (first, second))) % len(ROLES)
+    for roles in variants(ROLES[turn], long=ROLES[:turn] + ROLES[turn + 1 :]):
         case = case_of(first, second, roles, seed=0)
         assert faults_of(case) == [], case
 

@@ -1,6 +1,6 @@
 """`ferrolb vip` on a virtual clock: every pair of events, cold starts, and the promised times."""
 
-from itertools import permutations, product
+from itertools import combinations, combinations_with_replacement, permutations
 from math import inf
 
 import pytest
@@ -17,9 +17,14 @@ def started(*, is_routed=False, **setup):
     return world, world.holders[0]
 
 
-@pytest.mark.parametrize(("first", "second"), [*product(VIP_EVENTS, VIP_EVENTS)])
+@pytest.mark.parametrize(
+    ("first", "second"),
+    variants(
+        *combinations_with_replacement(VIP_EVENTS, 2), long=combinations(reversed(VIP_EVENTS), 2)
+    ),
+)
 def test_a_pair_of_events(first, second):
-    """The roles take turns; the long profile tries all."""
+    """The roles take turns; the long profile tries all, and both orders."""
     turn = sum(map([*VIP_EVENTS].index, (first, second)))
     for seed in variants(0, long=range(1, 12)):
         case = case_of(first, second, ROLES[(turn + seed) % 3], seed=seed)

@@ -6,9 +6,10 @@ import sys
 import pytest
 from bench.programs import ROOT
 from bench.rows import SECTIONS
+from tests.support.repetitions import variants
 
 
-@pytest.mark.parametrize("case", ["controller", "takeover"])
+@pytest.mark.parametrize("case", variants("controller", long=["takeover"]))
 def test_a_case_fills_each_of_its_rows(case, tmp_path, monkeypatch):
     monkeypatch.delenv("FERROLB_METALLB_DIR", raising=False)
     words = ["--quick", "--dev-server", f"--case={case}", f"--results={tmp_path}"]

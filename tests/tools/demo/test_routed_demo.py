@@ -7,13 +7,13 @@ import sys
 
 import pytest
 from tests.support.api_server import wanted_kind
-from tests.support.repetitions import IS_LONG
 
 DEADLINE_S = 300
 """It takes ten on an idle machine."""
 
 
-@pytest.mark.parametrize("flags", [(), *([("--keep-connections",)] if IS_LONG else [])])
+@pytest.mark.parametrize("flags", [(), ("--keep-connections",)])
+@pytest.mark.long
 def test_a_node_leaves_a_router_s_table_and_no_request_is_lost(flags) -> None:
     if shutil.which("bird", path="/usr/sbin") is None and shutil.which("vtysh") is None:
         pytest.skip("needs frr or bird2")

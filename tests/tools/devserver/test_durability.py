@@ -29,7 +29,7 @@ from typing import Any, Final
 import httpx2
 import pytest
 from tests.fakes import forking_devserver
-from tests.support.repetitions import IS_LONG
+from tests.support.repetitions import IS_LONG, variants
 
 from ferrolb.platform.timeouts import timeout
 
@@ -323,7 +323,7 @@ async def load_and_kill(story: Story, server: Server, writes: int) -> None:
 
 @pytest.mark.parametrize(
     ("seed", "limit_bytes"),
-    [(1, 20_000), (3, 200_000), (4, 32 * 1024 * 1024), *([(2, 20_000)] if IS_LONG else [])],
+    variants((3, 200_000), long=[(1, 20_000), (2, 20_000), (4, 32 * 1024 * 1024)]),
 )
 async def test_no_acknowledged_write_is_lost_by_kill_9_at_any_moment(tmp_path, seed, limit_bytes):
     chance = random.Random(seed)

@@ -406,6 +406,7 @@ def test_speakers_get_what_a_daemonset_would_give_them(start_lab):
     assert pod["spec"]["nodeName"] == "n1"
 
 
+@pytest.mark.long
 def test_two_labs_live_side_by_side(quiet_lab, start_lab):
     other = start_lab(name="other", nodes=1, has_speakers=False, has_controller=False)
     quiet_lab.fault("port-down", "n1")
@@ -416,6 +417,7 @@ def test_two_labs_live_side_by_side(quiet_lab, start_lab):
         quiet_lab.heal("port-down", "n1")
 
 
+@pytest.mark.long
 def test_another_api_server_can_be_used(quiet_lab, start_lab):
     guest = start_lab(
         name="guest", nodes=1, kubeconfig=quiet_lab.kubeconfig, has_speakers=False,

@@ -207,6 +207,7 @@ def test_a_second_answerer_fails_a_measurement():
     assert f"L1 {SERVICE_IP}: ? and n" in text
 
 
+@pytest.mark.long
 def test_the_long_measurements_run_in_a_short_form(tmp_path):
     results = tmp_path / "results.json"
     words = ["--quick", "--only=steady-freeze", f"--results={results}", f"--page={tmp_path / 'no'}"]

@@ -38,6 +38,7 @@ from ferrolb.decisions.failover.steps import (
     has_failed,
     is_able,
     plan_move,
+    probe_of,
     take,
 )
 from ferrolb.decisions.failover.takeovers import Finding
@@ -77,6 +78,9 @@ def as_successor(
     """Find the next state of an address whose record names another node."""
     announcement, owner = ev.announcement, record.node
     verdict = ctx.evidence.verdict(owner, now=ev.now)
+    if not verdict.is_member and _detect_stranger(ctx, ev, election, owner):
+        # No speaker can stand in for it, or would learn of its end. So only its veto counts.
+        verdict = replace(verdict, grace_end=-inf, reason=f"the gossip has never reached {owner}")
     if ev.now < verdict.grace_end and verdict.kernel is not Health.SILENT:
         announcement.stand_in = _stand_in(ctx, ev, record, election, verdict)
     if _is_overdue(ctx, ev, election, verdict):
@@ -102,6 +106,19 @@ def as_successor(
         order = (owner, *(other for other in order if other != owner))
         election = replace(election, verdict=replace(election.verdict, order=order))
     return election.withhold(ctx.node)
+
+
+def _detect_stranger(ctx: Context, ev: Evaluation, election: Judgement, owner: NodeName) -> bool:
+    """Return whether the owner's speaker has answered a probe, but has never been in the gossip."""
+    if owner in ctx.replica.facts or ctx.node not in election.verdict.order[:SUCCESSORS]:
+        return False
+    rule = interfaces_of(election.advertisements, ctx.node)
+    _locate(ctx, ev, owner, ctx.own_interfaces.admitted(rule, ev.announcement.ip))
+    if owner in ctx.claims.keys() - ctx.strangers:  # a switch may have answered in its name
+        ev.dependencies.append(target := probe_of(ctx, ev, ctx.claims[owner]))
+        if ctx.prober[target].answer:
+            ctx.strangers.add(owner)
+    return owner in ctx.strangers
 
 
 def _is_overdue(ctx: Context, ev: Evaluation, election: Judgement, verdict: Assessment) -> bool:
@@ -230,7 +247,7 @@ def _take_over(
     """Run the checks before a takeover, which begin shortly before the owner counts as dead."""
     owner, interfaces = verdict.node, ctx.own_interfaces.admitted(rule, ev.announcement.ip)
     is_grace_over, finding = ev.now >= verdict.grace_end, Finding.CHECKING
-    if segments or not _is_locating(ctx, ev, owner, interfaces):
+    if segments or not _locate(ctx, ev, owner, interfaces):
         finding = ctx.takeovers.check(
             owner,
             ev,
@@ -296,9 +313,7 @@ def _stand_in(
     )
 
 
-def _is_locating(
-    ctx: Context, ev: Evaluation, owner: NodeName, interfaces: list[NodeInterface]
-) -> bool:
+def _locate(ctx: Context, ev: Evaluation, owner: NodeName, interfaces: list[NodeInterface]) -> bool:
     """Probe for an owner's unpublished MAC address; return whether the probe is pending."""
     if owner in ctx.claims or owner in ctx.replica.facts:
         return False
@@ -316,15 +331,15 @@ def _vetoes(
     ev: Evaluation,
     verdict: Assessment,
     segments: list[tuple[NodeInterface, NodeInterface]],
-) -> list[tuple[str, MacAddress]]:
-    """Return the hosts whose reply would forbid a takeover, each with the interface to probe on."""
-    vetoes = [(own.name, other.mac) for own, other in segments]
+) -> list[ProbeTarget]:
+    """Return the probes whose reply would forbid a takeover."""
+    vetoes = [ProbeTarget(own.name, other.mac) for own, other in segments]
     if not vetoes and (claim := ctx.claims.get(verdict.node)):
-        vetoes = [(claim.interface, claim.mac)]
+        vetoes = [probe_of(ctx, ev, claim)]
     if verdict.speaker is Presence.LEAVING or not verdict.has_veto:
         vetoes = []
     if claim := ev.announcement.contradiction:  # a successor that the gossip does not reach
-        vetoes.append((claim.interface, claim.mac))
+        vetoes.append(probe_of(ctx, ev, claim))
     return vetoes
 
 

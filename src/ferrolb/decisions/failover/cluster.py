@@ -151,9 +151,9 @@ class Cluster:
             if address := next((ip for ip in found if ip is not None and ip not in local), None):
                 yield EchoTarget(name, address)
 
-    def neighbour(self, interface: NodeInterface) -> IPAddress | None:
-        """Return the address of the first of the `neighbours`, or None."""
-        return next((each.address for each in self.neighbours(interface)), None)
+    def neighbour(self, interface: NodeInterface) -> EchoTarget | None:
+        """Return the first of the `neighbours`, or None."""
+        return next(self.neighbours(interface), None)
 
     def watches(self, owner: NodeName) -> bool:
         """Return whether this speaker is one of the two that monitor `owner` by ICMP echoes."""

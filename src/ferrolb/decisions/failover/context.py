@@ -54,3 +54,5 @@ class Context:
     """Whether the gossip has lost all other speakers, and none has sent its records since."""
     claims: dict[NodeName, PeerAnnouncement] = field(default_factory=dict)
     """Where owners were last heard that have published no interfaces, being outside the gossip."""
+    strangers: set[NodeName] = field(default_factory=set)
+    """Those of these owners whose speaker has answered a unicast probe."""

@@ -58,6 +58,11 @@ class ProbeTarget:
     It is None if the probes look for a host outside the cluster that uses the address. Such probes
     are repeated with growing pauses until no host answers.
     """
+    stranger_version: int = 0
+    """For a speaker that the gossip has never reached, the IP version to ask it for; else 0.
+
+    Nothing else shows that such a *stranger* has failed, so fewer missed probes count.
+    """
 
 
 @dataclass(frozen=True, slots=True)

@@ -511,6 +511,8 @@ class Ownership:
         """Record that a node is alive: it has answered an ICMP echo, or its speaker a ping."""
         target = EchoTarget(node, address)
         self._watch.on_reply(target, is_echo=is_echo, now=now)
+        if address is not None and self._own_interfaces.on_echo_reply(address):
+            self._pending.must_review = True
         for owner in self._takeovers.on_echo_reply(target, now=now):
             self._pending.decide_again(self._dependencies.users(Takeover(owner)))
 
@@ -709,7 +711,8 @@ class Ownership:
         self._budget.addresses = len(users)
 
     def _addresses_of(self, target: ProbeTarget) -> list[IPAddress]:
-        return [self._groups.announcements[key].ip for key in self._dependencies.users(target)]
+        users = (self._groups.announcements[key] for key in self._dependencies.users(target))
+        return [each.address_of(target.stranger_version) for each in users]
 
     def _begin(self, dependency: Dependency) -> None:
         match dependency:
@@ -738,6 +741,7 @@ class Ownership:
                 if node != self._node and node not in self._speakers.members:
                     self._replica.release(node, now=self._now)
                     self._ctx.claims.pop(node, None)
+                    self._ctx.strangers.discard(node)
             case SpeakerPing() | Started() | ApiAnswer():
                 pass  # nothing to stop: the channel gives up by itself
             case GossipPort(node):

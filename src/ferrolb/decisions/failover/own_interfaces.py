@@ -13,7 +13,7 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover.dependencies import ProbeTarget
+from ferrolb.decisions.failover.dependencies import EchoTarget, ProbeTarget
 from ferrolb.model import is_virtual_router
 from ferrolb.protocols.records import answering_interfaces
 
@@ -94,6 +94,11 @@ class OwnInterfaces:
             self._heard.add(interface)
         return is_first or interface in self._heard
 
+    def on_echo_reply(self, ip: IPAddress) -> bool:
+        """Note a node's reply; return whether it proves that a returned interface is connected."""
+        self._heard |= {name for name in self._returned_at if self.by_name[name].address_beside(ip)}
+        return bool(self._heard)
+
     def published(self) -> tuple[NodeInterface, ...]:
         """Return the interfaces that this speaker describes to the other speakers.
 
@@ -125,24 +130,24 @@ class OwnInterfaces:
         self,
         *,
         is_answered: Callable[[ProbeTarget], bool],
-        neighbour: Callable[[NodeInterface], IPAddress | None],
+        neighbour: Callable[[NodeInterface], EchoTarget | None],
         now: float,
-    ) -> list[ProbeTarget]:
+    ) -> list[ProbeTarget | EchoTarget]:
         """Return the probes that test whether interfaces are connected after regaining carrier.
 
         An interface's gateway is probed if it has one. Otherwise its last client is, and, since
-        that client may be gone, also another node on its segment, whose address `neighbour`
-        returns.
+        that client may be gone, also another node on its segment, which `neighbour` returns. That
+        node gets echoes too, because isolated ports pass no ARP between nodes.
         """
-        targets = {}
+        targets: dict[str, list[ProbeTarget | EchoTarget]] = {}
         for name, since in self._returned_at.items():
             if name in self._heard or name != self._asker(name):
                 continue
             other = None if name in self.gateways else neighbour(self.by_name[name])
-            hosts = (*self.witnesses(name)[:1], other)
+            hosts = (*self.witnesses(name)[:1], other and other.address)
             asked = [ProbeTarget(name, host, since) for host in hosts if host]
             if asked and now < since + RETURN_S and not any(map(is_answered, asked)):
-                targets[name] = asked
+                targets[name] = [*asked, *filter(None, [other])]
         self._heard.clear()
         self._muted_until = {name: at for name, at in self._muted_until.items() if now < at}
         self._muted_until |= dict.fromkeys(self._returned_at.keys() - targets, now + CATCH_UP_S)

@@ -130,8 +130,9 @@ class Prober:
             target = popped[0]
             result = self._results[target]
             was_speaker = result.answer is not None and isinstance(target.about, bytes)
+            tries = TRIES_AFTER_ANSWER if was_speaker and not target.stranger_version else TRIES
             is_open = result.is_pending or result.answer is not None
-            if is_open and result.misses >= (TRIES_AFTER_ANSWER if was_speaker else TRIES):
+            if is_open and result.misses >= tries:
                 result.is_pending, result.answer = False, None
                 self.changed.append(target)
                 if target.since is not None:

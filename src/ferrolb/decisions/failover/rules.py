@@ -13,7 +13,7 @@ from ferrolb.decisions.announce import Announce, Withhold, is_shared
 from ferrolb.decisions.failover.actions import AnnounceAgain, CheckApi
 from ferrolb.decisions.failover.as_successor import SUCCESSORS, as_successor
 from ferrolb.decisions.failover.cluster import rank
-from ferrolb.decisions.failover.dependencies import Owner, ProbeTarget
+from ferrolb.decisions.failover.dependencies import Owner
 from ferrolb.decisions.failover.groups import SPLIT_S
 from ferrolb.decisions.failover.states import HandingOver, Owning, Standby, StandingIn, is_waiting
 from ferrolb.decisions.failover.steps import (
@@ -26,6 +26,7 @@ from ferrolb.decisions.failover.steps import (
     is_able,
     leave,
     plan_move,
+    probe_of,
     stand_by,
     take,
 )
@@ -157,7 +158,7 @@ def _dispute(ctx: Context, ev: Evaluation, record: Record, state: Owning) -> Own
     is_stuck = ctx.replica.channel.is_unacknowledged(rival.node, since=ev.now - DISPUTE_S / 2)
     if rival.node in ctx.evidence.present and not is_stuck:
         return Owning(state.reason)
-    target = ProbeTarget(rival.interface, rival.mac, rival.at)
+    target = probe_of(ctx, ev, rival)
     result = ctx.prober[target]
     if result.is_pending:
         ev.dependencies.append(target)
@@ -176,7 +177,12 @@ def _dispute(ctx: Context, ev: Evaluation, record: Record, state: Owning) -> Own
 
 
 def _gives_way(ctx: Context, ev: Evaluation, rival: NodeName, rounds: int) -> bool:
-    """Return whether this node loses a dispute. The lower hash wins, unless its view is old."""
-    if rank(ctx.node, ev.group.ip) < rank(rival, ev.group.ip):
-        return not ctx.has_api and rounds >= ROUNDS
-    return not ctx.has_api or rival in ctx.cluster.elect(ev, owner=rival).verdict.order
+    """Return whether this node loses a dispute.
+
+    The lower hash wins, unless its view is old or its node is less fit.
+    """
+    has_lower_hash = rank(ctx.node, ev.group.ip) < rank(rival, ev.group.ip)
+    if not ctx.has_api:
+        return not has_lower_hash or rounds >= ROUNDS
+    ranking = ctx.cluster.elect(ev, owner=rival).verdict
+    return is_able(rival, ranking) and (not has_lower_hash or ctx.node in ranking.unfit)

@@ -13,6 +13,7 @@ from ferrolb.decisions.announce import (
     WithholdReason,
 )
 from ferrolb.decisions.failover.dependencies import (
+    ProbeTarget,
     Started,
 )
 from ferrolb.decisions.failover.plan import Urgency, placed
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce import Judgement, NodeVerdicts
     from ferrolb.decisions.failover.context import Context
     from ferrolb.decisions.failover.evaluation import Evaluation
-    from ferrolb.decisions.failover.states import HandoverRequest, State
+    from ferrolb.decisions.failover.states import HandoverRequest, PeerAnnouncement, State
     from ferrolb.model import InterfaceRule, NodeName
 
 ASK_S: Final = 1.0
@@ -80,6 +81,18 @@ def has_failed(ctx: Context, ev: Evaluation, rule: InterfaceRule) -> bool:
     ips, failed = ev.announcement.addresses, ev.view.fitness.failed.get(ctx.node, ())
     is_down = any(interface.serves(ips) and not interface.lacks_ndp for interface in failed)
     return is_down or not ctx.own_interfaces.admitted(rule, *ips)
+
+
+def probe_of(ctx: Context, ev: Evaluation, heard: PeerAnnouncement) -> ProbeTarget:
+    """Return how to ask a speaker that was heard on the segment whether it still answers.
+
+    A stranger cannot report that it lacks NDP, so it is asked for the IPv6 address if possible.
+    """
+    if heard.node in ctx.replica.facts:
+        return ProbeTarget(heard.interface, heard.mac, heard.at)
+    lacks_ndp = any(each.lacks_ndp for each in ev.view.fitness.failed.get(ctx.node, ()))
+    ip = ev.announcement.address_of(4 if lacks_ndp else 6)
+    return ProbeTarget(heard.interface, heard.mac, heard.at, ip.version)
 
 
 def plan_move(

@@ -12,7 +12,7 @@ The checks run once per owning node, however many addresses it has.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import islice
 from math import inf
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
     from ferrolb.decisions.failover.prober import Prober
     from ferrolb.decisions.failover.watch import EchoMonitor
-    from ferrolb.model import MacAddress, NodeName
+    from ferrolb.model import NodeName
     from ferrolb.protocols.records import NodeInterface
 
 WITNESS_S: Final = 0.05
@@ -46,6 +46,9 @@ after `CUT_OFF_S`, if a request has shown at least `CLIENT_S` earlier that it re
 
 NEW_CLIENT_S: Final = 0.2
 """The least time between two evaluations that clients' requests cause during a takeover."""
+
+FRESH_S: Final = 0.1
+"""If a witness answers so soon after a stranger has stopped, the stranger is not asked again."""
 
 WITNESSES: Final = 2
 """How many other nodes this node pings before it takes over a failed node's addresses.
@@ -78,6 +81,8 @@ class _Checks:
     last_request_at: float = -inf
     was_cut_off: bool = False
     """Whether all hosts that could prove this node's connection have failed to reply."""
+    silent: frozenset[ProbeTarget] = frozenset()
+    """The strangers whose veto has just ended."""
 
 
 class Takeovers:
@@ -145,7 +150,7 @@ class Takeovers:
         *,
         interfaces: Sequence[NodeInterface],
         is_segment_alone: bool,
-        vetoes: Iterable[tuple[str, MacAddress]],
+        vetoes: Iterable[ProbeTarget],
     ) -> Finding:
         """Return whether this node may take `owner`'s addresses, and request the probes for that.
 
@@ -155,23 +160,26 @@ class Takeovers:
             interfaces: the interfaces through which this node would announce.
             is_segment_alone: whether the owner is unreachable only on the address's segment. Other
                 nodes are then pinged there, because their gossip may take another network.
-            vetoes: pairs of local interface and MAC address to probe; a reply forbids the takeover.
+            vetoes: the probes whose reply forbids the takeover.
         """
         if owner not in self._checks:
             self._checks[owner] = _Checks(ev.now, knows_others=self._evidence.has_lost_all(owner))
-        checks, vetoes = self._checks[owner], [*vetoes]
+        checks, vetoes = self._checks[owner], [replace(veto, since=None) for veto in vetoes]
         ev.dependencies.append(Takeover(owner))
         if checks.witnessed_at is not None:
-            results = [self._prober[ProbeTarget(*way, checks.witnessed_at)] for way in vetoes]
+            results = [self._prober[replace(veto, since=checks.witnessed_at)] for veto in vetoes]
             was_vetoed = any(result.answered_at is not None for result in results)
             if was_vetoed and all(result.answer is None for result in results):
                 checks = self._checks[owner] = _Checks(ev.now)  # it may be this node's link now
+                checks.silent = frozenset(veto for veto in vetoes if veto.stranger_version)
         if checks.witnessed_at is None:
             self._seek_witness(owner, ev, interfaces, is_segment_alone=is_segment_alone)
         if checks.witnessed_at is None and not ev.wait_until(_without_witness_at(checks)):
             return Finding.NO_WITNESS
         since = checks.since if checks.witnessed_at is None else checks.witnessed_at
-        targets = [ProbeTarget(*way, since) for way in vetoes]
+        targets = [replace(veto, since=since) for veto in vetoes]
+        if checks.witnessed_at is not None and ev.now < checks.since + FRESH_S:
+            targets = [each for each in targets if replace(each, since=None) not in checks.silent]
         ev.dependencies += targets
         if any(self._prober[veto].answer for veto in targets):
             return Finding.VETOED

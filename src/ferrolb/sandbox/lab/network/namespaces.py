@@ -155,8 +155,8 @@ async def run(argv: Sequence[str], *, stdin: str = "", timeout_s: float = 30.0) 
     )
 
 
-async def must_run(name: str, argv: Sequence[str], *, stdin: str = "") -> None:
-    """Run a command in a namespace that has to succeed.
+async def must_run(name: str, argv: Sequence[str], *, stdin: str = "") -> str:
+    """Run a command in a namespace that has to succeed; return its output.
 
     Raises:
         LabError: it failed; the text has what it said.
@@ -164,6 +164,7 @@ async def must_run(name: str, argv: Sequence[str], *, stdin: str = "") -> None:
     done = await run_in(name, argv, stdin=stdin)
     if done.returncode:
         raise LabError(f"{' '.join(argv)} on {name}: {done.stderr.strip() or done.returncode}")
+    return done.stdout
 
 
 def _make_namespace(topology: Topology, name: str) -> None:

@@ -32,6 +32,8 @@ class Where(Enum):
     """An address on a host's interface; the target is a host."""
     OVERLAY = auto()
     """The VXLAN device of a node."""
+    SCRIPT = auto()
+    """A command in `SCRIPTS`; the target is a node."""
     POWER = auto()
     """All that runs on a real node, and its cable."""
 
@@ -78,12 +80,52 @@ FAULT_KINDS: Final[dict[str, FaultKind]] = {
             where=Where.OVERLAY,
             says="the Pod network is missing, as after a boot",
         ),
+        FaultKind(name="no-forwarding", where=Where.SCRIPT, says="switch IP forwarding off"),
+        FaultKind(
+            name="forward-drop", where=Where.SCRIPT, says="a firewall drops what is forwarded"
+        ),
+        FaultKind(
+            name="no-rules", where=Where.SCRIPT, says="flush the proxy's rules; healed: restored"
+        ),
+        FaultKind(
+            name="no-pod-routes", where=Where.SCRIPT, says="make other nodes' Pods unreachable"
+        ),
+        FaultKind(name="no-vlan", where=Where.SCRIPT, says="take eth1 off the second network"),
         FaultKind(
             name="power-off", where=Where.POWER, says="a real node loses power; healed: boots"
         ),
     )
 }
 """Every kind by name."""
+
+_FORWARDING: Final = "sysctl -qw net.ipv4.ip_forward={0} net.ipv6.conf.all.forwarding={0}"
+
+SCRIPTS: Final = {
+    "no-forwarding": (_FORWARDING.format(0), _FORWARDING.format(1)),
+    "forward-drop": (
+        (
+            "nft 'add table inet fault; add chain inet fault forward"
+            " { type filter hook forward priority 0; policy drop; }'"
+        ),
+        "nft delete table inet fault",
+    ),
+    "no-rules": (
+        "nft list ruleset; nft flush ruleset",
+        "(echo flush ruleset; cat) | nft -f -",
+    ),
+    "no-pod-routes": (
+        (
+            "ip route show root 10.244.0.0/16 | grep via | while read -r to way;"
+            " do ip route replace unreachable $to; echo route replace $to $way; done"
+        ),
+        "ip -batch -",
+    ),
+    "no-vlan": (
+        'ip -n sw link set "eth1-$0" nomaster',
+        'ip -n sw link set "eth1-$0" master br-eth1',
+    ),
+}
+"""What makes and what heals a fault on the node `$0`. The second reads the first's output."""
 
 OPPOSITES: Final = {
     "start": "kill",

@@ -14,6 +14,7 @@ from ferrolb.sandbox.lab.network.topology import INTERFACE, SWITCH, Host, NodeHo
 from ferrolb.sandbox.lab.status import FaultEffect
 from ferrolb.sandbox.lab.supervising.fault_kinds import (
     OPPOSITES,
+    SCRIPTS,
     Fault,
     Where,
     cable_rules,
@@ -57,6 +58,7 @@ class Faults:
         self._relays = relays
         # by kind's name and target: those that are active, with when they took effect
         self._active: dict[tuple[str, str], tuple[Fault, FaultEffect]] = {}
+        self._outputs: dict[Fault, str] = {}
         self._lock = asyncio.Lock()
 
     def active(self) -> tuple[FaultEffect, ...]:
@@ -124,6 +126,8 @@ class Faults:
                 await self._address(fault, "add")
             case Where.OVERLAY:
                 await leave_overlay(self._overlay_node(fault.target))
+            case Where.SCRIPT:
+                self._outputs[fault] = await self._run(fault, SCRIPTS[fault.kind.name][0], "")
             case Where.POWER:
                 node = self._node(fault.target)
                 await self._set_port(node.host, "down")
@@ -149,11 +153,21 @@ class Faults:
                 await self._address(fault, "delete")
             case Where.OVERLAY:
                 await join_overlay(self._topology, self._overlay_node(fault.target))
+            case Where.SCRIPT:
+                await self._run(fault, SCRIPTS[fault.kind.name][1], self._outputs[fault])
             case Where.POWER:
-                node = self._node(fault.target)
-                if ("port-down", fault.target) not in self._active:
-                    await self._set_port(node.host, "up")
-                await node.power_on()
+                await self._power_on(fault.target)
+
+    async def _power_on(self, target: str) -> None:
+        node = self._node(target)
+        if ("port-down", target) not in self._active:
+            await self._set_port(node.host, "up")
+        await node.power_on()
+
+    async def _run(self, fault: Fault, script: str, stdin: str) -> str:
+        if self._topology.node(fault.target) is None:
+            raise RefusedError(f"{fault.target!r} is not a node")
+        return await must_run(fault.target, ["sh", "-ec", script, fault.target], stdin=stdin)
 
     def _lasts(self, fault: Fault) -> bool:
         """Return whether a fault is in force until it is healed."""

@@ -112,6 +112,7 @@ class ServiceSpec(msgspec.Struct, frozen=True, gc=False):
     cluster_ips: tuple[str, ...] | None = msgspec.field(default=None, name="clusterIPs")
     ip_families: tuple[str, ...] | None = msgspec.field(default=None, name="ipFamilies")
     external_traffic_policy: str = msgspec.field(default="", name="externalTrafficPolicy")
+    health_port: int = msgspec.field(default=0, name="healthCheckNodePort")
     source_ranges: tuple[str, ...] | None = msgspec.field(
         default=None, name="loadBalancerSourceRanges"
     )

@@ -10,6 +10,8 @@ from ferrolb.platform.kube import Cache, ObjectKey
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.sandbox.lab.errors import LabError
 from ferrolb.sandbox.lab.network.namespaces import must_run
+from ferrolb.sandbox.lab.workloads.health_ports import HealthPorts
+from ferrolb.sandbox.lab.workloads.objects import Conditions
 from ferrolb.sandbox.lab.workloads.proxy_rules import (
     ProxyEndpoint,
     ProxyPort,
@@ -47,6 +49,7 @@ class NftProxy:
     def __init__(self, node: NodeHost) -> None:
         self._node = node
         self._written = ""
+        self._health_ports = HealthPorts(node.name)
 
     async def program(self, services: Sequence[ProxyService]) -> None:
         """Write the table.
@@ -58,6 +61,10 @@ class NftProxy:
         if text != self._written:
             await must_run(self._node.name, ["nft", "-f", "-"], stdin=text)
             self._written = text
+        name = self._node.name
+        await self._health_ports.serve(
+            {each.health_port: each.is_ready_on(name) for each in services if each.health_port}
+        )
 
 
 class ProxyKeeper:
@@ -143,6 +150,7 @@ def proxy_service(service: ServiceObject, slices: Sequence[SliceObject]) -> Prox
         internal=_addresses(spec.cluster_ips or ()),
         external=_addresses([entry.ip for entry in service.status.load_balancer.ingress or ()]),
         is_local=spec.external_traffic_policy == "Local",
+        health_port=spec.health_port,
         sources=tuple(ip_network(text.strip(), strict=False) for text in spec.source_ranges or ()),
         ports=tuple(
             ProxyPort(
@@ -159,12 +167,13 @@ def _endpoints(port: str, slices: Sequence[SliceObject]) -> tuple[ProxyEndpoint,
     for endpoint_slice in slices:
         numbers = [entry.port for entry in endpoint_slice.ports or () if (entry.name or "") == port]
         for endpoint in endpoint_slice.endpoints or ():
-            conditions = endpoint.conditions
-            # nothing said means ready
-            if not numbers or not numbers[0] or (conditions and conditions.ready is False):
+            conditions = endpoint.conditions or Conditions()
+            is_ready = conditions.ready is not False  # nothing said means ready
+            is_usable = is_ready or (conditions.serving and conditions.terminating)
+            if not (numbers and numbers[0] and is_usable):
                 continue
             found += [
-                ProxyEndpoint(address, numbers[0], endpoint.node_name or "")
+                ProxyEndpoint(address, numbers[0], endpoint.node_name or "", is_ready)
                 for address in _addresses(endpoint.addresses or ())
             ]
     return tuple(found)

@@ -31,6 +31,8 @@ class ProxyEndpoint:
     address: IPAddress
     port: int
     node: str
+    is_ready: bool = True
+    """False if it terminates and still serves. It is then used only where no other is."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -57,6 +59,12 @@ class ProxyService:
     sources: tuple[IPNetwork, ...] = ()
     """loadBalancerSourceRanges. As with kube-proxy, a family without a range is open to all."""
     ports: tuple[ProxyPort, ...] = ()
+    health_port: int = 0
+
+    def is_ready_on(self, node: str) -> bool:
+        """Return whether a node has a ready endpoint."""
+        endpoints = (endpoint for port in self.ports for endpoint in port.endpoints)
+        return any(endpoint.is_ready and endpoint.node == node for endpoint in endpoints)
 
 
 @dataclass(slots=True)
@@ -71,6 +79,7 @@ class _Rules:
 
     def chain(self, endpoints: tuple[ProxyEndpoint, ...], *, hides_client: bool) -> str:
         """Return the chain that leads to one of these endpoints, all of one family."""
+        endpoints = tuple(endpoint for endpoint in endpoints if endpoint.is_ready) or endpoints
         key = (endpoints[0].address.version, hides_client, endpoints)
         return self.chains.setdefault(key, f"to-{len(self.chains)}")
 

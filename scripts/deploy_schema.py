@@ -82,6 +82,9 @@ _SPECIAL: Final[dict[str, Schema]] = {
         "webhookMode": {"enum": ["enabled", "disabled", "onlywebhook"]},
         "validationFailurePolicy": {"enum": ["Ignore", "Fail"]},
         "failoverProfile": {"enum": ["", "fast", "metallb"]},
+        "forwardingCheck": {
+            "enum": ["", "move", "report", "off", False]
+        },  # YAML reads off as false
         "failoverTime": {
             "type": ["string", "number", "null"],
             "minimum": 0.3,

@@ -153,6 +153,15 @@ ALERTS: Final = (
         "Allow the gossip's port between all nodes, TCP and UDP.",
     ),
     Alert(
+        "FerroLBNodeNotServing",
+        "warning",
+        "1m",
+        "max by (namespace, node, cause) (ferrolb_node_not_serving) == 1",
+        "A node runs, but does not serve.",
+        "{{ $labels.node }} fails the forwarding check ({{ $labels.cause }}). "
+        "Run ferrolb explain node {{ $labels.node }}.",
+    ),
+    Alert(
         "FerroLBSpeakerLacksAPI",
         "warning",
         "2m",

@@ -61,6 +61,7 @@ FAULTS = [
         "FerroLBVipCertificateExpires",
         {"ferrolb_vip_certificate_expiry_timestamp_seconds": "2500000x20"},
     ),
+    ("FerroLBNodeNotServing", {'ferrolb_node_not_serving{node="n1",cause="pods"}': "1x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_held{ip="a"}': "0x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_ready{ip="a"}': "0x20"}),
     ("FerroLBVipDegraded", {'ferrolb_vip_absent_peers{ip="a"}': "1x20"}),

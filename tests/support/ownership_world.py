@@ -262,10 +262,10 @@ class World(Fabric):
     def gossip(self):
         for process in self.processes:
             if not process.node.paused:
-                before = dict(process.members), dict(process.failures)
+                before = dict(process.members), dict(process.failures), dict(process.findings)
                 for node in self.nodes.values():
                     self._judge_member(process, node)
-                if (process.members, process.failures) != before:
+                if (process.members, process.failures, process.findings) != before:
                     process.deliver(process.on_members)
 
     def _judge_member(self, process, node):
@@ -282,6 +282,7 @@ class World(Fabric):
                     node.protocol, is_starting=other.is_starting, has_api=other.has_api
                 )
                 process.failures[name] = _failures_of(node)
+                process.findings[name] = other.forwarding.findings
         elif name in members:
             new = (self.now, self.random.uniform(1.0, 2.5))
             since, wait_s = process.unheard_since.setdefault(name, new)

@@ -5,7 +5,7 @@
 {{- /* Alerts about a program that is not installed are off by default: some would fire for ever. */}}
 {{- $off := list }}
 {{- if not .Values.speaker.enabled }}
-{{- $off = list "noSpeaker" "servicesSilent" "bgpSessionDown" "bfdSessionDown" "gracefulRestartRefused" "twoNodesAnswer" "addressClaimed" "addressFlaps" "gossipSplit" "speakerLacksAPI" "configNotSaved" }}
+{{- $off = list "noSpeaker" "nodeNotServing" "servicesSilent" "bgpSessionDown" "bfdSessionDown" "gracefulRestartRefused" "twoNodesAnswer" "addressClaimed" "addressFlaps" "gossipSplit" "speakerLacksAPI" "configNotSaved" }}
 {{- end }}
 {{- if or (not .Values.controller.enabled) (eq .Values.controller.webhookMode "onlywebhook") (not (int .Values.prometheus.metricsPort)) }}
 {{- $off = concat $off (list "noLeader" "servicesPending") }}

@@ -28,6 +28,9 @@ spec:
             {{- if not $own.hostNetwork }}
             - --health-probe-host=
             {{- end }}
+            {{- with ternary "off" $own.forwardingCheck (kindIs "bool" $own.forwardingCheck) }}
+            - --forwarding-check={{ . }}
+            {{- end }}
             {{- with $own.failoverTime }}
             - --failover-time={{ . }}
             {{- end }}

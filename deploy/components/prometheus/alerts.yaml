@@ -128,6 +128,14 @@ spec:
       annotations:
         summary: Speakers do not reach each other.
         description: A speaker knows only {{ $value }} of the speakers, itself included. Allow the gossip's port between all nodes, TCP and UDP.
+    - alert: FerroLBNodeNotServing
+      expr: max by (namespace, node, cause) (ferrolb_node_not_serving) == 1
+      for: 1m
+      labels:
+        severity: warning
+      annotations:
+        summary: A node runs, but does not serve.
+        description: '{{ $labels.node }} fails the forwarding check ({{ $labels.cause }}). Run ferrolb explain node {{ $labels.node }}.'
     - alert: FerroLBSpeakerLacksAPI
       expr: max by (namespace, member) (ferrolb_gossip_member_without_api) == 1
       for: 2m

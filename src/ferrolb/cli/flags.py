@@ -60,6 +60,7 @@ class SpeakerFlags(ProgramFlags):
     node_name: str
     gratuitous_arp_interval: int | None
     failover_profile: str | None
+    forwarding_check: str | None
     failover_time: float
     restart_grace: float
     keep_connections: bool

@@ -184,6 +184,15 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     help=FAILOVER_TIME_HELP,
 )
 @click.option(
+    "--forwarding-check",
+    envvar="FERROLB_FORWARDING_CHECK",
+    type=click.Choice(["move", "report", "off"]),
+    default=None,
+    show_envvar=True,
+    help="Move addresses off a node that runs but does not serve them, or only report it.  "
+    "[default: move, or off with the failover profile metallb]",
+)
+@click.option(
     "--restart-grace",
     envvar="FERROLB_RESTART_GRACE",
     default="60s",
@@ -290,7 +299,7 @@ def speaker_options(flags: SpeakerFlags, environment: Mapping[str, str]) -> Spea
 
 def _gossip_options(flags: SpeakerFlags, environment: Mapping[str, str]) -> GossipOptions | None:
     """Return the gossip's options; None (no gossip) if the selector or the address is empty."""
-    from ferrolb.speaker import DEFAULT_GOSSIP_PORT, FailoverProfile, GossipOptions
+    from ferrolb.speaker import DEFAULT_GOSSIP_PORT, CheckMode, FailoverProfile, GossipOptions
 
     address, labels = flags.ml_bindaddr, flags.ml_labels
     port = flags.ml_bindport or str(DEFAULT_GOSSIP_PORT)
@@ -316,6 +325,7 @@ def _gossip_options(flags: SpeakerFlags, environment: Mapping[str, str]) -> Goss
         peers_prefer=flags.ml_peers_prefer,
         failover_profile=None if profile is None else FailoverProfile(profile),
         failover_time_s=flags.failover_time,
+        forwarding_check=CheckMode(flags.forwarding_check) if flags.forwarding_check else None,
         restart_grace_s=flags.restart_grace,
     )
 

@@ -39,6 +39,7 @@ from ferrolb.model.classes import (
     served_classes,
 )
 from ferrolb.model.event import MESSAGE_LIMIT_BYTES, EventNote, EventType, cut_message
+from ferrolb.model.faults import AddressRanges, Fault, FaultCause, FaultStage
 from ferrolb.model.fitness import FailedInterface, Fitness
 from ferrolb.model.json import Json, JsonArray, JsonObject, array_at, object_at, text_at
 from ferrolb.model.layer2 import (
@@ -86,6 +87,7 @@ from ferrolb.model.service import (
     ANNOTATION_PREFIXES,
     MAX_ADDRESS_COUNT,
     MAX_EXTERNAL_IPS,
+    PROBES_ANNOTATION,
     SOURCE_RANGES_ANNOTATION,
     AddressCondition,
     Annotation,
@@ -130,12 +132,14 @@ __all__ = [
     "OTHER_FINALIZERS",
     "OTHER_REQUESTS",
     "OTHER_SHARING_KEYS",
+    "PROBES_ANNOTATION",
     "SOURCE_RANGES_ANNOTATION",
     "TAKEAWAY_DELAY_S",
     "TOGETHER_S",
     "UNKNOWN_NAMESPACE",
     "AddressCondition",
     "AddressEntry",
+    "AddressRanges",
     "AddressRule",
     "Annotation",
     "BadAddress",
@@ -149,6 +153,9 @@ __all__ = [
     "EventType",
     "FailedInterface",
     "Family",
+    "Fault",
+    "FaultCause",
+    "FaultStage",
     "Fitness",
     "IPAddress",
     "IPFamilyPolicy",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -10,6 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
     from ferrolb.model.address import IPAddress, IPNetwork
+    from ferrolb.model.faults import Fault
     from ferrolb.model.names import NodeName
 
 
@@ -57,6 +58,14 @@ class Fitness:
     """Whether all speakers let an address keep its node when its Service gains or loses one."""
     elects_for_sharers: bool = False
     """Whether all speakers announce a shared address by the endpoints of all its Services."""
+    knows_serving: bool = False
+    """Whether all speakers know `faults`, rollouts, and that a Node's own address stays on it."""
+    faults: Mapping[NodeName, frozenset[Fault]] = field(
+        default_factory=lambda: MappingProxyType({})
+    )
+    """The findings of the forwarding check that rank a node lower."""
+    keeps_connections: bool = False
+    """Whether all speakers keep connections, so that a move breaks none."""
     without_placement: frozenset[NodeName] = frozenset()
     """Nodes whose older speakers ignore placement annotations, and elect one node per Service."""
     subnets: Mapping[NodeName, frozenset[str]] = field(default_factory=lambda: MappingProxyType({}))
@@ -64,6 +73,27 @@ class Fitness:
 
     Empty unless all speakers support the L2Advertisement annotations that control placement.
     """
+
+    def with_faults(
+        self,
+        faults: Mapping[NodeName, Iterable[Fault]],
+        segments: Mapping[NodeName, frozenset[str]],
+    ) -> Fitness:
+        """Return a copy with the faults that rank, and with who is attached to their segments."""
+        ranked = {node: frozenset(f for f in own if f.is_ranked) for node, own in faults.items()}
+        concerned = frozenset[str]().union(
+            *self.segments.values(), *(fault.segments for own in ranked.values() for fault in own)
+        )
+        return replace(
+            self,
+            knows_serving=True,
+            faults={node: own for node, own in ranked.items() if own},
+            segments={node: found for node, own in segments.items() if (found := own & concerned)},
+        )
+
+    def faults_for(self, node: NodeName, addresses: Collection[IPAddress]) -> list[Fault]:
+        """Return a node's faults that concern any of these addresses."""
+        return [fault for fault in self.faults.get(node, ()) if fault.concerns(addresses)]
 
     @staticmethod
     def of(

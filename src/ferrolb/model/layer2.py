@@ -74,6 +74,7 @@ class Node:
     Kubernetes sets it to `Unknown` about 40 s after the kubelet's last heartbeat.
     """
     is_in_maintenance: bool = False
+    internal_ips: tuple[str, ...] = ()
 
     @property
     def is_excluded(self) -> bool:
@@ -99,6 +100,12 @@ class Endpoints:
     """The nodes whose usable endpoints are all terminating."""
     unready: frozenset[NodeName] = frozenset()
     """The nodes with usable endpoints of which none is ready; includes `terminating`."""
+    is_draining: bool = False
+    """Whether a terminating endpoint still serves, and may have connections: it is not only UDP."""
+    arriving: frozenset[NodeName] = frozenset()
+    """The nodes with a new ready endpoint whose service proxy is still awaited."""
+    refusing: frozenset[NodeName] = frozenset()
+    """Those of `terminating` whose Pods refuse connections. A speaker knows only of its own."""
 
     @property
     def ready(self) -> frozenset[NodeName]:

@@ -30,6 +30,9 @@ ADDRESS_COUNT_ANNOTATION: Final = "ferrolb.io/address-count"
 ADDRESSES_ANNOTATION: Final = "ferrolb.io/addresses"
 """Requests particular addresses, also several of one family."""
 
+PROBES_ANNOTATION: Final = "ferrolb.io/forwarding-probes"
+"""Any value but true exempts a Service from the probes of the forwarding check."""
+
 ADDRESS_ASSIGNED: Final = "ferrolb.io/addressAssigned"
 """The type of the condition that says whether a Service has its address."""
 

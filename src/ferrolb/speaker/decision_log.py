@@ -16,6 +16,7 @@ from ferrolb.decisions.announce import (
     WithholdReason,
     addresses_of,
     failed_interfaces,
+    is_draining,
     is_giving_way,
     service_key,
 )
@@ -255,6 +256,9 @@ def _describe_layer2(
         or verdict.failback_s
         or (view.fitness.knows_failback and view.fitness.starting and not source)
         or verdict.is_placed
+        or view.fitness.faults
+        or view.node_having(addresses_of(service))
+        or is_draining(service, endpoints, view)
         or (view.foreign and len(view.everybody) > _MAX_NODES),
     }
     scores = {name: eligibility.scores[name] for name in nodes if name in eligibility.scores}
@@ -314,6 +318,7 @@ def _node_facts(
         "excludedByLabel": node and node.is_excluded and not view.ignores_exclude_label,
         "networkUnavailable": node and node.is_network_unavailable,
         "maintenance": node and node.is_in_maintenance,
+        "notServing": view.fault_of(name, addresses_of(service)),
         "notReady": node and not node.is_ready and view.members is None,
         "noEndpoint": service.is_local and name not in endpoints.nodes,
         "terminating": service.is_local and name in endpoints.terminating,

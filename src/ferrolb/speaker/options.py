@@ -42,6 +42,14 @@ class FailoverProfile(StrEnum):
     """Take over when memberlist declares the speaker dead, as MetalLB does."""
 
 
+class CheckMode(StrEnum):
+    """What follows when the forwarding check finds that this node does not serve."""
+
+    MOVE = "move"
+    REPORT = "report"
+    OFF = "off"
+
+
 DEFAULT_FAILOVER_PROFILE: Final = FailoverProfile.FAST
 DEFAULT_RESTART_GRACE_S: Final = 60.0
 DEFAULT_FAILOVER_TIME_S: Final = 0.3
@@ -78,6 +86,8 @@ class GossipOptions:
     """
     failover_time_s: float = DEFAULT_FAILOVER_TIME_S
     """How long a node may be silent before its addresses move."""
+    forwarding_check: CheckMode | None = None
+    """None: `move` with fast failover, else `off`."""
     tuning_file: Path = TUNING_FILE
     """The JSON file with memberlist's timing; if it is absent, the defaults apply."""
 

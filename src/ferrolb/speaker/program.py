@@ -49,12 +49,15 @@ from ferrolb.speaker.configuration import (
 )
 from ferrolb.speaker.connections.component import Connections
 from ferrolb.speaker.facts.component import Facts
+from ferrolb.speaker.forwarding.component import Forwarding
+from ferrolb.speaker.forwarding.rollouts import Rollouts
 from ferrolb.speaker.interfaces.component import Interfaces
 from ferrolb.speaker.interfaces.frames import report_frames
 from ferrolb.speaker.layer2.component import Layer2
 from ferrolb.speaker.life import MISSED_S, Input
 from ferrolb.speaker.maintenance import MaintenanceReporter
 from ferrolb.speaker.members.component import OtherSpeakers
+from ferrolb.speaker.options import CheckMode
 from ferrolb.speaker.replies.component import Replies
 from ferrolb.speaker.shared import Shared
 
@@ -174,6 +177,16 @@ class _Speaker:
             bgp=self._bgp,
             carried=tuple if self._connections is None else self._connections.carried,
         )
+        self._forwarding: Forwarding | None = None
+        if speakers.members is not None and speakers.members.check_mode is not CheckMode.OFF:
+            self._forwarding = Forwarding(
+                shared,
+                interfaces,
+                speakers.members,
+                failover=speakers.failover,
+                fitness=self._layer2.fitness,
+                announced=lambda: {*interfaces.announcer.addresses, *self._bgp.routed_addresses()},
+            )
         self._facts = Facts(
             shared,
             interfaces,
@@ -318,7 +331,9 @@ class _Speaker:
         recovery = self._speakers.recovery.run(
             name_successors=services.name_successors, reclaim=services.reclaim
         )
-        facts = self._facts.run(lambda: self._config_queue.add(FACTS), self._connections)
+        facts = self._facts.run(
+            lambda: self._config_queue.add(FACTS), self._connections, self._forwarding
+        )
         group.create_task(facts, name="facts")
         group.create_task(self._layer2.run(), name="layer 2")
         group.create_task(self._maintenance.run(), name="maintenance")
@@ -326,6 +341,10 @@ class _Speaker:
             report_frames(self._interfaces.frames, self._health), name="frames' health"
         )
         group.create_task(recovery, name="recovery")
+        if self._speakers.members is not None:
+            group.create_task(Rollouts(self._shared).run(), name="rollouts")
+        if self._forwarding is not None:
+            group.create_task(self._forwarding.run(), name="forwarding check")
 
     def _subscribe(self) -> None:
         watches = self._shared.watches
@@ -350,6 +369,8 @@ class _Speaker:
         self._replies.reconcile(ServiceKey(*key))
         if self._shared.watches.services.get(key) is None:
             self._shared.recorder.forget("Service", *key)
+        if self._forwarding is not None:
+            self._forwarding.reconcile(ServiceKey(*key), self._layer2.services.view)
         return again
 
     async def _configure(self, key: str) -> RequeueAfter | None:
@@ -473,6 +494,8 @@ class _Speaker:
             skips_terminating=members.metadata.all_know_draining,
         )
         self._layer2.fitness.on_members()
+        if self._forwarding is not None:
+            self._forwarding.on_members()
         self._touch_connections()
 
     # News from the interfaces

@@ -21,6 +21,9 @@ EFFECTS = {
     "no-endpoint": "no_endpoint",
     "maintenance": "maintenance",
     "no-ndp": "no_ndp",
+    "no-rules": "no_rules",
+    "no-forwarding": "no_forwarding",
+    "no-overlay": "no_overlay",
 }
 """The steps that are one fault of a `Node`. Their word is its name, or `all`."""
 

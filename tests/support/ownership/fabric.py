@@ -81,6 +81,14 @@ class Fabric:
         """Return whether a frame gets through a node's port on the clients' segment."""
         return node.is_reachable and not self._is_lost()
 
+    def delivers(self, name, ip):
+        """Return whether packets for an address that are sent to this node reach a Pod."""
+        node = self.nodes[name]
+        hosts = [node] if self.setup.is_local else self.nodes.values()
+        is_broken = node.no_rules or node.no_forwarding or (node.no_ndp and ip.version == 6)
+        is_broken = is_broken or (node.no_overlay and not self.setup.is_local)
+        return node.is_reachable and not is_broken and not all(each.no_endpoint for each in hosts)
+
     def emits(self, node):
         """The same for a frame that the node sends."""
         return node.can_send and not self._is_lost()
@@ -152,6 +160,7 @@ class Fabric:
     def tell(self, node, ip, mac, *, is_answer):
         """Deliver a frame in which a host that is no speaker says that it has an address."""
         if (process := node.process) and self.passes(node):
+            process.forwarding.heard.add(ip)
             frame = (process.machine.on_frame, "eth0", ip, mac)
             self.after(WAY_S, lambda: process.read(*frame, is_answer=is_answer))
 

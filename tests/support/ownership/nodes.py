@@ -74,6 +74,8 @@ class Node:
     no_kubelet: set = field(default_factory=set)
     no_rules: set = field(default_factory=set)
     """Its service proxy's rules are gone."""
+    no_forwarding: set = field(default_factory=set)
+    no_overlay: set = field(default_factory=set)
     no_carrier: set = field(default_factory=set)
     no_gossip: set = field(default_factory=set)
     no_api: set = field(default_factory=set)

@@ -5,13 +5,14 @@ from ipaddress import IPv6Address
 from math import inf
 from typing import assert_never
 
+from tests.support.ownership.forwarding import Forwarding
 from tests.support.ownership.nodes import (
     GATEWAY,
     WAY_S,
 )
 
 from ferrolb.decisions.announce import HEAD_START_S, Announce, addresses_of, service_key
-from ferrolb.decisions.election import MARK, Report, with_report
+from ferrolb.decisions.election import MARK, PROTOCOL, Report, with_report
 from ferrolb.decisions.failover import (
     AnnounceAgain,
     Answer,
@@ -68,6 +69,7 @@ class Process:
         self.members, self.unheard_since, self.rejoin_at = {}, {}, {}
         self.failures = {}
         """The failed interfaces that each speaker has last reported in the gossip."""
+        self.forwarding, self.findings = Forwarding(self, budget), {}
         self.api, self.api_heard_at = None, world.now
         self.ready_at = world.now + proxy_s
         self.makes_passes = self.has_decided = self.is_leaving = False
@@ -81,6 +83,10 @@ class Process:
     @property
     def is_working(self):
         return self.has_decided and not (self.node.paused or self.is_leaving)
+
+    @property
+    def all_know_serving(self):
+        return all(member.protocol == PROTOCOL for member in self.members.values())
 
     @property
     def answers_for(self):
@@ -153,6 +159,8 @@ class Process:
                     assert_never(step)
         self.has_decided = True
         self.spawn(self._follow_kubelets)
+        if self.node.protocol == PROTOCOL:
+            self.spawn(self.forwarding.run)
 
     def _recall_owners(self):
         world = self.world
@@ -346,12 +354,16 @@ class Process:
         self.queue |= dict.fromkeys((*api.parts, *self.decisions))
         failed = {name: cards for name in self.members if (cards := self.failures.get(name))}
         fitness = Fitness(failed=failed, starting=self._starting())
+        if self.all_know_serving:
+            told = self.findings.keys() & self.members.keys()
+            fitness = fitness.with_faults({name: self.findings[name].faults for name in told}, {})
         view = replace(api.view, members=frozenset(self.members), fitness=fitness)
         self.api = replace(api, view=view)
 
     def on_members(self, *, now):
         if not self.is_leaving:
             self.machine.on_members(dict(self.members), now=now)
+            self.forwarding.on_members()
             if self.api is not None:
                 self.on_api(self.api, now=now)
 

@@ -89,13 +89,6 @@ class Run(World):
             self._askers.add(kind)
             self._ask_all(kind)
 
-    def delivers(self, name, ip):
-        """Return whether packets for an address that are sent to this node reach a Pod."""
-        node = self.nodes[name]
-        hosts = [node] if self.setup.is_local else self.nodes.values()
-        is_broken = node.no_rules or (node.no_ndp and ip.version == 6)
-        return node.is_reachable and not is_broken and not all(each.no_endpoint for each in hosts)
-
     def able(self, ip):
         """Return the nodes that could serve an address: they deliver, and their speaker knows."""
         return [

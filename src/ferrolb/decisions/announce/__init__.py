@@ -38,10 +38,15 @@ from ferrolb.decisions.announce.events import (
 )
 from ferrolb.decisions.announce.former import MAX_FORMER, Former, remember
 from ferrolb.decisions.announce.guests import guests_of, has_guest_pools
-from ferrolb.decisions.announce.other_nodes import OtherNodes, Sessions, session_id
+from ferrolb.decisions.announce.other_nodes import OtherNodes, Sessions, is_routing, session_id
 from ferrolb.decisions.announce.outages import Outages
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts, parts_of, service_key
-from ferrolb.decisions.announce.ranking import ElectionGroup, failed_interfaces, is_shared
+from ferrolb.decisions.announce.ranking import (
+    ElectionGroup,
+    failed_interfaces,
+    is_draining,
+    is_shared,
+)
 from ferrolb.decisions.announce.reporting import (
     HEAD_START_S,
     PROXY_WAIT_S,
@@ -126,9 +131,11 @@ __all__ = [
     "guests_of",
     "has_guest_pools",
     "interfaces_of",
+    "is_draining",
     "is_giving_way",
     "is_moved",
     "is_recovery",
+    "is_routing",
     "is_shared",
     "judge",
     "keyed_parts",

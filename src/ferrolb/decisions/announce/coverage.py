@@ -104,7 +104,22 @@ def _explain_pool(
         )
     if endpoints is not None and not endpoints.has_usable:
         return _NO_ENDPOINT
+    if home := view.node_having(addresses_of(service)):
+        return _explain_own_address(home, service, endpoints, eligibility)
     return _explain_nodes(service, endpoints, selecting, eligibility)
+
+
+def _explain_own_address(
+    home: NodeName, service: Service, endpoints: Endpoints | None, eligibility: Eligibility
+) -> Unannounced | None:
+    if home in eligibility.eligible and _has_endpoint([home], service, endpoints):
+        return None
+    rule = next(rule for rule, nodes in eligibility.by_rule.items() if home in nodes)
+    return Unannounced(
+        UnannouncedReason.NO_ELIGIBLE_NODE,
+        f"only node {quote(home)} may, whose InternalIP it is, but the L2Advertisements do not "
+        f"let it: {_WORDS[rule]}",
+    )
 
 
 def _explain_nodes(

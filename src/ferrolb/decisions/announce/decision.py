@@ -58,6 +58,10 @@ class WithholdReason(StrEnum):
 
     It applies only if another node announces the Service to one of this node's BGP routers.
     """
+    NODE_NOT_SERVING = "nodeNotServing"
+    """FerroLB only: this node fails the forwarding check, or did lately, and others have routes."""
+    LOCAL_ENDPOINTS_ARRIVING = "localEndpointsArriving"
+    """FerroLB only: the service proxy has no rule for this node's new endpoint yet."""
     NO_LOCAL_ENDPOINTS = "noLocalEndpoints"
     LOCAL_ENDPOINTS_TERMINATING = "localEndpointsTerminating"
     """FerroLB only: the Service's endpoints on this node are terminating.

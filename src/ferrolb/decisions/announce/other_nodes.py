@@ -11,6 +11,7 @@ import zlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
+from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.view import Hindrance
 
 if TYPE_CHECKING:
@@ -82,6 +83,15 @@ class OtherNodes:
         leaving = self.endpoints.terminating if self.service.is_local else ()
         return any(name not in leaving for name in self._staying(outlet))
 
+    def serves_better(self, outlet: Outlet) -> bool:
+        """Return whether this node may not serve now, and another has a route to that router."""
+        if self.node in self._arriving:
+            return any(self._serving(outlet, below=Hindrance.NOT_SERVING))
+        own = self._fault_of(self.node, outlet)
+        if own is Hindrance.NOT_SERVING:
+            return any(self._serving(outlet, below=own))
+        return bool(own) and self.can_take_over(outlet)
+
     def announces(self, version: int) -> bool:
         """Return whether another node announces the address of this IP version to a router."""
         return any(
@@ -104,14 +114,28 @@ class OtherNodes:
     def _staying(self, outlet: Outlet) -> Iterator[NodeName]:
         """Yield the other nodes that announce to `outlet`'s router and will keep doing so.
 
-        A FerroLB node that is starting or in maintenance may withdraw its routes. It is left out,
-        unless it is only in maintenance while this node is starting.
+        A hindered node may withdraw its routes, so it counts only if this one is more hindered.
         """
-        own = max(reluctance(self.view, self.node), Hindrance.MAINTENANCE)
+        own = max(self._hindrance(self.node, outlet), Hindrance.RECOVERING)
+        return self._serving(outlet, below=own)
+
+    def _serving(self, outlet: Outlet, *, below: Hindrance) -> Iterator[NodeName]:
         peers = [peer for peer in self._peers if outlet.is_like(peer)]
         for name in self._announcing(peers, outlet.version):
-            if name in self.view.foreign or reluctance(self.view, name) < own:
+            is_fit = name in self.view.foreign or self._hindrance(name, outlet) < below
+            if is_fit and name not in self._arriving:
                 yield name
+
+    @property
+    def _arriving(self) -> frozenset[NodeName]:
+        return self.endpoints.arriving if self.view.fitness.knows_serving else frozenset()
+
+    def _hindrance(self, name: NodeName, outlet: Outlet) -> Hindrance:
+        return max(reluctance(self.view, name), self._fault_of(name, outlet))
+
+    def _fault_of(self, name: NodeName, outlet: Outlet) -> Hindrance:
+        ips = addresses_of(self.service) if name in self.view.fitness.faults else ()
+        return self.view.fault_of(name, [ip for ip in ips if ip.version == outlet.version])
 
     def _announcing(self, peers: list[BgpPeer], version: int) -> Iterator[NodeName]:
         """Yield the other nodes that announce the Service to one of these BGPPeers.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -12,6 +13,7 @@ from ferrolb.decisions.announce.view import Hindrance
 from ferrolb.decisions.election import elect, keep_apart
 from ferrolb.model import (
     Annotation,
+    FaultCause,
     IPAddress,
     NodeName,
     Service,
@@ -80,7 +82,9 @@ def rank(
     # Services that share an address must elect the same node, whatever else they have
     siblings = service.siblings if isinstance(service, Part) and not is_shared(service) else ()
     failback_s, placing = eligibility.failback_s if view.fitness.knows_failback else 0.0, None
-    unfit = _unfit(order, subject, eligibility, view)
+    is_held = is_draining(service, subject.endpoints, view)
+    unfit = _unfit(order, _as_ready(subject) if is_held else subject, eligibility, view)
+    failback_s = inf if is_held and view.fitness.knows_failback else failback_s
     if order and (siblings or eligibility.spread):
         able = frozenset(order) - unfit
         if siblings:
@@ -88,20 +92,32 @@ def rank(
             nodes = keep_apart(siblings, listed=eligibility.listed, able=able, scores=scores)
             order = _in_front(order, [nodes[siblings.index(addresses[0])]])
         if view.fitness.knows_failback:
-            failback_s = inf
             eldest = next(iter(siblings), None)
             placing = Placing(
                 able=able,
                 eldest=eldest,
                 spread=eligibility.spread,
-                failback_s=eligibility.failback_s,
+                failback_s=failback_s,
                 evens_out=eligibility.evens_out,
             )
+            failback_s = inf
     if first and (failback_s or not view.pinned.isdisjoint(addresses)):
         order = _in_front(order, first)
-    order = _fittest_first(order, subject, eligibility, view)
+    # Without records, no owner could keep the address against the election.
+    stays = is_held and (bool(first) or not view.fitness.knows_failback)
+    order = _fittest_first(order, _as_ready(subject) if stays else subject, eligibility, view)
     is_placed = bool(siblings or eligibility.subnet_bound) or group.key != addresses[0]
     return NodeVerdicts(order, excluded, failback_s, placing, is_placed, unfit)
+
+
+def is_draining(service: Service, endpoints: Endpoints, view: View) -> bool:
+    """Return whether a rollout keeps an address where it is, for the sake of its connections."""
+    would_break = view.fitness.knows_serving and not view.fitness.keeps_connections
+    return service.is_local and endpoints.is_draining and would_break
+
+
+def _as_ready(subject: Subject) -> Subject:
+    return subject._replace(endpoints=replace(subject.endpoints, terminating=frozenset()))
 
 
 def _candidates(
@@ -113,14 +129,17 @@ def _candidates(
     if service.is_local:
         candidates = eligibility.among(endpoints.nodes)
         excluded = eligibility.all_but(candidates)
-    if not eligibility.subnet_bound:
+    if home := view.node_having(group.addresses):
+        outside, rule = frozenset(candidates) - {home}, NodeRule.OTHER_NODES_ADDRESS
+    elif eligibility.subnet_bound:
+        ip = group.key if group.key in group.addresses else group.addresses[0]
+        attached, rule = attached_nodes(ip, view.fitness.subnets), NodeRule.OUTSIDE_SUBNET
+        if attached.isdisjoint(candidates):
+            return candidates, excluded
+        outside = eligibility.subnet_bound.intersection(candidates) - attached
+    else:
         return candidates, excluded
-    ip = group.key if group.key in group.addresses else group.addresses[0]
-    attached = attached_nodes(ip, view.fitness.subnets)
-    if attached.isdisjoint(candidates):
-        return candidates, excluded
-    outside = eligibility.subnet_bound.intersection(candidates) - attached
-    verdicts = (NodeVerdict(node, NodeRule.OUTSIDE_SUBNET) for node in outside)
+    verdicts = (NodeVerdict(node, rule) for node in outside)
     return (
         tuple(node for node in candidates if node not in outside),
         tuple(sorted((*excluded, *verdicts), key=lambda verdict: verdict.node)),
@@ -136,6 +155,7 @@ def _unfit(
 ) -> frozenset[NodeName]:
     """Return the nodes in `order` that may not announce the Service, since another is healthier."""
     ailing = {*eligibility.hindered, *eligibility.failed, *subject.endpoints.terminating}
+    ailing.update(view.fitness.faults)
     if not ailing or ailing.isdisjoint(order):
         return frozenset()
     best = _fittest_first(order, subject, eligibility, view)[0]
@@ -154,7 +174,10 @@ def _fittest_first(
     only terminating endpoints.
     """
     service, _, endpoints, _, group = subject
-    hindered = eligibility.hindered
+    hindered, faults = eligibility.hindered, view.fitness.faults
+    for node in faults:
+        if (hindrance := view.fault_of(node, group.addresses)) > hindered.get(node, Hindrance.NONE):
+            hindered = {**hindered, node: hindrance}
     failed = eligibility.failed_for(group.addresses) if eligibility.failed else {}
     if failed and all(node in failed for node in order):  # a node without NDP still serves IPv4
         failed = {node: failure for node, failure in failed.items() if not failure.lacks_ndp}
@@ -162,6 +185,10 @@ def _fittest_first(
         hindered = {**hindered, **dict.fromkeys(failed, Hindrance.NO_INTERFACE)}
     if order and order[0] in hindered:
         there = frozenset[str]().union(*(failure.segments for failure in failed.values()))
+        seen = (each for node in faults for each in view.fitness.faults_for(node, group.addresses))
+        there = there.union(
+            *(fault.segments for fault in seen if fault.cause is FaultCause.SEGMENT)
+        )
         attached = {node for node, segments in view.fitness.segments.items() if segments & there}
         order = _pass_over(order, hindered, attached=attached, foreign=eligibility.foreign)
     if order and order[0] in endpoints.terminating and service.is_local and view.skips_terminating:
@@ -205,7 +232,7 @@ def _pass_over(
 
     def fitness(node: NodeName) -> tuple[bool, bool, Hindrance]:
         hindrance = hindered.get(node, Hindrance.NONE)
-        is_able = hindrance < Hindrance.NO_INTERFACE
+        is_able = hindrance < Hindrance.NOT_SERVING
         return not is_able, is_able and node not in attached, hindrance
 
     successor = min((node for node in order if node not in foreign), key=fitness)

@@ -2,8 +2,8 @@
 
 After a reboot a speaker often runs before its node can forward anything. It counts as starting
 until its Node is ready, its service proxy is healthy, and it can reach other nodes' Pods. Until
-then the layer-2 election prefers other nodes, and announcing BGP routes is left to them. These
-conditions apply only at start-up: if one fails later, no address moves because of it.
+then the layer-2 election prefers other nodes, and announcing BGP routes is left to them. If
+one of them fails later, the forwarding check (`decisions.forwarding`) says whether that counts.
 
 A speaker stores nothing on its node. So a restart makes it forget which addresses an interface
 served before it lost its carrier, and that the node runs no service proxy. The other speakers keep
@@ -168,6 +168,12 @@ class Reporter:
             for failure in report.failed
             for name in failure.segments
         }
+        wanted.update(
+            name
+            for report in self._others.values()
+            for fault in report.findings.faults
+            for name in fault.segments
+        )
         return Report(
             is_starting=self.awaited is not None or pools is None,
             has_proxy=self._proxy is not Proxy.ABSENT,

@@ -109,7 +109,8 @@ def decide_routes(
 
 def is_giving_way(service: Service, endpoints: Endpoints, view: View, *, node: NodeName) -> bool:
     """Return whether `node` would leave the Service's routes to healthier nodes, if any."""
-    return bool(reluctance(view, node)) or _is_terminating(service, endpoints, node)
+    is_doubtful = node in view.fitness.faults or node in endpoints.arriving
+    return is_doubtful or bool(reluctance(view, node)) or _is_terminating(service, endpoints, node)
 
 
 def _is_terminating(service: Service, endpoints: Endpoints, node: NodeName) -> bool:
@@ -119,8 +120,8 @@ def _is_terminating(service: Service, endpoints: Endpoints, node: NodeName) -> b
 def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
     """Remove from `wanted` the routes that this node should leave to other nodes.
 
-    That applies while it is starting, in maintenance, or has only terminating endpoints, and only
-    if a healthier node announces the Service to the same router.
+    That applies while it is starting or in maintenance, may not serve, or has only terminating
+    endpoints, and only if a healthier node announces the Service to the same router.
     """
     outlets = [
         Outlet(peer, address.version)
@@ -133,17 +134,23 @@ def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
         if hindrance is Hindrance.STARTING:
             return Withhold(reason=WithholdReason.NODE_STARTING)
         return Withhold(reason=WithholdReason.NODE_IN_MAINTENANCE)
-    if not _is_terminating(others.service, others.endpoints, others.node):
-        return wanted
+    is_terminating = _is_terminating(others.service, others.endpoints, others.node)
     kept = {
         (outlet.peer.name, outlet.version)
         for outlet in outlets
-        if not others.has_ready_endpoint(outlet)
+        if not (
+            others.serves_better(outlet) or (is_terminating and others.has_ready_endpoint(outlet))
+        )
     }
     if len(kept) == len(outlets):
         return wanted
     if not kept:
-        return Withhold(reason=WithholdReason.LOCAL_ENDPOINTS_TERMINATING)
+        reason = WithholdReason.NODE_NOT_SERVING
+        if is_terminating:
+            reason = WithholdReason.LOCAL_ENDPOINTS_TERMINATING
+        elif others.node in others.endpoints.arriving:
+            reason = WithholdReason.LOCAL_ENDPOINTS_ARRIVING
+        return Withhold(reason=reason)
     routes = {
         name: left
         for name, routes in wanted.routes.items()

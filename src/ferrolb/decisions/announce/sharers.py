@@ -165,6 +165,9 @@ def _common(all_endpoints: Sequence[Endpoints]) -> Endpoints:
         nodes=nodes,
         terminating=nodes & {node for endpoints in all_endpoints for node in endpoints.terminating},
         unready=nodes & {node for endpoints in all_endpoints for node in endpoints.unready},
+        is_draining=any(endpoints.is_draining for endpoints in all_endpoints),
+        arriving=nodes & {node for endpoints in all_endpoints for node in endpoints.arriving},
+        refusing=nodes & {node for endpoints in all_endpoints for node in endpoints.refusing},
     )
 
 

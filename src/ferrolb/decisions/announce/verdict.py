@@ -28,6 +28,8 @@ class NodeRule(StrEnum):
 
     This applies only if the node's L2Advertisements are annotated with the value `in-subnet`.
     """
+    OTHER_NODES_ADDRESS = "otherNodesAddress"
+    """The address is the InternalIP of another Node."""
 
 
 @dataclass(frozen=True, slots=True)

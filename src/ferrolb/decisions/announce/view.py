@@ -14,6 +14,7 @@ from ferrolb.decisions.announce.pool_index import PoolIndex
 from ferrolb.decisions.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts
 from ferrolb.model import (
     FailedInterface,
+    FaultStage,
     Fitness,
     InterfaceRule,
     IPAddress,
@@ -25,6 +26,7 @@ from ferrolb.model import (
     Service,
     ServiceKey,
     is_served,
+    parse_address,
 )
 
 if TYPE_CHECKING:
@@ -48,13 +50,17 @@ class Hindrance(IntEnum):
     """Why the election prefers other nodes to this one; a greater value ranks it lower."""
 
     NONE = 0
-    MAINTENANCE = 1
-    STARTING = 2
+    RECOVERING = 1
+    """The node has lost the address by the forwarding check, and has not passed it for long."""
+    MAINTENANCE = 2
+    STARTING = 3
     """The node's speaker still waits for the Node, service proxy or Pod network to be ready."""
-    NO_INTERFACE = 3
+    NOT_SERVING = 4
+    """The forwarding check has found that the node does not serve the address."""
+    NO_INTERFACE = 5
     """The node can use none of the L2Advertisements' `interfaces`, or the interface that served the
     address has failed."""
-    NOT_READY = 4
+    NOT_READY = 6
     """The Node is not Ready. Ignored if gossip is enabled, which shows better if a node is up."""
 
 
@@ -104,7 +110,7 @@ class Eligibility:
 
     def among(self, homes: Collection[NodeName]) -> tuple[NodeName, ...]:
         """Return those of these nodes that the L2Advertisements let announce, sorted by name."""
-        return tuple(sorted(self._eligible.intersection(homes)))
+        return tuple(sorted(self.eligible.intersection(homes)))
 
     def all_but(self, kept: Sequence[NodeName]) -> tuple[NodeVerdict, ...]:
         """Return why each node outside `kept` may not announce.
@@ -128,7 +134,8 @@ class Eligibility:
         return found
 
     @cached_property
-    def _eligible(self) -> frozenset[NodeName]:
+    def eligible(self) -> frozenset[NodeName]:
+        """The `candidates` as a set."""
         return frozenset(self.candidates)
 
     @cached_property
@@ -236,6 +243,27 @@ class View:
         address, where older ones elect one per Service.
         """
         return not (self.is_mixed or self.foreign or self.fitness.without_placement)
+
+    def node_having(self, addresses: Collection[IPAddress]) -> NodeName | None:
+        """Return the only Node whose InternalIP is one of these addresses, if any."""
+        if self.members is not None and not self.fitness.knows_serving:
+            return None
+        return next(filter(None, map(self._by_internal_ip.get, addresses)), None)
+
+    @cached_property
+    def _by_internal_ip(self) -> Mapping[object, NodeName | None]:
+        found: dict[object, NodeName | None] = {}
+        for name, node in self.nodes.items():
+            for ip in set(map(parse_address, node.internal_ips)):
+                found[ip] = None if ip in found else name
+        return found
+
+    def fault_of(self, node: NodeName, addresses: Collection[IPAddress]) -> Hindrance:
+        """Return how the forwarding check ranks a node for these addresses."""
+        stages = [fault.stage for fault in self.fitness.faults_for(node, addresses)]
+        if FaultStage.AVOIDED in stages:
+            return Hindrance.NOT_SERVING
+        return Hindrance.RECOVERING if stages else Hindrance.NONE
 
     def handles(self, service: Service) -> bool:
         """Return whether a Service of this loadBalancerClass is ours."""

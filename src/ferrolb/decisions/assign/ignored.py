@@ -12,6 +12,7 @@ from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
     ANNOTATION_PREFIXES,
+    PROBES_ANNOTATION,
     Annotation,
     describe_classes,
     is_served,
@@ -33,7 +34,11 @@ _REQUESTS: Final = (
 
 _BY_LETTERS: Final = {annotation.lower().replace("-", ""): annotation for annotation in _REQUESTS}
 
-_OURS: Final = {"addresscount": ADDRESS_COUNT_ANNOTATION, "addresses": ADDRESSES_ANNOTATION}
+_OURS: Final = {
+    "addresscount": ADDRESS_COUNT_ANNOTATION,
+    "addresses": ADDRESSES_ANNOTATION,
+    "forwardingprobes": PROBES_ANNOTATION,
+}
 
 _NAMES: Final = {
     name: annotation for annotation in _REQUESTS for name in (annotation.stable, annotation.legacy)

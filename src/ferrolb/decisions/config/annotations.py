@@ -15,6 +15,7 @@ from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
     MAINTENANCE_ANNOTATION,
+    PROBES_ANNOTATION,
     PoolRule,
     quote,
     quote_short,
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 ANNOTATED_KINDS: Final[Mapping[str, str]] = {
-    **dict.fromkeys((ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION), "Service"),
+    **dict.fromkeys((ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION, PROBES_ANNOTATION), "Service"),
     **dict.fromkeys(PoolRule, "IPAddressPool"),
     **dict.fromkeys((FAILBACK, PLACEMENT, NODES, REPLY_VIA), "L2Advertisement"),
     **dict.fromkeys((MED, PREPEND), "BGPAdvertisement"),

@@ -36,6 +36,7 @@ _LISTS: Final = (
     "contested",
     "sessions",
     "questions",
+    "probes",
 )
 
 _Time: TypeAlias = Annotated[datetime, msgspec.Meta(tz=True)]
@@ -95,6 +96,15 @@ class GossipFacts(_Fact, frozen=True, kw_only=True):
     """Nodes whose speakers say that they lack the API server. One speaker reports them for all."""
     hears_other_key: bool = False
     """The speaker has recently received gossip whose encryption does not match its own."""
+    forwarding_check: str = "off"
+
+
+class ProbeFacts(_Fact, frozen=True, kw_only=True):
+    """Whether this speaker's probes for a pool's addresses pass through another node."""
+
+    node: str
+    pool: str
+    passes: bool
 
 
 class UnreachedFacts(_Fact, frozen=True, kw_only=True):
@@ -285,6 +295,7 @@ class NodeFacts(_Fact, frozen=True, kw_only=True):
     """One for each IP version with a default route."""
     replies: ReplyFacts | None = None
     """None if the speaker's release knows neither `reply-via` nor `answer-ping`."""
+    probes: tuple[ProbeFacts, ...] = ()
     truncated: tuple[str, ...] = ()
     """Names of the lists in this node report that were cut short to limit its size."""
 

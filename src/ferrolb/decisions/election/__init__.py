@@ -17,6 +17,7 @@ from ferrolb.decisions.election.capabilities import (
     protocol_of,
     reads_full_metadata,
 )
+from ferrolb.decisions.election.findings import Findings, ProbeResults, SegmentHost
 from ferrolb.decisions.election.metadata import (
     DRAINS,
     MARK,
@@ -53,8 +54,11 @@ __all__ = [
     "PROTOCOL",
     "RECORDS",
     "RECORD_PER_ADDRESS",
+    "Findings",
     "OldestProtocol",
+    "ProbeResults",
     "Report",
+    "SegmentHost",
     "address_text",
     "completed",
     "digest",

@@ -10,7 +10,8 @@ A speaker publishes one number, such as `#2`. Each includes those before it:
 | 3 | this release | ranks a speaker without the API server last; detours for its messages |
 | | | announces a shared address by the endpoints of all its Services |
 
-Within protocol 0, single words tell the releases apart. Give a new ability a new number.
+Within protocol 0, single words tell the releases apart. Give a new ability a new number, or a word
+if it also applies with `--failover-profile=metallb`.
 """
 
 from __future__ import annotations

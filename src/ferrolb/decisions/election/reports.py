@@ -12,6 +12,8 @@
 | `+place` | it elects each address of a Service, and follows the annotations about placement |
 | `+kubelet` | the kubelet has its port open on the node |
 | `+noapi` | the speaker cannot reach the API server, so its view of the cluster may be old |
+| `+serve` | it elects by the words of `findings`, and by the rules for rollouts |
+| `+keep` | it has `--keep-connections` |
 | `!NAME:SEGMENTS:NETWORKS` | the interface NAME has failed; lists are separated by commas |
 | `ndp` among those SEGMENTS | the interface works, but cannot do NDP |
 | `@SEGMENT` | a working interface is attached to that segment |
@@ -21,7 +23,7 @@
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
@@ -33,6 +35,7 @@ from ferrolb.decisions.election.capabilities import (
     knows_placement,
     protocol_of,
 )
+from ferrolb.decisions.election.findings import Findings, read_findings, with_findings
 from ferrolb.decisions.election.metadata import (
     knows_preferences,
     with_sessions,
@@ -72,6 +75,9 @@ class Report:
 
     Their speakers, which are absent now, had reported that they gave up waiting for one.
     """
+    knows_serving: bool = False
+    keeps_connections: bool = False
+    findings: Findings = field(default_factory=Findings)
 
 
 def node_id(name: NodeName) -> str:
@@ -87,14 +93,14 @@ def with_report(metadata: bytes, report: Report, *, sessions: Iterable[str] = ()
     flags = {"report": True, "starting": report.is_starting, "proxy": report.has_proxy}
     flags |= {"place": True, "kubelet": report.has_kubelet, "noapi": not report.has_api}
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
+    flags |= {"serve": report.knows_serving, "keep": report.keeps_connections}
     metadata = with_words(metadata, b"#", [str(report.protocol)] if report.protocol else [])
     metadata = with_words(metadata, b"+", (word for word, is_true in flags.items() if is_true))
     metadata = with_sessions(with_words(metadata, b"!", map(failure_text, report.failed)), sessions)
     metadata = with_words(metadata, b"@", report.segments)
     metadata = with_words(metadata, b"~", report.without_proxy)
-    return with_words(
-        metadata, b"?", (f"{node}:{failure_text(failure)}" for node, failure in report.remembered)
-    )
+    remembered = (f"{node}:{failure_text(failure)}" for node, failure in report.remembered)
+    return with_findings(with_words(metadata, b"?", remembered), report.findings)
 
 
 @lru_cache(maxsize=_CACHED)
@@ -118,6 +124,9 @@ def read_report(metadata: bytes) -> Report | None:
         has_pod_routes="pods" in flags,
         forgoes_proxy="noproxy" in flags,
         without_proxy=words(metadata, b"~"),
+        knows_serving="serve" in flags,
+        keeps_connections="keep" in flags,
+        findings=read_findings(metadata),
     )
 
 
@@ -153,14 +162,19 @@ def fitness_of(by_node: Mapping[NodeName, bytes]) -> Fitness:
         return Fitness(has_earlier_release=True, without_placement=older)
     starting = (name for name, report in reports.items() if report.is_starting)
     protocol = min(map(protocol_of, by_node.values()), default=0)
+    segments = {name: report.segments for name, report in reports.items()}
     fitness = Fitness.of(
         starting=starting if len(reports) == len(by_node) else (),
         failed={name: report.failed for name, report in reports.items()},
-        segments={name: report.segments for name, report in reports.items()},
+        segments=segments,
         knows_failback=all_know_failback(by_node.values()),
         has_record_per_address=protocol >= RECORD_PER_ADDRESS,
         without_placement=older,
     )
+    if by_node and sum(report.knows_serving for report in reports.values()) == len(by_node):
+        faults = {name: report.findings.faults for name, report in reports.items()}
+        keeps = all(report.keeps_connections for report in reports.values())
+        fitness = replace(fitness.with_faults(faults, segments), keeps_connections=keeps)
     return replace(fitness, elects_for_sharers=protocol >= SHARERS)
 
 

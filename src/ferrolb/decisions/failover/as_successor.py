@@ -152,7 +152,9 @@ def _beside_working_owner(
     first = plan_move(ctx, ev, election, keeper=keeper)
     able = (node for node in ranking.order if node != owner and node not in ranking.unfit)
     lacks_api = owner in ctx.evidence.without_api
-    if keeper is None:
+    if ctx.node in ev.endpoints.arriving and owner in ranking.order:
+        is_due = False
+    elif keeper is None:
         is_due = await_turn(ctx, ev, line_of(first, able))
     elif not ctx.has_api:
         is_due = False
@@ -302,7 +304,7 @@ def _stand_in(
             if (place := ctx.cluster.stand_ins_before(owner, own)) < NEIGHBOURS:
                 macs.setdefault(own.name, {}).setdefault(ip, other.mac)
                 places.append(place)
-    if not macs:
+    if not macs or ev.view.node_having(addresses):
         return None
     return StandIn(
         owner,

@@ -46,7 +46,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
-from itertools import starmap
+from itertools import islice, starmap
 from math import inf
 from typing import TYPE_CHECKING, Final, assert_never
 
@@ -287,6 +287,14 @@ class Ownership:
         """Return the node that has a MAC address, if that is known."""
         return self._cluster.node_at(mac)
 
+    def known_hosts(self, name: str, *, unless_beside: IPAddress | None = None) -> list[IPAddress]:
+        """Return hosts on an interface's segment; none if it is in the subnet of that address."""
+        own = self._own_interfaces.by_name.get(name)
+        if own is None or (unless_beside and own.address_beside(unless_beside)):
+            return []
+        nodes = (each.address for each in islice(self._cluster.neighbours(own), NEIGHBOURS))
+        return [ip for ip in nodes if ip is not None] + self._own_interfaces.witnesses(name)
+
     def stand_in(self, key: ServiceKey) -> StandIn | None:
         """Return how this node answers ARP or NDP for a Service on its owner's behalf, or None."""
         announcement = self._groups.announcements.get(key)
@@ -324,7 +332,7 @@ class Ownership:
         return None if group is None or group.key == announcement.ip else group.key
 
     def is_pinned(self, key: ServiceKey) -> bool:
-        """Return whether a Service's addresses have or had siblings, and so do not fail back."""
+        """Return whether a Service's addresses stay on their node instead of failing back."""
         if (announcement := self._groups.announcements.get(key)) is None:
             return False
         record = self._groups.of(announcement).record

@@ -42,6 +42,10 @@ def by_plain_rule(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     is_outbid = record is not None and record.node != ctx.node
     ctx.plan.discard(ev.group.ip, now=ev.now)
     if election.verdict.leader == ctx.node:
+        arriving = ev.endpoints.arriving if ev.view.fitness.knows_serving else frozenset()
+        can_wait = not (announcement.answering or arriving.issuperset(election.verdict.order))
+        if ctx.node in arriving and can_wait:  # the former node answers until it hears this one
+            return stand_by(ctx, ev, election)
         return _as_elected(ctx, ev, election, is_outbid=is_outbid)
     request = consent(ctx, ev)
     announcement.may_be_announced |= election.verdict.leader is not None

@@ -125,6 +125,9 @@ def _as_owner(
     if ctx.node not in ranking.order:
         _give_away(ctx, ev, record, line_of(better, ranking.order[:SUCCESSORS]))
         return leave(ctx, ev, election, request)
+    if ctx.node in ev.endpoints.refusing and ctx.has_api and (heir := _heir(ctx, ev, election)):
+        ctx.groups.write(ev.group, heir, record.withheld, now=ev.now)
+        return stand_by(ctx, ev, election)
     owning = _dispute(ctx, ev, record, state) if isinstance(state, Owning) else Owning()
     if owning is None:
         return by_record(ctx, ev)
@@ -141,6 +144,14 @@ def _as_owner(
         successor=consented if can_keep else better or ranking.leader,
         is_cut_off=is_alone and has_failed(ctx, ev, decision.interfaces),
     )
+
+
+def _heir(ctx: Context, ev: Evaluation, election: Judgement) -> NodeName | None:
+    """Return the node for an address whose drained Pod has ended, which only its owner knows."""
+    ranking, endpoints = election.verdict, ev.endpoints
+    ready = (endpoints.ready & ctx.evidence.working()) - ranking.unfit
+    found = (node for node in ranking.order if node in ready)
+    return min(found, key=endpoints.arriving.__contains__, default=None)
 
 
 def _give_away(ctx: Context, ev: Evaluation, record: Record, line: list[NodeName]) -> None:

@@ -11,6 +11,7 @@ from ferrolb.decisions.announce import (
     NodeRule,
     Withhold,
     WithholdReason,
+    is_draining,
 )
 from ferrolb.decisions.failover.dependencies import (
     ProbeTarget,
@@ -158,10 +159,20 @@ def take(ctx: Context, ev: Evaluation, election: Judgement, *, skips: int = 0) -
             withheld.append(ip)
     own, placing = record if record and record.node == ctx.node else None, election.verdict.placing
     has_siblings = ev.election_group and placing and placing.eldest
-    is_pinned = bool(has_siblings or (own and own.is_pinned and not placing))
+    stays = own and not placing and (own.is_pinned or _is_outranked_by_rollout(ctx, ev, election))
+    is_pinned = bool(has_siblings or stays)
     if own is None or set(withheld) != set(before) or is_pinned != own.is_pinned:
         ctx.groups.write(group, ctx.node, withheld, is_pinned=is_pinned, skips=skips, now=ev.now)
     ctx.groups.align(group, now=ev.now)
+
+
+def _is_outranked_by_rollout(ctx: Context, ev: Evaluation, election: Judgement) -> bool:
+    """Return whether the end of a rollout would move an address for the hash's sake alone."""
+    leader, eligibility = election.verdict.leader, election.eligibility
+    if not (leader and eligibility and is_draining(ev.service, ev.endpoints, ev.view)):
+        return False
+    is_equal = eligibility.scores.get(leader) == eligibility.scores.get(ctx.node)
+    return leader != ctx.node and ctx.node in ev.endpoints.ready and is_equal
 
 
 def consent(

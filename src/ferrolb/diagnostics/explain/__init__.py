@@ -14,6 +14,7 @@ from ferrolb.diagnostics.explain.checks.moves import last_move, recent_moves
 from ferrolb.diagnostics.explain.checks.replies import ineffective_annotations
 from ferrolb.diagnostics.explain.clients import Connection
 from ferrolb.diagnostics.explain.finding import as_sentence
+from ferrolb.diagnostics.explain.forwarding import readiness
 from ferrolb.diagnostics.explain.migration.installed import Migration
 from ferrolb.diagnostics.explain.migration.report import check_migration, check_way_back
 from ferrolb.diagnostics.explain.migration.services import has_newer_selectors
@@ -64,6 +65,7 @@ __all__ = [
     "last_move",
     "needs_all_services",
     "needs_explanations",
+    "readiness",
     "recent_moves",
     "session_state",
     "stand_ins",

@@ -29,6 +29,7 @@ from ferrolb.diagnostics.explain.catalogue import (
 from ferrolb.diagnostics.explain.edits import Edit, first_working
 from ferrolb.diagnostics.explain.events import last_announcer, newest_event
 from ferrolb.diagnostics.explain.finding import Announcement
+from ferrolb.diagnostics.explain.forwarding import not_serving
 from ferrolb.diagnostics.explain.gossip import without_api
 from ferrolb.diagnostics.explain.programs import (
     list_pods,
@@ -127,11 +128,12 @@ class Layer2:
         return decide(self._service, self._endpoints, view, node=node, holder=holder)
 
     def _unfit(self, node: NodeName) -> Finding | None:
-        """Return a finding if a node's interface for the Service failed, or it still starts up."""
+        """Return a finding if a node does not serve the Service, or still starts up."""
         eligibility = self._decisions.view.eligibility(self._selecting)
         if failed := failed_interfaces(self._service, self._ips, eligibility).get(node):
             return segment.failed_interface(node, failed)
-        return segment.starting(self._decisions, node)
+        found = not_serving(self._decisions, node, self._ips)
+        return found or segment.starting(self._decisions, node)
 
     def _ref(self, name: str) -> ObjectRef:
         return kubectl.own_ref(self._snapshot, L2_ADVERTISEMENT_KIND, name)
@@ -178,6 +180,9 @@ class Layer2:
         return exclusions.no_node(self._decisions, excluded, self._endpoints.nodes)
 
     def _excluded(self, verdict: NodeVerdict) -> Finding:
+        if verdict.rule is NodeRule.OTHER_NODES_ADDRESS:
+            home = self._decisions.view.node_having(self._ips)
+            return of_nodes.OTHER_NODES_ADDRESS(node=verdict.node, home=home)
         if verdict.rule is NodeRule.NOT_SELECTED:
             ref = self._ref(self._selecting[0].name)
             return exclusions.not_selected(self._decisions, [verdict.node], ref)
@@ -200,6 +205,7 @@ class Layer2:
                 yield of_layer2.NO_INTERFACE(node=leader, names=sorted(names), ref=ref, fix=fix)
         if any(ip.version == 4 for ip in self._ips):
             yield segment.no_strict_arp(decisions, decisions.facts)
+        yield from (not_serving(decisions, node, self._ips) for node in nodes)
         yield without_api(decisions, [leader, *nodes])
         yield segment.blocked_gossip(decisions, [leader])
         yield segment.other_host(decisions, self._ips)

@@ -8,6 +8,7 @@ from ferrolb.diagnostics.explain import segment
 from ferrolb.diagnostics.explain.catalogue import Finding, Kind, of_answers, of_layer2
 from ferrolb.diagnostics.explain.exclusions import node_obstacle
 from ferrolb.diagnostics.explain.finding import answer_of, not_found, time_of
+from ferrolb.diagnostics.explain.forwarding import not_serving
 from ferrolb.diagnostics.explain.gossip import without_api
 from ferrolb.diagnostics.explain.programs import speaker_complaint
 from ferrolb.diagnostics.explain.routing import no_peer
@@ -86,6 +87,7 @@ def _continued(decisions: Decisions, name: NodeName) -> Iterator[Cause]:
 
 
 def _problems(decisions: Decisions, name: NodeName) -> Iterator[Finding | None]:
+    yield not_serving(decisions, name)
     yield without_api(decisions, [name])
     yield segment.blocked_gossip(decisions, [name])
     yield speaker_complaint(decisions.snapshot, name)

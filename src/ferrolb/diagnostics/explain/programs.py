@@ -82,7 +82,7 @@ def speaker_problem(decisions: Decisions, node: NodeName) -> Finding | None:
     snapshot = decisions.snapshot
     pod = snapshot.installation.speakers.get(node)
     if pod is not None:
-        if not pod.is_running:
+        if not (pod.is_running or node in decisions.faults):
             return _of_pod(snapshot, pod, of_programs.SPEAKER_STOPPED)
         return (
             _of_pod(snapshot, pod, of_programs.SPEAKER_SILENT)

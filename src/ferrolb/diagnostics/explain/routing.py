@@ -9,6 +9,7 @@ from ferrolb.decisions.announce import (
     Obstacle,
     Withhold,
     WithholdReason,
+    addresses_of,
     decide_routes,
     deliver,
 )
@@ -23,6 +24,7 @@ from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_bgp, o
 from ferrolb.diagnostics.explain.configuration import advertisements_for, invalid, misplaced
 from ferrolb.diagnostics.explain.events import newest_event
 from ferrolb.diagnostics.explain.finding import Announcement, by_nodes, group_by_nodes, on_nodes
+from ferrolb.diagnostics.explain.forwarding import not_serving
 from ferrolb.diagnostics.explain.programs import not_reported
 from ferrolb.diagnostics.explain.segment import starting
 from ferrolb.diagnostics.explain.sessions import session_of, session_state, shortfalls
@@ -123,7 +125,8 @@ class Routing:
         elif not nodes:
             problem = of_answers.ROUTES_UNKNOWN(node=list(states))
         else:
-            problem = self._shortfall({node: listed.get(node, ("",)) for node in nodes})
+            failing = next(filter(None, map(self._not_serving, nodes)), None)
+            problem = failing or self._shortfall({node: listed.get(node, ("",)) for node in nodes})
         is_up = any(finding.severity is Severity.OK for node in nodes for finding in states[node])
         caveat = "" if is_up else " if the sessions are up, which is not known"
         return Announcement(
@@ -132,6 +135,9 @@ class Routing:
             problem=problem,
             causes=by_nodes(lines),
         )
+
+    def _not_serving(self, node: NodeName) -> Finding | None:
+        return not_serving(self._decisions, node, addresses_of(self._service))
 
     def _shortfall(self, peers: Mapping[NodeName, Collection[str]]) -> Finding | None:
         """Return a finding if these sessions flap, or lack BFD or graceful restart."""
@@ -210,6 +216,8 @@ class Routing:
                 found = no_peer(decisions, node, advertisement=first)
             case WithholdReason.NODE_STARTING:
                 found = starting(decisions, node) or of_nodes.STARTING(node=node)
+            case WithholdReason.NODE_NOT_SERVING if fault := self._not_serving(node):
+                found = fault
             case WithholdReason.NODE_IN_MAINTENANCE:
                 found = of_nodes.IN_MAINTENANCE(node=node)
             case _:

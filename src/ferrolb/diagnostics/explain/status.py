@@ -25,6 +25,7 @@ from ferrolb.diagnostics.explain.checks.network import NETWORK
 from ferrolb.diagnostics.explain.checks.spread import SPREAD
 from ferrolb.diagnostics.explain.clients import Connection, why_not_connected
 from ferrolb.diagnostics.explain.finding import as_sentence
+from ferrolb.diagnostics.explain.forwarding import readiness
 from ferrolb.diagnostics.explain.programs import lease_holder
 from ferrolb.diagnostics.explain.segment import carried
 from ferrolb.diagnostics.explain.usage import fill_of, usage_of
@@ -77,6 +78,10 @@ def cluster_status(
         *carried(decisions.facts[node] for node in sorted(decisions.facts)),
     ]
     pools = sorted(decisions.view.pools.pools, key=lambda name: -fill_of(decisions, name))
+    failover = readiness(decisions)
+    by_text: dict[str, list[PoolName]] = {}
+    for name in sorted(failover, key=lambda name: not failover[name].failing):
+        by_text.setdefault(failover[name].text, []).append(name)
     others = [
         Cause(_LABELS[finding.severity], finding.text, finding.code, severity=finding.severity)
         for finding in findings[1:]
@@ -96,6 +101,7 @@ def cluster_status(
             *(cause for cause in others if cause.severity is not Severity.WARNING),
             *overview,
             *(cause for cause in others if cause.severity is Severity.WARNING),
+            *(Cause("failover", f"{name_some(own)}: {text}") for text, own in by_text.items()),
             *(Cause(name, usage_of(decisions, name)) for name in pools),
         ),
         do=first.do,
@@ -105,6 +111,7 @@ def cluster_status(
             **{name: values for name, (_, values) in programs.items()},
             "services": services,
             "traffic": traffic,
+            "failover": {name: found.as_json() for name, found in failover.items()},
             "pools": [_pool(decisions, name) for name in pools],
         },
     )

@@ -55,6 +55,7 @@ _NODE_FACTS: Final = {
         "the interface of {} that served the address had failed",
         "the interface of {} was usable again",
     ),
+    "notServing": ("nodeNotServing", "{} had failed the forwarding check", "{} served again"),
     "starting": (
         "nodeStarting",
         "the speaker on {} waited for its Node or its service proxy",
@@ -78,6 +79,8 @@ _ROUTE_FACTS: Final = {
     "nodeLabeledExcludeBalancers": "excludedByLabel",
     "nodeInMaintenance": "maintenance",
     "nodeStarting": "starting",
+    "nodeNotServing": "notServing",
+    "localEndpointsArriving": "noEndpoint",
     "noLocalEndpoints": "noEndpoint",
     "localEndpointsTerminating": "terminating",
 }

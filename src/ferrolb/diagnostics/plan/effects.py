@@ -41,6 +41,8 @@ _NODE_TEXTS: Final = {
         "noEndpoint noEndpoints noLocalEndpoints": "{} would have no endpoint for it",
         "localEndpointsTerminating": "its endpoints on {} are terminating",
         "nodeInMaintenance": "{} would be in maintenance",
+        "nodeNotServing": "{} does not serve it",
+        "otherNodesAddress": "{} is not the Node that has its address",
         "nodeStarting": "{} is still starting",
         "noInterface": "{} has none of the named interfaces",
         "outsideSubnet": "{} is not in the subnet of its address",

@@ -23,7 +23,7 @@ from ferrolb.decisions.config import (
     review_configuration,
     speakers_without,
 )
-from ferrolb.decisions.election import MARK, fitness_of
+from ferrolb.decisions.election import MARK, fitness_of, read_report
 from ferrolb.decisions.last_valid import (
     Accepted,
     EarlierVersion,
@@ -38,6 +38,8 @@ from ferrolb.model import (
     Annotation,
     BadAddress,
     Endpoints,
+    Fault,
+    FaultCause,
     IPAddress,
     NodeName,
     ObjectRef,
@@ -172,12 +174,27 @@ class Decisions:
         """Each speaker's report about its node's network; omitted if its Pod is gone or unready."""
         snapshot = self.snapshot
         ready = {pod.name for pod in snapshot.installation.speakers.values() if pod.is_ready}
-        return {
-            NodeName(facts.node): facts
-            for facts in map(read_facts, snapshot.own("ConfigurationState"))
-            if facts is not None
-            and (not facts.pod or facts.pod in ready or "Pod" in snapshot.unread)
-        }
+        every = [*filter(None, map(read_facts, snapshot.own("ConfigurationState")))]
+        found = [
+            own for own in every if not own.pod or own.pod in ready or "Pod" in snapshot.unread
+        ]
+        # A speaker outlives a stopped k3s. It says so, and the others still reach it.
+        missed = {other.node for own in found for other in own.unreached}
+        pods = {pod.name for pod in snapshot.installation.speakers.values() if found}
+        found += (
+            own
+            for own in every
+            if own.pod in pods - ready
+            and own.node not in missed
+            and any(fault.cause is FaultCause.PROXY for fault in _faults_of(own))
+        )
+        return {NodeName(facts.node): facts for facts in found}
+
+    @cached_property
+    def faults(self) -> dict[NodeName, frozenset[Fault]]:
+        """What the forwarding check has found, by node."""
+        running = (pair for pair in self.facts.items() if pair[0] not in self.gaps.silent)
+        return {node: faults for node, facts in running if (faults := _faults_of(facts))}
 
     @property
     def has_no_speakers(self) -> bool:
@@ -203,7 +220,10 @@ class Decisions:
         pods = self.snapshot.installation.speakers
         if not pods:
             return frozenset(self.snapshot.nodes)
-        return frozenset(node for node, pod in pods.items() if pod.is_running) - self.gaps.silent
+        return (
+            frozenset(node for node, pod in pods.items() if pod.is_running).union(self.faults)
+            - self.gaps.silent
+        )
 
     @cached_property
     def view(self) -> View:
@@ -362,3 +382,8 @@ class Decisions:
             for ip, mac in read_used_addresses(state).items():
                 engine.set_host(ip, mac)
         return engine
+
+
+def _faults_of(facts: NodeFacts) -> frozenset[Fault]:
+    report = read_report(facts.gossip.mark.encode()) if facts.gossip else None
+    return report.findings.faults if report else frozenset()

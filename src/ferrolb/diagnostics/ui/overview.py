@@ -14,6 +14,7 @@ from ferrolb.diagnostics.explain import (
     carried_by_node,
     cluster_status,
     current_findings,
+    readiness,
     stand_ins,
 )
 from ferrolb.diagnostics.report import Answer, Severity
@@ -46,6 +47,7 @@ class Overview:
         self.decisions = decisions
         self.census = Census(decisions)
         self.status = cluster_status(decisions, census=self.census)
+        self.failover = readiness(decisions)
         self.problems = [
             Answer(
                 severity=finding.severity,

@@ -46,7 +46,12 @@ from ferrolb.platform.net.neighbours import (
     default_interfaces,
     without_own_route,
 )
-from ferrolb.platform.net.node_settings import forwards_ipv4, is_wireless, read_rp_filter
+from ferrolb.platform.net.node_settings import (
+    forwards_ipv4,
+    forwards_ipv6,
+    is_wireless,
+    read_rp_filter,
+)
 from ferrolb.platform.net.own_addresses import (
     answered_by_kernel,
     answers_for_other_interfaces,
@@ -67,10 +72,11 @@ from ferrolb.platform.net.rejoin import REJOIN_S, Rejoin
 from ferrolb.platform.net.reply_rules import MAX_OWN_ROUTES, REPLY_TABLES, ReplyRules
 from ferrolb.platform.net.router_check import RouterCheck
 from ferrolb.platform.net.router_discovery import DiscoverySocket
-from ferrolb.platform.net.service_proxy import HEALTH_PORT, find_proxy, is_proxy_healthy
+from ferrolb.platform.net.service_proxy import HEALTH_PORT, find_proxy, health_at, is_proxy_healthy
 from ferrolb.platform.net.service_proxy import METRICS_PORT as PROXY_METRICS_PORT
 from ferrolb.platform.net.socket_table import ForeignSocket, foreign_sockets
 from ferrolb.platform.net.status_socket import NoStatusError, read_status, serve_status
+from ferrolb.platform.net.syn_probes import SynProbes
 from ferrolb.platform.net.tcp_sockets import (
     connections_of,
     listening_addresses,
@@ -127,6 +133,7 @@ __all__ = [
     "RouterCheck",
     "SendResult",
     "SocketFailure",
+    "SynProbes",
     "add_address",
     "addresses_of",
     "aes_gcm",
@@ -140,6 +147,8 @@ __all__ = [
     "find_proxy",
     "foreign_sockets",
     "forwards_ipv4",
+    "forwards_ipv6",
+    "health_at",
     "interface_names",
     "interfaces_down",
     "interfaces_for",

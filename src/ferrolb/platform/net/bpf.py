@@ -217,6 +217,15 @@ def icmp_filter(at: int, kind: int, identifier: bytes) -> tuple[Instruction, ...
     return assemble((*_require(Op.LOAD_BYTE, at, kind), *is_ours, *_END))
 
 
+def syn_ack_filter(at: int, tag: int) -> tuple[Instruction, ...]:
+    """Return a BPF filter for SYN-ACKs whose acknowledgement number begins with these 16 bits.
+
+    `at` is the offset of the TCP header.
+    """
+    is_ours = _require(Op.LOAD_HALF, at + 8, tag)
+    return assemble((*is_ours, *_require(Op.LOAD_BYTE, at + 13, 0x12), *_OWN_FRAMES_ONLY, *_END))
+
+
 def attach(sock: socket.socket, program: Sequence[Instruction]) -> None:
     """Put `program` on `sock`; before `bind`, or frames that came earlier pass unfiltered."""
     packed = array("B", b"".join(struct.pack("HBBI", *instruction) for instruction in program))

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 _SETTINGS: Final = Path("/proc/sys/net/ipv4/conf")
+_IPV6_SETTINGS: Final = Path("/proc/sys/net/ipv6/conf")
 
 
 def read_rp_filter(interface: str) -> int:
@@ -23,6 +24,16 @@ def forwards_ipv4(interface: str) -> bool:
     """Return whether IPv4 forwarding is on for an interface; True if that is unreadable."""
     try:
         return int((_SETTINGS / interface / "forwarding").read_bytes()) != 0
+    except (OSError, ValueError):
+        return True
+
+
+def forwards_ipv6(interface: str) -> bool:
+    """Return whether IPv6 forwarding is on for an interface; True if that is unreadable."""
+    forced = _IPV6_SETTINGS / interface / "force_forwarding"  # since Linux 6.17
+    try:
+        is_on = int((_IPV6_SETTINGS / "all/forwarding").read_bytes()) != 0
+        return is_on or (forced.exists() and int(forced.read_bytes()) != 0)
     except (OSError, ValueError):
         return True
 

@@ -44,6 +44,16 @@ async def find_proxy(hosts: Iterable[str]) -> str | None:
     return None
 
 
+async def health_at(host: str, port: int) -> bool | None:
+    """Return whether a health port answers with 200; None if it does not answer soon."""
+    try:
+        async with timeout(TIMEOUT_S), aclosing(_get(host, port, "/healthz")) as answer:
+            status = await anext(answer, b"")
+    except OSError:  # includes the time-out
+        return None
+    return bool(_IS_OK.match(status)) if status else None
+
+
 async def is_proxy_healthy(
     host: str, *, used: Set[int] = frozenset(), of_node: Set[int] = frozenset()
 ) -> bool:

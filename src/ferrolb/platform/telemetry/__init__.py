@@ -29,6 +29,7 @@ from ferrolb.platform.telemetry.outage_metrics import (
     UnannouncedGauge,
     failover_histogram,
     follow_carried,
+    follow_not_serving,
     follow_speakers_without_api,
     follow_stand_ins,
 )
@@ -53,6 +54,7 @@ __all__ = [
     "follow_bfd",
     "follow_bgp",
     "follow_carried",
+    "follow_not_serving",
     "follow_speakers_without_api",
     "follow_stand_ins",
     "get_logger",

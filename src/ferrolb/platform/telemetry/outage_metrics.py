@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from prometheus_client import Histogram
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from ferrolb.platform.telemetry.metrics import Registry
 
@@ -84,6 +84,21 @@ def follow_speakers_without_api(registry: Registry, nodes: Callable[[], Iterable
         yield f"# TYPE {name} gauge\n"
         for node in nodes():
             yield f'{name}{{member="{node}"}} 1.0\n'
+
+    registry.add_text(write)
+
+
+def follow_not_serving(
+    registry: Registry, causes: Callable[[], Mapping[str, bool]], *, node: str
+) -> None:
+    """Add the gauge of the forwarding check's verdict on this node."""
+
+    def write() -> Iterator[str]:
+        name = "ferrolb_node_not_serving"
+        yield f"# HELP {name} 1 while this node does not serve some addresses for this cause\n"
+        yield f"# TYPE {name} gauge\n"
+        for cause, is_found in causes().items():
+            yield f'{name}{{cause="{cause}",node="{node}"}} {is_found:d}.0\n'
 
     registry.add_text(write)
 

@@ -59,7 +59,7 @@ class Record:
     elected_as: IPAddress | None = None
     """The `election_key`, unless that is `ip`."""
     is_pinned: bool = False
-    """Whether the address has had siblings while on this node. It then does not fail back."""
+    """Whether it does not fail back: on this node, it has had siblings or outlasted a rollout."""
 
     @property
     def election_key(self) -> IPAddress:

@@ -122,6 +122,10 @@ class Bgp:
         """Return the Services with routes from this node, even if no router has them yet."""
         return self._routes.wanted()
 
+    def routed_addresses(self) -> Iterator[IPAddress]:
+        """Return the addresses with a route from this node."""
+        return self._routes.addresses()
+
     def pinged(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return a Service's addresses, if it has routes from here and is to answer ping."""
         return self._routes.pinged(key)

@@ -106,6 +106,12 @@ class RouteAnnouncer:
         """Return the Services that this node tries to announce by BGP, successfully or not."""
         return iter(self._wanted)
 
+    def addresses(self) -> Iterator[IPAddress]:
+        """Yield the addresses that this node tries to announce."""
+        for wanted in self._wanted.values():
+            versions = {route.prefix.version for own in wanted.routes.values() for route in own}
+            yield from (ip for ip in wanted.addresses if ip.version in versions)
+
     def pinged(self, key: ServiceKey) -> tuple[IPAddress, ...]:
         """Return a Service's addresses, if it has routes from here and is to answer ping."""
         wanted = self._wanted.get(key)

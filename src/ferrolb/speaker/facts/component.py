@@ -24,7 +24,7 @@ from ferrolb.decisions.config import (
     UnsettledFacts,
     facts_condition,
 )
-from ferrolb.decisions.election import MARK, with_report
+from ferrolb.decisions.election import MARK, Findings, with_report
 from ferrolb.model import array_at, text_at
 from ferrolb.platform.kube import contents
 from ferrolb.platform.net import REJOIN_S
@@ -43,6 +43,7 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, MacAddress, NodeName
     from ferrolb.speaker.bgp.component import Bgp
     from ferrolb.speaker.connections.component import Connections
+    from ferrolb.speaker.forwarding.component import Forwarding
     from ferrolb.speaker.interfaces.component import Interfaces
     from ferrolb.speaker.layer2.component import Layer2
     from ferrolb.speaker.members.component import OtherSpeakers
@@ -114,15 +115,22 @@ class Facts:
         facts = self._publication.facts
         return [] if facts is None else [facts_condition(facts)]
 
-    async def run(self, changed: Callable[[], None], connections: Connections | None) -> None:
+    async def run(
+        self,
+        changed: Callable[[], None],
+        connections: Connections | None,
+        forwarding: Forwarding | None,
+    ) -> None:
         """Sample the node until cancelled; call `changed` to update its ConfigurationState."""
         while True:
             await self._sessions.scan()
-            if self._publication.offer(self._sample(connections), now=self._shared.now()):
+            if self._publication.offer(
+                self._sample(connections, forwarding), now=self._shared.now()
+            ):
                 changed()
             await asyncio.sleep(SAMPLE_S)
 
-    def _sample(self, connections: Connections | None) -> NodeFacts:
+    def _sample(self, connections: Connections | None, forwarding: Forwarding | None) -> NodeFacts:
         options, settings = self._shared.options, self._interface_settings()
         server_time = self._shared.client.server_time
         wall = self._clock.read(datetime.now(UTC), server_time, now=self._shared.now())
@@ -161,6 +169,7 @@ class Facts:
             connections=None if connections is None else connections.facts(),
             routing=settings.routing,
             replies=self._replies.facts(),
+            probes=() if forwarding is None else forwarding.facts(),
             questions=tuple(
                 QuestionFacts(address=address, asked=asked, answered=answered)
                 for address, asked, answered in islice(
@@ -185,11 +194,13 @@ class Facts:
         gossip, members = self._shared.options.gossip, self._members
         if gossip is None or members is None:
             return None
+        own = Findings(members.metadata.report.findings.faults)
         return GossipFacts(
             port=gossip.bind_port,
             hears_other_key=self._hears_other_key(members.drops()),
             is_encrypted=members.is_encrypted,
             is_fast=members.is_fast,
+            forwarding_check=members.check_mode.value,
             nodes_without_echo=tuple(
                 self._speakers.failover.machine.nodes_without_echo()[:MAX_FACTS]
             ),
@@ -197,7 +208,7 @@ class Facts:
             nodes_without_udp=members.blocked_for(Transport.UDP),
             nodes_without_api=self._without_api.report() if self._without_api else (),
             mark=with_report(
-                MARK, replace(members.metadata.report, remembered=frozenset())
+                MARK, replace(members.metadata.report, remembered=frozenset(), findings=own)
             ).decode(),
         )
 

@@ -19,10 +19,12 @@ from ferrolb.decisions.announce import (
     pods_not_reached,
     proxy_not_healthy,
 )
+from ferrolb.decisions.election import Findings
 from ferrolb.platform.net import (
     HEALTH_PORT,
     KUBELET_PORT,
     find_proxy,
+    health_at,
     is_listening,
     is_proxy_healthy,
 )
@@ -51,7 +53,10 @@ Without the wait, each could take itself for the only ready speaker, and announc
 """
 
 RESTING_S: Final = 5.0
-"""Seconds between two checks once the node is ready; each is one connection to the health port."""
+"""Seconds between two checks once the node is ready."""
+
+FAILING_S: Final = 1.0
+"""The same while the proxy's sign is bad, so that a short fault has ended before it counts."""
 
 _WARNINGS: Final = (
     (Awaited.PROXY, proxy_not_healthy(HEALTH_PORT), "the service proxy is not healthy"),
@@ -71,7 +76,7 @@ class FitnessReporter:
         interfaces: Interfaces,
         speakers: OtherSpeakers,
     ) -> None:
-        self._has_kubelet = False
+        self._has_kubelet = self._has_had_proxy = False
         self._pods = Pods.ROUTED
         self._shared = shared
         self._interfaces = interfaces
@@ -81,6 +86,12 @@ class FitnessReporter:
         self._members_changed = asyncio.Event()
         self._failed: tuple[FailedInterface, ...] = ()
         self._logged: Awaited | None = None
+        self._findings = Findings()
+        self.proxy_works: bool | None = None
+        """The service proxy's sign for the forwarding check; None until there is one.
+
+        A closed port alone is an update. Together with a Node that is not ready, k3s has stopped.
+        """
 
     @property
     def awaited(self) -> Awaited | None:
@@ -102,13 +113,23 @@ class FitnessReporter:
             self._members_changed.set()
             self.publish()
 
+    def set_findings(self, findings: Findings) -> None:
+        """Gossip what the forwarding check has found."""
+        self._findings = findings
+        self.publish()
+
     def publish(self) -> None:
         """Gossip this node's readiness and failed interfaces, if they have changed."""
         report = self._reporter.report(None if self._view is None else self._view.index)
         if (members := self._speakers.members) is not None:
-            protocol, has_api = members.metadata.report.protocol, members.metadata.report.has_api
             report = replace(
-                report, protocol=protocol, has_api=has_api, has_kubelet=self._has_kubelet
+                report,
+                protocol=members.metadata.report.protocol,
+                has_api=members.metadata.report.has_api,
+                has_kubelet=self._has_kubelet,
+                knows_serving=True,
+                keeps_connections=self._shared.options.keeps_connections,
+                findings=self._findings,
             )
         before, self._failed = self._failed, report.failed
         self._speakers.publish_report(report)
@@ -139,7 +160,7 @@ class FitnessReporter:
             if self._reporter.awaited is None:
                 # a speaker that returns needs a current answer about the proxy here
                 with suppress(TimeoutError):
-                    async with timeout(RESTING_S):
+                    async with timeout(FAILING_S if self.proxy_works is False else RESTING_S):
                         await self._members_changed.wait()
             began, is_at_rest = self._shared.now(), not self._members_changed.is_set()
             self._members_changed.clear()
@@ -201,9 +222,12 @@ class FitnessReporter:
             for interface in self._interfaces.by_index.values()
             for ip in interface.addresses
         }
-        host = await find_proxy(["127.0.0.1", *(own.intersection(node.addresses) if node else ())])
-        if host is None:
+        hosts = ["127.0.0.1", "::1", *(own.intersection(node.addresses) if node else ())]
+        if (host := await find_proxy(hosts)) is None:
+            is_ready = node is None or node.is_ready
+            self.proxy_works = is_ready if self._has_had_proxy else (None if is_ready else False)
             return Proxy.ABSENT
+        self._has_had_proxy, self.proxy_works = True, await health_at(host, HEALTH_PORT)
         services = self._shared.watches.services
         is_healthy = not self._is_decisive(Awaited.PROXY) or await is_proxy_healthy(
             host,

@@ -29,8 +29,8 @@ ECHO_WAITS_S: Final = (0.005, 0.05, 0.25)
 """How long to wait for replies after each round of ICMP echoes to Pods on other nodes."""
 
 
-def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> list[IPAddress]:
-    """Return endpoints that this node would forward to: one for each ready node and IP version."""
+def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> dict[IPAddress, str]:
+    """Return endpoints that this node forwards to, with their ready nodes: one per IP version."""
     services = (obj for obj in shared.watches.services.values() if obj.ingress and not obj.is_local)
     found: dict[tuple[str, bool], IPAddress] = {}
     for obj in islice(services, MAX_SERVICES):
@@ -43,8 +43,8 @@ def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> list[IPAddr
             if is_pod and not isinstance(ip, BadAddress):
                 found[place] = ip
             if len(found) == MAX_SAMPLES:
-                return [*found.values()]
-    return [*found.values()]
+                return {ip: home for (home, _), ip in found.items()}
+    return {ip: home for (home, _), ip in found.items()}
 
 
 async def way_to(endpoints: Collection[IPAddress], *, sends_echoes: bool) -> Pods:
@@ -55,12 +55,18 @@ async def way_to(endpoints: Collection[IPAddress], *, sends_echoes: bool) -> Pod
     """
     if not endpoints or not (silent := without_own_route(endpoints)):
         return Pods.ROUTED
+    return Pods.ANSWERING if sends_echoes and not await without_echo(silent) else Pods.UNREACHED
+
+
+async def without_echo(endpoints: Collection[IPAddress]) -> set[IPAddress]:
+    """Return the addresses that answer no ICMP echo request."""
+    silent = set(endpoints)
     with closing(Echoes()) as echoes:
-        for wait_s in ECHO_WAITS_S if sends_echoes else ():
+        for wait_s in ECHO_WAITS_S:
             for ip in silent:
                 echoes.send(ip)
             await asyncio.sleep(wait_s)
             silent.difference_update(echoes.take_replies())
             if not silent:
-                return Pods.ANSWERING
-    return Pods.UNREACHED
+                break
+    return silent

@@ -103,6 +103,7 @@ class Failover:
         self._checks = NodeChecks(shared, members, self.machine, act=self.act) if members else None
         self._api = ApiCheck(shared.client, self._on_api)
         self.check_api: Final = self._api.ask
+        self._on_reply: Callable[[str, IPAddress], None] = lambda _name, _ip: None
         self._timer = Timer(self.act)
         self._placements: dict[ServiceKey, tuple[IPAddress | None, bool]] = {}
         self._is_scheduled = False
@@ -142,6 +143,10 @@ class Failover:
         self.machine.on_leaving()
         if self._checks is not None:
             await self._checks.check_own_kubelet()
+
+    def report_replies(self, callback: Callable[[str, IPAddress], None]) -> None:
+        """Have each ARP or NDP reply reported, with its interface and the host's address."""
+        self._on_reply = callback
 
     def check_held(self, ip: IPAddress) -> None:
         """Probe for other hosts with an address that is announced here."""
@@ -185,7 +190,9 @@ class Failover:
     ) -> None:
         """Handle another host's ARP or NDP claim; an address it has taken is withdrawn at once."""
         self.machine.on_frame(interface, ip, mac, is_answer=is_answer, now=now)
-        if not is_answer:
+        if is_answer:
+            self._on_reply(interface, ip)
+        else:
             self._on.claimed(ip)
         if self.machine.has_news:
             self.act()

@@ -42,6 +42,7 @@ from ferrolb.protocols.gossip import (
 from ferrolb.speaker.members.discovery import Discovery
 from ferrolb.speaker.members.metadata import GossipMetadata
 from ferrolb.speaker.members.settings import read_keyring, read_settings, uses_fast_failover
+from ferrolb.speaker.options import CheckMode
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
@@ -125,6 +126,8 @@ class Members:
         """Whether this speaker uses fast failover rather than MetalLB's gossip timing."""
         self._indexed: tuple[Member, ...] = ()
         self._by_name: dict[NodeName, Member] = {}
+        default_mode = CheckMode.MOVE if self.is_fast else CheckMode.OFF
+        self.check_mode: Final = gossip.forwarding_check or default_mode
         self.grace_s = gossip.restart_grace_s if self.is_fast else 0.0
         """Seconds that a node keeps its addresses without a speaker; 0 without fast failover."""
         self.metadata: Final = GossipMetadata(

@@ -76,7 +76,12 @@ class GossipMetadata:
         self._is_truncated = False
         self._lost = self._sessions = frozenset[str]()
         self._offer = STARTING if options.keeps_connections else ""
-        self.report = Report(is_starting=True, protocol=PROTOCOL if gossip.is_fast else 0)
+        self.report = Report(
+            is_starting=True,
+            protocol=PROTOCOL if gossip.is_fast else 0,
+            knows_serving=True,
+            keeps_connections=options.keeps_connections,
+        )
         """What this speaker gossips about its node's readiness and failed interfaces."""
 
     @property
@@ -130,11 +135,12 @@ class GossipMetadata:
     def publish_report(self, report: Report) -> None:
         """Gossip this node's health report.
 
-        It is sent at once if readiness, failed interfaces or access to the API server have changed,
-        since elections depend on them.
+        It is sent at once if readiness, failed interfaces, findings or access to the API server
+        have changed, since elections depend on them.
         """
         before, self.report = self.report, report
         moves = (before.is_starting, before.failed) != (report.is_starting, report.failed)
+        moves |= before.findings != report.findings
         self._describe(is_urgent=moves or before.has_api != report.has_api)
 
     @property

@@ -98,6 +98,35 @@ PODS_STARTING = STARTING.variant(
     "if this lasts, check the CNI plugin of {node}",
 )
 
+NOT_SERVING = Entry(
+    "nodeNotServing",
+    Severity.ERROR,
+    (Kind.NODE,),
+    "node {node} does not serve: {symptom}",
+    ("on {node}, {cure}",),
+    meaning="The [forwarding check](forwarding.md) has found a node that does not serve.",
+    remedy="Repair what the finding names.",
+)
+
+RECOVERING = Entry(
+    "nodeRecovering",
+    Severity.WARNING,
+    (Kind.NODE,),
+    "node {node} serves again, and waits before it takes its addresses back",
+    meaning="A node has lost addresses by the forwarding check, and passes it again.",
+    remedy="Wait [a minute or more](forwarding.md#when-the-node-is-repaired).",
+)
+
+OTHER_NODES_ADDRESS = Entry(
+    "otherNodesAddress",
+    Severity.ERROR,
+    (Kind.NODE,),
+    "the address is the InternalIP of {home}, so no other node may answer for it",
+    ("let {home} announce it, or give the Service an address that no Node has",),
+    meaning="Only the Node that has an address as its InternalIP announces it on layer 2.",
+    remedy="Let that node announce, or use another address.",
+)
+
 NOT_ANNOUNCED_YET = Entry(
     "notAnnouncedYet",
     Severity.ERROR,

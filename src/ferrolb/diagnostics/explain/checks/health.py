@@ -28,6 +28,7 @@ from ferrolb.diagnostics.explain.configuration import (
     served_by_earlier,
 )
 from ferrolb.diagnostics.explain.finding import on_nodes
+from ferrolb.diagnostics.explain.forwarding import not_serving
 from ferrolb.diagnostics.explain.gossip import without_api
 from ferrolb.diagnostics.explain.programs import (
     class_differs,
@@ -221,6 +222,11 @@ POOL_USAGE: Final = Check("pool usage", _full_pools)
 
 HEALTH: Final = (
     Check("controller", _controller, needs_installation=True),
+    Check(
+        "serving nodes",
+        lambda decisions: [not_serving(decisions, node) for node in sorted(decisions.faults)],
+        needs_facts=True,
+    ),
     Check("speakers", _speakers, ("Pod",), needs_installation=True),
     Check(
         "webhook",

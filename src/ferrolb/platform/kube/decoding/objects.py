@@ -21,6 +21,7 @@ from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
     OTHER_ANNOTATIONS,
+    PROBES_ANNOTATION,
     SOURCE_RANGES_ANNOTATION,
     Annotation,
     JsonObject,
@@ -88,6 +89,7 @@ class ServiceAnnotations(msgspec.Struct, frozen=True, gc=False):
     )
     address_count: str | None = msgspec.field(default=None, name=ADDRESS_COUNT_ANNOTATION)
     addresses: str | None = msgspec.field(default=None, name=ADDRESSES_ANNOTATION)
+    probes: str | None = msgspec.field(default=None, name=PROBES_ANNOTATION)
     fence: str | None = msgspec.field(default=None, name=FENCE)
     source_ranges: str | None = msgspec.field(default=None, name=SOURCE_RANGES_ANNOTATION)
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import sys
 from datetime import datetime
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 import msgspec
@@ -17,6 +18,7 @@ import msgspec
 from ferrolb.model import (
     CONTROL_PLANE_TAINT,
     MAINTENANCE_ANNOTATION,
+    PROBES_ANNOTATION,
     Annotation,
     Endpoints,
     Ingress,
@@ -26,6 +28,7 @@ from ferrolb.model import (
     ServiceKey,
     is_maintenance,
     parse_address,
+    read_boolean,
 )
 from ferrolb.platform.kube.decoding.objects import Identity, unknown_annotations
 
@@ -108,6 +111,7 @@ class NodeObject(msgspec.Struct, frozen=True, gc=False):
     has_control_plane_taint: bool = False
     unknown_annotations: tuple[str, ...] = ()
     """Names of the Node's annotations that look like ours, but have no effect on a Node."""
+    internal_ips: tuple[str, ...] = ()
 
 
 _node_decoder: Final = msgspec.json.Decoder(_NodeWire)
@@ -130,6 +134,9 @@ def decode_node(data: bytes | msgspec.Raw) -> NodeObject:
         addresses=tuple(
             entry.address for entry in status.addresses or () if entry.type in _IP_TYPES
         ),
+        internal_ips=tuple(
+            entry.address for entry in status.addresses or () if entry.type == "InternalIP"
+        ),
         is_cordoned=bool(wire.spec and wire.spec.unschedulable),
         has_control_plane_taint=bool(wire.spec and _CONTROL_PLANE in (wire.spec.taints or ())),
         unknown_annotations=unknown_annotations(data, _NodeAnnotations.__struct_encode_fields__),
@@ -147,13 +154,34 @@ def node_from(
         is_network_unavailable=obj.is_network_unavailable,
         is_ready=obj.is_ready or not with_readiness,
         is_in_maintenance=is_maintenance(obj.metadata.maintenance) is True,
+        internal_ips=obj.internal_ips,
     )
 
 
 # EndpointSlices
 
-_SAMPLES: Final = 4
-"""At most so many endpoint addresses are kept of one EndpointSlice."""
+_MAX_PORTS: Final = 8
+"""At most so many TCP ports are kept of one EndpointSlice."""
+
+
+class _Port(msgspec.Struct, frozen=True, gc=False):
+    name: str | None = None
+    port: int | None = None
+    protocol: str | None = None
+
+
+@lru_cache(maxsize=256)  # so that objects with the same ports share the result
+def _tcp_ports(ports: tuple[_Port, ...]) -> tuple[tuple[str, int], ...]:
+    return tuple((port.name or "", port.port) for port in ports if port.port)
+
+
+def _first_tcp(ports: tuple[_Port, ...] | None) -> tuple[tuple[str, int], ...]:
+    tcp = (port for port in ports or () if port.protocol in (None, "TCP"))
+    return _tcp_ports(tuple(port for port in tcp if 0 < (port.port or 0) < 2**16)[:_MAX_PORTS])
+
+
+class _Hints(msgspec.Struct, frozen=True, gc=False):
+    pass
 
 
 class _SliceLabels(msgspec.Struct, frozen=True, gc=False):
@@ -174,11 +202,13 @@ class _Endpoint(msgspec.Struct, frozen=True, gc=False):
     nodeName: str | None = None
     conditions: _EndpointConditions | None = None
     addresses: tuple[str, ...] | None = None
+    hints: _Hints | None = None
 
 
 class _SliceWire(msgspec.Struct, frozen=True, gc=False):
     metadata: _SliceMeta = _SliceMeta()
     endpoints: tuple[_Endpoint, ...] | None = None
+    ports: tuple[_Port, ...] | None = None
 
 
 class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
@@ -195,7 +225,18 @@ class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
     unready: tuple[str, ...] = ()
     """The nodes that have usable endpoints, but no ready one."""
     samples: str = ""
-    """An endpoint's address on each of the first few `nodes`, separated by spaces."""
+    """An endpoint's address on each of `nodes`, separated by spaces."""
+    tcp_ports: tuple[tuple[str, int], ...] = ()
+    """The name and number of the first few."""
+    draining: tuple[tuple[str, str], ...] = ()
+    """The node and address of each usable endpoint that terminates, unless it has only UDP."""
+    has_several: bool = False
+    has_hints: bool = False
+    """Whether topology hints make nodes choose different endpoints."""
+
+    def sample_on(self, node: str) -> str:
+        """Return the address of a usable endpoint on a node; empty if it has none."""
+        return dict(zip(self.nodes, self.samples.split(" "), strict=False)).get(node, "")
 
     @property
     def key(self) -> ServiceKey | None:
@@ -226,12 +267,21 @@ def decode_endpoint_slice(data: bytes | msgspec.Raw) -> EndpointSliceObject:
         endpoint.nodeName: endpoint.addresses[0] for endpoint in usable if endpoint.addresses
     }
     ordered = tuple(sorted(nodes))
+    has_connections = any(port.protocol != "UDP" for port in wire.ports or ())
     return EndpointSliceObject(
         metadata=Identity(meta.name, sys.intern(meta.namespace), meta.resourceVersion),
         service=(labels.service or "") if labels is not None else "",
         has_usable=bool(usable),
         nodes=ordered,
-        samples=" ".join(addresses.get(node, "") for node in ordered[:_SAMPLES]).rstrip(),
+        samples=" ".join(addresses.get(node, "") for node in ordered).rstrip(),
+        tcp_ports=_first_tcp(wire.ports),
+        draining=tuple(
+            (endpoint.nodeName or "", endpoint.addresses[0])
+            for endpoint in (usable if has_connections else ())
+            if endpoint.addresses and endpoint.conditions and endpoint.conditions.terminating
+        ),
+        has_several=len(usable) > 1,
+        has_hints=len(usable) > 1 and any(endpoint.hints is not None for endpoint in usable),
         terminating=tuple(sorted(nodes.difference(endpoint.nodeName for endpoint in staying))),
         unready=tuple(sorted(nodes.difference(endpoint.nodeName for endpoint in ready))),
     )
@@ -251,18 +301,23 @@ def _is_usable(conditions: _EndpointConditions | None) -> bool:
 
 def endpoints_from(slices: Iterable[EndpointSliceObject]) -> Endpoints:
     """Return which nodes have usable endpoints of a Service, from all its EndpointSlices."""
-    has_usable = False
+    has_usable = is_draining = False
     nodes: set[NodeName] = set()
     staying: set[str] = set()
     ready: set[str] = set()
     for endpoint_slice in slices:
         has_usable = has_usable or endpoint_slice.has_usable
+        is_draining = is_draining or bool(endpoint_slice.draining)
         nodes.update(NodeName(name) for name in endpoint_slice.nodes)
         staying |= set(endpoint_slice.nodes).difference(endpoint_slice.terminating)
         ready |= set(endpoint_slice.nodes).difference(endpoint_slice.unready)
     usable = frozenset(nodes)
     return Endpoints(
-        has_usable=has_usable, nodes=usable, terminating=usable - staying, unready=usable - ready
+        has_usable=has_usable,
+        nodes=usable,
+        terminating=usable - staying,
+        unready=usable - ready,
+        is_draining=is_draining,
     )
 
 
@@ -364,6 +419,7 @@ class _AnnouncedAnnotations(msgspec.Struct, frozen=True, gc=False):
     ip_allocated_from_pool: str | None = msgspec.field(
         default=None, name=Annotation.IP_ALLOCATED_FROM_POOL.stable
     )
+    probes: str | None = msgspec.field(default=None, name=PROBES_ANNOTATION)
 
     def to_mapping(self) -> dict[str, str]:
         """Return the annotations that are set, by their full names."""
@@ -388,6 +444,9 @@ class _AnnouncedSpec(msgspec.Struct, frozen=True, gc=False):
     type: str = ""
     loadBalancerClass: str | None = None
     externalTrafficPolicy: str = ""
+    healthCheckNodePort: int = 0
+    sessionAffinity: str = ""
+    ports: tuple[_Port, ...] | None = None
 
 
 class _IngressEntry(msgspec.Struct, frozen=True, gc=False):
@@ -410,7 +469,7 @@ class _ServiceWire(msgspec.Struct, frozen=True, gc=False):
 
 
 class AnnouncedServiceObject(msgspec.Struct, frozen=True, gc=False):
-    """One Service without what only allocation looks at: ports, selector, families, policy."""
+    """One Service without what only allocation looks at: selector, families, policy."""
 
     metadata: AnnouncedServiceMeta
     is_load_balancer: bool
@@ -422,6 +481,11 @@ class AnnouncedServiceObject(msgspec.Struct, frozen=True, gc=False):
 
     It is the tie-breaker between Services that have the same address.
     """
+    health_port: int = 0
+    has_affinity: bool = False
+    port_name: str = ""
+    probe_port: int = 0
+    """The first TCP port, which has that name; 0 if there is none, or the Service is exempt."""
 
 
 class _Age(msgspec.Struct, frozen=True, gc=False):
@@ -446,6 +510,9 @@ def decode_announced_service(data: bytes | msgspec.Raw) -> AnnouncedServiceObjec
     spec = wire.spec or _AnnouncedSpec()
     balancer = wire.status.loadBalancer if wire.status is not None else None
     needs_age = spec.loadBalancerClass or wire.metadata.has_sharing_key
+    probes = wire.metadata.annotations.probes if wire.metadata.annotations else None
+    ports = _first_tcp(spec.ports) if probes is None or read_boolean(probes) else ()
+    port_name, probe_port = next(iter(ports), ("", 0))
     return AnnouncedServiceObject(
         metadata=wire.metadata,
         is_load_balancer=spec.type == "LoadBalancer",
@@ -453,6 +520,10 @@ def decode_announced_service(data: bytes | msgspec.Raw) -> AnnouncedServiceObjec
         is_local=spec.externalTrafficPolicy == "Local",
         ingress=(balancer.ingress or ()) if balancer is not None else (),
         created=_age_decoder.decode(data).metadata.creationTimestamp if needs_age else None,
+        health_port=spec.healthCheckNodePort,
+        has_affinity=spec.sessionAffinity == "ClientIP",
+        port_name=port_name,
+        probe_port=probe_port,
     )
 
 

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Generic, TypeVar
 
+from ferrolb.model import BadAddress, IPAddress, NodeName, parse_address
 from ferrolb.platform.kube.decoding.speaker_objects import endpoints_from
 from ferrolb.platform.kube.watch.cache import ApiObject, key_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from ferrolb.model import Endpoints, ServiceKey
     from ferrolb.platform.kube.decoding.speaker_objects import EndpointSliceObject
@@ -65,13 +67,45 @@ class EndpointIndex:
         self._changed = changed
         self._is_followed = is_followed
         self._slices: ServiceIndex[EndpointSliceObject] = ServiceIndex(lambda obj: obj.key)
+        self._progress: dict[ServiceKey, tuple[frozenset[NodeName], frozenset[NodeName]]] = {}
+        self._subscribers: list[Callable[[ServiceKey, Endpoints, Endpoints], None]] = []
+        self.slices = self._slices.get
+
+    def subscribe(self, callback: Callable[[ServiceKey, Endpoints, Endpoints], None]) -> None:
+        """Have a Service's former and new endpoints reported when its slices change them."""
+        self._subscribers.append(callback)
 
     def endpoints(self, key: ServiceKey) -> Endpoints:
         """Return which nodes have usable endpoints of a Service, from all its EndpointSlices."""
-        return endpoints_from(self._slices.get(key))
+        found = endpoints_from(self._slices.get(key))
+        if key not in self._progress:
+            return found
+        arriving, refusing = self._progress[key]
+        return replace(found, arriving=arriving, refusing=refusing)
+
+    def set_progress(
+        self,
+        key: ServiceKey,
+        *,
+        arriving: Iterable[NodeName] = (),
+        refusing: Iterable[NodeName] = (),
+    ) -> None:
+        """Add to a Service's endpoints what a speaker has found out about its rollout."""
+        before, progress = self._progress.pop(key, None), (frozenset(arriving), frozenset(refusing))
+        if any(progress):
+            self._progress[key] = progress
+        if self._progress.get(key) != before:
+            self._changed(key)
+
+    def draining(self, key: ServiceKey, node: NodeName) -> Iterator[tuple[IPAddress, int]]:
+        """Yield the addresses and TCP ports of a Service's terminating endpoints on a node."""
+        for found in self._slices.get(key):
+            for name, text in found.draining:
+                if name == node and not isinstance(ip := parse_address(text), BadAddress):
+                    yield from ((ip, port) for _, port in found.tcp_ports)
 
     def samples(self, key: ServiceKey) -> Iterator[tuple[str, str]]:
-        """Yield the node name and the unparsed IP of a few usable endpoints of a Service."""
+        """Yield the node name and the unparsed IP of a usable endpoint on each node."""
         for found in self._slices.get(key):
             yield from zip(found.nodes, found.samples.split(" "), strict=False)
 
@@ -80,5 +114,7 @@ class EndpointIndex:
         keys = {obj.key for obj in (change.old, change.new) if obj is not None and obj.key}
         before = {key: self.endpoints(key) for key in keys if key and self._is_followed(key)}
         for key in self._slices.apply(change):
-            if key in before and self.endpoints(key) != before[key]:
+            if key in before and (after := self.endpoints(key)) != before[key]:
+                for callback in self._subscribers:
+                    callback(key, before[key], after)
                 self._changed(key)

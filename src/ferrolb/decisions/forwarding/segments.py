@@ -1,0 +1,145 @@
+"""Finds out whether this node is cut off from a segment, although its interface has a carrier.
+
+It is if no known host answers there any more, while another node reaches one of them.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.election import SegmentHost
+from ferrolb.decisions.forwarding.jobs import HostQuery
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from ferrolb.decisions.forwarding.context import Context
+    from ferrolb.decisions.forwarding.jobs import Job, Query
+    from ferrolb.model import IPAddress
+    from ferrolb.protocols.arp_ndp import ArpBudget
+
+QUIET_S: Final = 2.0
+"""An interface on which a probe has passed so recently needs no request."""
+
+MISSES: Final = 4
+"""After so many unanswered requests, other nodes are asked to reach the hosts."""
+
+SEARCH_ROUNDS: Final = 16
+"""How long a search sends two requests in each round. It outlasts the confirmation of a fault."""
+
+CONTROLS: Final = 3
+"""How many nodes try to reach the hosts that another one misses."""
+
+MAX_HOSTS: Final = 5
+
+
+class Segments:
+    """Asks known hosts by ARP or NDP, for this node and as the control of others."""
+
+    def __init__(
+        self, ctx: Context, *, hosts_of: Callable[[str], Sequence[IPAddress]], budget: ArpBudget
+    ) -> None:
+        self._ctx = ctx
+        self._hosts_of = hosts_of
+        self._budget = budget
+        self._heard_at: dict[str, float] = {}
+        self._best: dict[str, IPAddress] = {}  # the last host that has answered any node
+        self._misses: dict[str, int] = {}
+        self._wanted: set[SegmentHost] = set()
+        self.serving: dict[str, IPAddress] = {}
+        """The interfaces that serve addresses, each with one of them."""
+        self.missed: Final[dict[str, set[SegmentHost]]] = {}
+        self.reached: set[SegmentHost] = set()
+        self.cut_off: set[str] = set()
+
+    def plan(self) -> None:
+        """Follow a change of the addresses or interfaces."""
+        own = (each for each in self._ctx.targets.values() if each.admits(self._ctx.node))
+        self.serving = {each.interface: each.ip for each in own if each.interface}
+        for known in (self._heard_at, self._best, self._misses, self.missed):
+            for name in known.keys() - self._ctx.interfaces.keys():
+                del known[name]
+        self.cut_off &= self.missed.keys()
+
+    def on_findings(self) -> None:
+        """Read which hosts the other speakers miss, and which they reach."""
+        ctx, self._wanted = self._ctx, set()
+        for node, peer in ctx.peers.items():
+            for host in sorted(peer.findings.missed, key=str)[: MAX_HOSTS * len(ctx.interfaces)]:
+                target = ctx.targets.get(host.beside)
+                if target and node in [*filter(target.admits, ctx.peers)][:CONTROLS]:
+                    self._wanted.add(host)
+                    ctx.jobs.start(host, self._reach(host, target.interface))
+            for name in self.missed.keys() - self.cut_off:
+                if reached := self.missed[name] & peer.findings.reached:
+                    self.cut_off.add(name)
+                    self._best[name] = min(reached, key=str).ip
+                    ctx.jobs.start(("search", name), self._search(name))
+        self.reached &= self._wanted
+
+    def on_heard(self, name: str) -> None:
+        """Note that some host has answered through an interface."""
+        self._heard_at[name], self._misses[name] = self._ctx.now, 0
+        self.missed.pop(name, None)
+        self.cut_off.discard(name)
+
+    def on_doubt(self, name: str) -> None:
+        """Ask more often for a while, if the interface has worked before."""
+        if name in self._heard_at and name not in self.missed:
+            self._ctx.jobs.start(("search", name), self._search(name))
+
+    def is_due(self, name: str) -> bool:
+        """Return whether an interface needs its turn."""
+        is_quiet = self._ctx.now >= self._heard_at.get(name, -inf) + QUIET_S
+        return is_quiet and name in self.serving and bool(self._hosts(name))
+
+    def take_turn(self, name: str) -> Job:
+        """Ask one host."""
+        yield from self._ask(name, count=1)
+        if self._misses.get(name):
+            self.on_doubt(name)
+
+    def _search(self, name: str) -> Job:
+        heard_at = self._heard_at.get(name)
+        for _ in range(SEARCH_ROUNDS):
+            if self._heard_at.get(name) != heard_at or not self._hosts(name):
+                return
+            yield from self._ask(name, count=2)
+
+    def _ask(self, name: str, *, count: int) -> Job:
+        """Ask the best host, and with every second request each of the others in turn."""
+        hosts, misses = self._hosts(name), self._misses.get(name, 0)
+        places = (n % 2 * (n // 2 + 1) % len(hosts) for n in range(misses, misses + count))
+        queries = self._within_budget(name, [hosts[place] for place in places])
+        for query, is_answered in zip(queries, (yield queries), strict=True):
+            if is_answered:
+                self._best[name] = query.ip
+                self.on_heard(name)
+                return
+            self._misses[name] = misses = self._misses.get(name, 0) + 1
+        if misses >= MISSES and name in self._heard_at and name in self.serving:
+            self.missed[name] = {SegmentHost(self.serving[name], ip) for ip in hosts}
+
+    def _reach(self, host: SegmentHost, name: str) -> Job:
+        """Ask for a host that another node misses, with growing pauses."""
+        pause = 0
+        while host in self._wanted and all(host.beside != each.beside for each in self.reached):
+            if any((yield self._within_budget(name, [host.ip]))) and host in self._wanted:
+                self.reached.add(host)
+            for _ in range(pause):
+                yield []
+            pause = min(pause + 1, SEARCH_ROUNDS)
+
+    def _hosts(self, name: str) -> list[IPAddress]:
+        hosts = (ip for ip in (self._best.get(name), *self._hosts_of(name)) if ip is not None)
+        return [*dict.fromkeys(hosts)][:MAX_HOSTS]
+
+    def _within_budget(self, name: str, hosts: list[IPAddress]) -> list[Query]:
+        """Return the requests that the ARP rate limit allows. A takeover's probes go first."""
+        take, now = self._budget.take, self._ctx.now
+        return [
+            HostQuery(name, ip)
+            for ip in hosts
+            if ip.version == 6 or take(name, frames=1, is_probe=False, now=now) is None
+        ]

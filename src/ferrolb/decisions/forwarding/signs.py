@@ -1,0 +1,59 @@
+"""The node's own signs. One counts only once it has turned from good to bad."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ferrolb.decisions.forwarding.context import Path
+from ferrolb.model import FaultCause
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ferrolb.decisions.forwarding.context import Target
+    from ferrolb.model import NodeName
+
+
+class Sign(NamedTuple):
+    """Something that a node needs to serve. An empty field means any."""
+
+    cause: FaultCause
+    version: int = 0
+    interface: str = ""
+    home: str = ""
+    """The node to whose Pods a route leads."""
+
+    def concerns(self, target: Target, node: NodeName) -> bool:
+        """Return whether `node` needs it for an address."""
+        if self.version not in (0, target.ip.version):
+            return False
+        if self.cause is FaultCause.PODS:
+            is_remote = bool(target.homes) and target.path(node) is not Path.LOCAL
+            return is_remote and (not self.home or self.home in target.homes)
+        is_needed = target.needs_forwarding or self.cause is not FaultCause.FORWARDING
+        return is_needed and self.interface in ("", target.interface)
+
+
+class Signs:
+    """Remembers which signs have been good."""
+
+    def __init__(self) -> None:
+        self.known: dict[Sign, bool] = {}
+        """Whether each of them is good now."""
+        self.inherited: set[FaultCause] = set()
+        """The causes that this node's previous speaker had seen turn bad."""
+
+    @property
+    def bad(self) -> list[Sign]:
+        """The signs that count against this node."""
+        return [sign for sign, is_good in self.known.items() if not is_good]
+
+    def on_readings(self, cause: FaultCause, readings: Mapping[Sign, bool]) -> None:
+        """Replace all signs of one cause; each maps to whether it is good."""
+        others = {sign: is_good for sign, is_good in self.known.items() if sign.cause is not cause}
+        self.known = others | {
+            sign: is_good
+            for sign, is_good in readings.items()
+            if is_good or sign in self.known or cause in self.inherited
+        }
+        self.inherited.discard(cause)

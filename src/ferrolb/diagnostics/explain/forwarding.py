@@ -1,0 +1,120 @@
+"""What the forwarding check has found: nodes that do not serve, and if a failover would work."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from ferrolb.decisions.announce import addresses_of, failed_interfaces, is_routing
+from ferrolb.decisions.forwarding import cure_of, symptom_of
+from ferrolb.diagnostics.explain.catalogue import of_nodes
+from ferrolb.diagnostics.report import name_some
+from ferrolb.model import FaultStage
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from ferrolb.diagnostics.explain.catalogue import Finding
+    from ferrolb.diagnostics.snapshot import Decisions
+    from ferrolb.model import IPAddress, JsonObject, NodeName, PoolName, Service
+
+
+class Readiness(NamedTuple):
+    """The nodes that may announce a pool's addresses, by what is known of them."""
+
+    serving: list[NodeName]
+    failing: list[NodeName]
+    unchecked: dict[str, list[NodeName]]
+    """By the reason why nothing is known."""
+
+    @property
+    def text(self) -> str:
+        """One line, with the bad news first."""
+        parts = [f"not serving: {name_some(self.failing)}"] if self.failing else []
+        parts += (f"not known: {name_some(nodes)} ({why})" for why, nodes in self.unchecked.items())
+        parts += [f"serving: {name_some(self.serving)}"] if self.serving else []
+        if len(self.serving) == 1 and not (self.failing or self.unchecked):
+            parts.append("no other node may announce")
+        return "; ".join(parts)
+
+    def as_json(self) -> JsonObject:
+        """Return it for `-o json`."""
+        return {
+            "serving": [*self.serving],
+            "notServing": [*self.failing],
+            "notKnown": {node: why for why, nodes in self.unchecked.items() for node in nodes},
+        }
+
+
+def not_serving(
+    decisions: Decisions, node: NodeName, ips: Collection[IPAddress] | None = None
+) -> Finding | None:
+    """Return a finding if a node does not serve, or has not until lately; `ips` narrows that."""
+    faults = [each for each in decisions.faults.get(node, ()) if ips is None or each.concerns(ips)]
+    for fault in sorted(faults, key=lambda each: (not each.is_confirmed, *each[:3])):
+        if fault.stage is FaultStage.RECOVERING:
+            return of_nodes.RECOVERING(node=node)
+        if fault.is_confirmed:
+            return of_nodes.NOT_SERVING(node=node, symptom=symptom_of(fault), cure=cure_of(fault))
+    return None
+
+
+def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:
+    """Return for each pool in use which nodes serve. Only a probe that passes shows that."""
+    probes = defaultdict[tuple[str, str], set[bool]](set)
+    for prober in decisions.facts.keys() - decisions.gaps.silent - decisions.gaps.without_api:
+        for probe in decisions.facts[prober].probes:
+            probes[probe.node, probe.pool].add(probe.passes)
+    fails = defaultdict[tuple["PoolName", "NodeName"], bool](bool)
+    for pool, node, is_failing in _candidates(decisions):
+        fails[pool, node] |= is_failing
+    found: dict[PoolName, Readiness] = {}
+    for (pool, node), is_failing in sorted(fails.items()):
+        own = found.setdefault(pool, Readiness([], [], {}))
+        if is_failing:
+            own.failing.append(node)
+        elif any(probes[node, pool]):
+            own.serving.append(node)
+        else:
+            why = "probes get no answer" if probes[node, pool] else _why_unprobed(decisions, node)
+            own.unchecked.setdefault(why, []).append(node)
+    return found
+
+
+def _why_unprobed(decisions: Decisions, node: NodeName) -> str:
+    facts = decisions.facts.get(node)
+    is_on = facts and facts.gossip and facts.gossip.forwarding_check != "off"
+    return "not probed" if is_on else "no forwarding check"
+
+
+def _candidates(decisions: Decisions) -> Iterator[tuple[PoolName, NodeName, bool]]:
+    """Yield the nodes that may announce some Service of a pool, and whether they fail it."""
+    view, seen = decisions.view, set[object]()
+    for key, service in decisions.snapshot.services.items():
+        ips = addresses_of(service) if view.announces(service) else ()
+        if not ips or (pool := view.pool_of(service, ips)) is None:
+            continue
+        advertisements = view.advertisements_of(pool, service.labels)
+        eligibility, endpoints = (
+            view.eligibility(advertisements),
+            decisions.snapshot.endpoints.get(key),
+        )
+        failing = frozenset(failed_interfaces(service, ips, eligibility)).union(
+            node
+            for node, faults in decisions.faults.items()
+            if any(fault.is_confirmed and fault.concerns(ips) for fault in faults)
+        )
+        homes = endpoints.nodes if endpoints and service.is_local else None
+        if (kind := (pool, eligibility.eligible, homes, failing)) not in seen:
+            seen.add(kind)
+            nodes = eligibility.eligible.union(_routing(decisions, service, pool))
+            yield from ((pool, n, n in failing) for n in nodes if homes is None or n in homes)
+
+
+def _routing(decisions: Decisions, service: Service, pool: PoolName) -> Iterator[NodeName]:
+    view = decisions.view
+    if pool in view.routed_pools and (bgp := decisions.any_bgp):
+        peers = [*bgp.peers, *bgp.other_peers]
+        for node in view.nodes:
+            if is_routing(node, service, pool=pool, view=view, bgp=bgp, peers=peers):
+                yield node

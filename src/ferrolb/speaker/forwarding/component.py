@@ -1,0 +1,207 @@
+"""Runs the forwarding check: reads this node's signs, sends the queries, and reports faults."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import closing
+from itertools import compress, starmap
+from math import inf
+from typing import TYPE_CHECKING, Final, assert_never
+
+from ferrolb.decisions.config import ProbeFacts
+from ferrolb.decisions.forwarding import (
+    ROUND_S,
+    ForwardingCheck,
+    HostQuery,
+    Peer,
+    PodQuery,
+    Sign,
+    Syn,
+    not_serving,
+)
+from ferrolb.model import FaultCause
+from ferrolb.platform.net import (
+    SynProbes,
+    forwards_ipv4,
+    forwards_ipv6,
+    is_listening,
+    without_own_route,
+)
+from ferrolb.platform.telemetry import follow_not_serving, get_logger
+from ferrolb.speaker.forwarding.targets import Targets
+from ferrolb.speaker.layer2.pod_network import sample_endpoints, without_echo
+from ferrolb.speaker.maintenance import node_subject
+from ferrolb.speaker.options import CheckMode
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Container, Sequence
+
+    from ferrolb.decisions.announce import View
+    from ferrolb.decisions.forwarding import Query
+    from ferrolb.model import IPAddress, ServiceKey
+    from ferrolb.platform.kube import Change, EndpointSliceObject
+    from ferrolb.speaker.interfaces.component import Interfaces
+    from ferrolb.speaker.layer2.fitness import FitnessReporter
+    from ferrolb.speaker.members.failover import Failover
+    from ferrolb.speaker.members.membership import Members
+    from ferrolb.speaker.shared import Shared
+
+SIGNS_S: Final = 1.9
+"""The least time between two readings of the sysctls and routes, while no node has a fault."""
+
+BURST, BURST_S = 16, 0.002
+"""Queries pause after so many for so long. Meanwhile resets empty the Pods' queues of SYNs."""
+
+
+class Forwarding:
+    """Connects `ForwardingCheck` to the gossip and to this node's sockets."""
+
+    def __init__(
+        self,
+        shared: Shared,
+        interfaces: Interfaces,
+        members: Members,
+        *,
+        failover: Failover,
+        fitness: FitnessReporter,
+        announced: Callable[[], Container[IPAddress]],
+    ) -> None:
+        self._shared = shared
+        self._interfaces = interfaces
+        self._members = members
+        self._machine = failover.machine
+        self._fitness = fitness
+        self._check = ForwardingCheck(
+            shared.node, announced=announced, hosts_of=self._hosts_of, budget=interfaces.budget
+        )
+        self._targets = Targets(shared, interfaces.announcer.reach)
+        self._view: View | None = None
+        self._sysctls: set[Sign] = set()
+        self._pods: dict[Sign, IPAddress] = {}
+        self._signs_at = -inf
+        self._unanswered: set[Query] = set()
+        self._published = self._check.findings
+        failover.report_replies(lambda name, ip: self._unanswered.discard(HostQuery(name, ip)))
+        shared.watches.slices.subscribe(self._on_slice)
+        follow_not_serving(shared.registry, self._causes, node=shared.node)
+
+    def reconcile(self, key: ServiceKey, view: View | None) -> None:
+        """Note that a Service, the configuration or some node's interfaces may have changed."""
+        self._view = view
+        self._targets.outdated.add(key)
+
+    def on_members(self) -> None:
+        """Read the other speakers' findings and interfaces."""
+        members, facts, node = self._members, self._machine.facts, self._shared.node
+        reports, peers = members.metadata.reports, {}
+        for name, report in reports.items():
+            if name != node and not report.is_starting and members.is_present(name):
+                known = facts.get(name)
+                interfaces = known.interfaces if known and not known.is_returning else ()
+                peers[name] = Peer(interfaces, report.findings, report.knows_serving)
+        all_know = sum(report.knows_serving for report in reports.values()) == members.count()
+        may_move = all_know and members.check_mode is CheckMode.MOVE
+        self._check.set_cluster(facts[node].interfaces, peers, may_move=may_move)
+        self._publish()
+
+    def facts(self) -> tuple[ProbeFacts, ...]:
+        """Return what this speaker's probes show, for `ferrolb status`."""
+        return tuple(
+            ProbeFacts(node=node, pool=pool, passes=passes)
+            for (node, pool), passes in sorted(self._check.by_pool().items())
+        )
+
+    async def run(self) -> None:
+        """Check until cancelled."""
+        check, answers = self._check, list[bool]()
+        with closing(SynProbes()) as syns:
+            while True:
+                await self._read_targets()
+                if self._shared.now() >= self._signs_at + SIGNS_S or check.has_trouble:
+                    await self._read_signs()
+                queries = check.step(answers, now=self._shared.now())
+                self._publish()
+                answers = await self._send(queries, syns)
+                if all(answers) and check.is_resting:
+                    await asyncio.sleep(ROUND_S)
+
+    async def _read_targets(self) -> None:
+        shared = self._shared
+        self._targets.set_interfaces(self._machine.facts[shared.node].interfaces)
+        if self._view is None or not self._targets.outdated:
+            return
+        await shared.decided.wait()
+        targets = await self._targets.read(self._view)
+        self._check.set_targets(targets)
+        self.on_members()
+        subnets = {(ip.version, each.interface) for ip, each in targets.items() if each.interface}
+        self._sysctls = {Sign(FaultCause.FORWARDING, *subnet) for subnet in subnets}
+        samples = sample_endpoints(shared, skipped={shared.node, *self._members.dead})
+        self._pods = {
+            Sign(FaultCause.PODS, ip.version, home=home): ip for ip, home in samples.items()
+        }
+
+    async def _read_signs(self) -> None:
+        signs, self._signs_at = self._check.signs, self._shared.now()
+        sysctls = {
+            sign: (forwards_ipv4 if sign.version == 4 else forwards_ipv6)(sign.interface)
+            for sign in self._sysctls
+        }
+        signs.on_readings(FaultCause.FORWARDING, sysctls)
+        if (proxy := self._fitness.proxy_works) is not None:
+            signs.on_readings(FaultCause.PROXY, {Sign(FaultCause.PROXY): proxy})
+        lost = without_own_route(self._pods.values()) if self._pods else set()
+        if lost and any(sign.cause is FaultCause.PODS for sign in signs.known):
+            lost = await without_echo(lost)
+        routes = {sign: ip not in lost for sign, ip in self._pods.items()}
+        for version in {sign.version for sign in routes}:  # for the nodes beyond the sample
+            found = (is_good for sign, is_good in routes.items() if sign.version == version)
+            routes[Sign(FaultCause.PODS, version)] = any(found)
+        signs.on_readings(FaultCause.PODS, routes)
+
+    async def _send(self, queries: Sequence[Query], syns: SynProbes) -> list[bool]:
+        """Send a round's queries, and return for each whether it was answered in time."""
+        self._unanswered, pods = set(queries), []
+        for number, query in enumerate(queries):
+            match query:
+                case Syn():
+                    syns.send(number, query)
+                case HostQuery(name, ip):
+                    self._interfaces.frames.probe_through(name, ip, None, is_ordinary=True)
+                case PodQuery():
+                    pods.append(query)
+                case _:
+                    assert_never(query)
+            if number % BURST == BURST - 1:
+                await asyncio.sleep(BURST_S)
+        if pods:
+            results = await asyncio.gather(*starmap(is_listening, pods))
+            self._unanswered.difference_update(compress(pods, results))
+        await asyncio.sleep(ROUND_S)
+        accepted = syns.end_round()
+        return [n in accepted or query not in self._unanswered for n, query in enumerate(queries)]
+
+    def _publish(self) -> None:
+        if (findings := self._check.findings) != self._published:
+            self._published = findings
+            self._fitness.set_findings(findings)
+        elif not findings.faults:
+            return
+        notes = {not_serving(fault) for fault in findings.faults if fault.is_confirmed}
+        if node := self._shared.watches.nodes.get(("", self._shared.node)):
+            for note in self._shared.recorder.keep(self, node_subject(node), [*notes]):
+                get_logger().warning("this node does not serve", message=note.message)
+
+    def _causes(self) -> dict[str, bool]:
+        found = {fault.cause for fault in self._published.faults if fault.is_confirmed}
+        return {cause: cause in found for cause in FaultCause}
+
+    def _hosts_of(self, name: str) -> Sequence[IPAddress]:
+        """Return the hosts to ask. The gossip's interface needs none: its loss is a death."""
+        own = self._members.address_of(self._shared.node)
+        return self._machine.known_hosts(name, unless_beside=own.ip) if own else ()
+
+    def _on_slice(self, change: Change[EndpointSliceObject]) -> None:
+        """Follow a Pod that is replaced on its node, which causes no pass."""
+        if change.new and change.new.key and self._shared.watches.is_load_balancer(change.new.key):
+            self._targets.outdated.add(change.new.key)

@@ -1,0 +1,69 @@
+"""The forwarding check of a simulated speaker, as `speaker.forwarding` runs it."""
+
+from tests.support.ownership.nodes import WAY_S, Network
+
+from ferrolb.decisions.forwarding import ROUND_S, ForwardingCheck, HostQuery, Peer, Sign, Target
+from ferrolb.model import FaultCause
+
+
+class Forwarding:
+    def __init__(self, process, budget):
+        self._process, self._world, self._node = process, process.world, process.node
+        self._check = ForwardingCheck(
+            process.node.name,
+            announced=lambda: process.announcer.addresses,
+            hosts_of=process.machine.known_hosts if process.node.has_second_card else lambda _: (),
+            budget=budget,
+        )
+        self.findings = self._check.findings
+        self.heard = set()
+        """The hosts that have answered ARP in this round."""
+
+    def on_members(self):
+        process, facts = self._process, self._process.machine.facts
+        peers = {
+            name: Peer(
+                facts[name].interfaces if name in facts and not facts[name].is_returning else (),
+                process.findings[name],
+            )
+            for name, member in process.members.items()
+            if name != self._node.name
+            and name in process.findings
+            and not (member.is_suspected or member.is_starting)
+        }
+        own = facts[self._node.name].interfaces
+        self._check.set_cluster(own, peers, may_move=process.all_know_serving)
+        self._publish()
+
+    def run(self):
+        check, node, answers, seen = self._check, self._node, [], None
+        while True:
+            api, facts = self._process.api, self._process.machine.facts
+            if seen != (inputs := (api, *facts.values())):
+                seen, homes, is_local = inputs, api.endpoints.nodes, self._world.setup.is_local
+                ips = api.groups if homes else ()
+                check.set_targets({ip: Target(ip, "p", "eth0", 80, homes, is_local) for ip in ips})
+                self.on_members()
+            signs = {FaultCause.FORWARDING: node.no_forwarding, FaultCause.PODS: node.no_overlay}
+            for cause, faults in signs.items():
+                check.signs.on_readings(cause, {Sign(cause): not faults})
+            answers = [*map(self._send, check.step(answers, now=self._world.now))]
+            self._publish()
+            yield ROUND_S
+
+    def _publish(self):
+        if self.findings != self._check.findings:
+            self.findings = self._check.findings
+            self._world.after(WAY_S, self._world.gossip)
+
+    def _send(self, query):
+        world, node = self._world, self._node
+        if isinstance(query, HostQuery):
+            self.heard.clear()
+            for sent in self._process.announcer.probes_through(*query, None, is_ordinary=True):
+                world.probe(node, sent, None)
+            return query.ip in self.heard
+        via = world.by_mac[query.mac]
+        if world.setup.network is Network.ISOLATED or not world.delivers(via.name, query.ip):
+            return False
+        return all(map(world.passes, (node, via, via, node)))

@@ -85,6 +85,38 @@ def _excluded(scene: Scene) -> None:
     scene.exclude(OWNER)
 
 
+@_row("its IP forwarding is switched off")
+def _no_forwarding(scene: Scene) -> None:
+    _stop_serving(scene, "no-forwarding")
+
+
+def _stop_serving(scene: Scene, fault: str, node: str = OWNER) -> None:
+    _nothing(scene)
+    scene.lab.fault(fault, node)
+
+
+@_row("its firewall drops forwarded packets")
+def _forward_drop(scene: Scene) -> None:
+    _stop_serving(scene, "forward-drop")
+
+
+@_row("its nftables rules are flushed")
+def _no_rules(scene: Scene) -> None:
+    _stop_serving(scene, "no-rules")
+
+
+@_row("it loses its routes to the Pods")
+def _no_pod_routes(scene: Scene) -> None:
+    _stop_serving(scene, "no-pod-routes")
+
+
+@_row("it dies 15 s after the next node has stopped forwarding")
+def _broken_standby(scene: Scene) -> None:
+    _stop_serving(scene, "forward-drop", NEXT)
+    time.sleep(15)
+    scene.power_off(OWNER)
+
+
 @_row("all speakers restart in turn")
 def _rollout(scene: Scene) -> None:
     _nothing(scene)
@@ -128,6 +160,13 @@ def _move_pod(scene: Scene, *, after_s: float = _NOTICED_S) -> None:
     time.sleep(after_s)
     scene.start_clients()
     scene.delete_pod(OWNER)
+
+
+@_row("the Pod drains for 6 s, until its node has a ready one again")
+def _draining(scene: Scene) -> None:
+    scene.serve(OWNER, NEXT)
+    scene.start_clients()
+    scene.drain_pod(OWNER, seconds=6)
 
 
 @_row("the API server is away for 10 s")

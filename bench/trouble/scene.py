@@ -18,9 +18,11 @@ from bench.programs import BenchError
 from bench.trouble.results import Harm
 from ferrolb.model import EXCLUDE_LABEL, JsonObject
 from ferrolb.platform.kube import (
+    ENDPOINT_SLICES,
     IP_ADDRESS_POOLS,
     L2_ADVERTISEMENTS,
     NODES,
+    PODS,
     SERVICE_L2_STATUSES,
     SERVICES,
     ApiClient,
@@ -53,7 +55,7 @@ class Scene:
         self.lab: Final = lab
         self._nodes = {node.name: node for node in lab.status().nodes}
         self._scripts: dict[str, subprocess.Popen[bytes]] = {}  # by host
-        self._pods: set[str] = set()  # by node
+        self._pods: dict[str, str] = {}  # their addresses by node
 
     def prepare(self) -> None:
         """Add the new clients and the pool."""
@@ -142,12 +144,31 @@ class Scene:
         return msgspec.json.decode(self._end_script(CLIENT), type=Harm)
 
     def add_pod(self, node: str) -> None:
-        self.lab.add_pod(f"web-{node}", node, labels=_LABELS)
-        self._pods.add(node)
+        self._pods[node] = self.lab.add_pod(f"web-{node}", node, labels=_LABELS).ips[0]
+
+    def drain_pod(self, node: str, *, seconds: float) -> None:
+        """Show a Pod as terminating and serving for a time, and then as its own replacement."""
+        conditions = {"ready": False, "serving": True, "terminating": True}
+        endpoint = {"addresses": [self._pods[node]], "nodeName": node, "conditions": conditions}
+        draining: JsonObject = {
+            "apiVersion": "discovery.k8s.io/v1",
+            "kind": "EndpointSlice",
+            "metadata": {"name": "draining", "labels": {"kubernetes.io/service-name": "web"}},
+            "addressType": "IPv4",
+            "ports": [{"name": "", "port": 8080}],
+            "endpoints": [endpoint],
+        }
+        pod = PODS.path("default", f"web-{node}")
+        self._ask(lambda api: api.create(ENDPOINT_SLICES.path("default"), draining))
+        self._ask(lambda api: api.patch(pod, {"metadata": {"labels": None}}))
+        time.sleep(seconds)
+        self._ask(lambda api: api.patch(pod, {"metadata": {"labels": {**_LABELS}}}))
+        time.sleep(seconds / 2)
+        self._ask(lambda api: api.delete(ENDPOINT_SLICES.path("default", "draining")))
 
     def delete_pod(self, node: str) -> None:
         self.lab.delete_pod(f"web-{node}")
-        self._pods.remove(node)
+        del self._pods[node]
 
     def exclude(self, node: str) -> None:
         """Give the Node the label that keeps load balancers away."""

@@ -52,7 +52,7 @@ class Api:
         for path in (*self._created, f"/apis/metallb.io/v1beta1/{_OURS}servicel2statuses"):
             self.send("DELETE", path, {"gracePeriodSeconds": 0})
 
-    def send(self, method: str, path: str, body: object) -> None:
+    def send(self, method: str, path: str, body: object) -> Any:
         kind = "merge-patch+json" if method == "PATCH" else "json"
         headers = {"Authorization": f"Bearer {self._token}", "Content-Type": f"application/{kind}"}
         connection = http.client.HTTPSConnection(ADDRESS, PORT, context=self._tls)
@@ -61,3 +61,4 @@ class Api:
             with connection.getresponse() as response:
                 text = response.read()
         assert response.status < 300, text
+        return json.loads(text)

@@ -2,6 +2,7 @@
 
 import os
 import re
+import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
@@ -14,6 +15,7 @@ from tests.kernel.client import answers, connect, node_behind, serving_node
 from tests.kernel.hosts import become, ip, run, sysctl, wait_for
 from tests.kernel.network import NODES, Network, addresses, cable, configure, plug
 
+from ferrolb.decisions.config import read_facts
 from ferrolb.sandbox.envtest import find_binaries
 
 LACP = "mode 802.3ad lacp_rate fast xmit_hash_policy layer3+4"
@@ -165,3 +167,23 @@ def test_one_node_serves_through_restart_lost_port_maintenance_and_death(network
     ip("switch", "link set n1-eno1 down", *["link set n1-eno2 down"] * is_bond)
     network.speakers["n1"].kill()
     served_by("n2", "after its death")
+
+
+def test_probes_pass_through_ipvs_and_move_nothing(network):
+    """With IPVS, the probing node has the Service's address itself."""
+    ips, setup = addresses(1, 200), SETUPS["ipvs"]
+    for node in NODES:
+        wire(network, node, setup)
+    offer(network, ips, setup)
+    network.start_speakers(*NODES)
+
+    def probes() -> dict[str, bool]:
+        states = network.api.send("GET", "/apis/metallb.io/v1beta1/configurationstates", None)
+        reports = filter(None, map(read_facts, states["items"]))
+        return {probe.node: probe.passes for facts in reports for probe in facts.probes}
+
+    wait_for("the probes pass", probes, dict.fromkeys(NODES, True))
+    for _ in range(30):
+        assert [*map(serving_node, ips)] == ["n1", "n1"]
+        time.sleep(1)
+    assert probes() == dict.fromkeys(NODES, True)

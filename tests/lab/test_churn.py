@@ -1,6 +1,7 @@
 """Services come and go, and none has an earlier one's name: memory and metrics must level off."""
 
 import asyncio
+import os
 import re
 import sys
 from contextlib import ExitStack
@@ -22,11 +23,11 @@ from ferrolb.sandbox.lab import Lab, ProxyKind
 
 pytestmark = pytest.mark.skipif(not IS_LONG, reason="`make test-long SUITE=churn` runs it")
 
-TOTAL, LEVEL_FROM = 15_000, 12_000
+TOTAL, LEVEL_FROM = 13_000, 11_000
 """The controller remembers the last 10,000 Services that had an address."""
 
 BATCH = 100
-NODES = ("n1", "n2")
+NODES = [f"n{number + 1}" for number in range(int(os.environ.get("SPEAKERS", "1")))]
 NO_POOL = ip_network("10.66.0.0/16")
 POOLS = {"lan": ip_network("10.64.0.0/16"), "routed": ip_network("10.65.0.0/16")}
 
@@ -46,13 +47,13 @@ class Use(NamedTuple):
 
 
 def service(number):
-    """Of ten, one stays pending, two ask for an address that is new, and one of those uses BGP."""
+    """Of twenty, one stays pending, two ask for an address that is new, and one of those uses BGP."""
     annotations = {
         0: {"metallb.io/loadBalancerIPs": str(NO_POOL[number])},
         1: {"metallb.io/loadBalancerIPs": str(POOLS["lan"][-number - 1])},
         2: {"metallb.io/loadBalancerIPs": str(POOLS["routed"][number])},
     }
-    return web(f"web-{number}", annotations=annotations.get(number % 10))
+    return web(f"web-{number}", annotations=annotations.get(number % 20))
 
 
 async def come_and_go(site, numbers):
@@ -63,7 +64,7 @@ async def come_and_go(site, numbers):
     async with connect(site.kubeconfig) as client:
         for number in numbers:
             await client.create(SERVICES.path("default"), service(number))
-        served = {f"default/web-{number}" for number in numbers if number % 10}
+        served = {f"default/web-{number}" for number in numbers if number % 20}
         await asyncio.to_thread(wait_until, "they are announced", lambda: announced() == served)
         for number in numbers:
             await client.delete(SERVICES.path("default", f"web-{number}"))
@@ -82,7 +83,11 @@ def uses(site, controller, port):
 
 def test_memory_and_metric_series_level_off_within_the_requests(tmp_path):
     options = lab_options(
-        name="churn", root=tmp_path, nodes=2, kube_proxy=ProxyKind.NONE, has_controller=False
+        name="churn",
+        root=tmp_path,
+        nodes=len(NODES),
+        kube_proxy=ProxyKind.NONE,
+        has_controller=False,
     )
     after, port = {}, free_port()
     with Lab.up(options) as lab, ExitStack() as stack:

@@ -84,8 +84,9 @@ class Lanes(httpx2.AsyncBaseTransport):
         # an asynchronous transport returns only asynchronous streams
         stream = cast("httpx2.AsyncByteStream", response.stream)
         connection = response.extensions.get("network_stream")
-        body = response.stream = _LaneStream(
-            stream, lambda: self._leave(lane, connection if body.is_complete else None)
+        # a callback that referred to the stream would leave each request to the garbage collector
+        response.stream = _LaneStream(
+            stream, lambda is_complete: self._leave(lane, connection if is_complete else None)
         )
         return response
 
@@ -148,7 +149,7 @@ class _LaneStream(httpx2.AsyncByteStream):
     """A response body that calls back when closed, so that its connection can be reused."""
 
     def __init__(
-        self, inner: httpx2.AsyncByteStream, closed: Callable[[], Awaitable[None]]
+        self, inner: httpx2.AsyncByteStream, closed: Callable[[bool], Awaitable[None]]
     ) -> None:
         self._inner = inner
         self._chunks = aiter(inner)
@@ -171,4 +172,4 @@ class _LaneStream(httpx2.AsyncByteStream):
         try:
             await self._inner.aclose()
         finally:
-            await self._closed()
+            await self._closed(self.is_complete)

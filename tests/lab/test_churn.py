@@ -47,7 +47,7 @@ class Use(NamedTuple):
 
 
 def service(number):
-    """Of twenty, one stays pending, two ask for an address that is new, and one of those uses BGP."""
+    """Of twenty, one stays pending, two ask for a new address, and one of those uses BGP."""
     annotations = {
         0: {"metallb.io/loadBalancerIPs": str(NO_POOL[number])},
         1: {"metallb.io/loadBalancerIPs": str(POOLS["lan"][-number - 1])},

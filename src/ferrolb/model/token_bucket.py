@@ -23,8 +23,3 @@ class TokenBucket:
             return False
         self._missing += tokens
         return True
-
-    def borrow(self, *, now: float) -> float:
-        """Take one token, in advance if there is none; return the seconds until it is there."""
-        self.take(leaving=-inf, now=now)
-        return max(0.0, self._missing - self.burst) * self.interval_s

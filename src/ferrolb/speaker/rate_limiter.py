@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import math
 
-from ferrolb.model import TokenBucket
-
 
 class RateLimiter:
     """A first-come, first-served rate limiter: `burst` operations at once, then `rate` a second.
@@ -15,13 +13,16 @@ class RateLimiter:
 
     def __init__(self, *, rate: float, burst: int, together: int = 1) -> None:
         self._interval_s = 1 / rate
-        self._bucket = TokenBucket(burst=burst, interval_s=self._interval_s)
+        self._lead_s = (burst - 1) * self._interval_s
         self._group_s = (together - 1) * self._interval_s
+        # when the next turn would be due if the burst had been used up
+        self._due = -math.inf
         self._group_due = -math.inf
 
     def take(self, *, now: float) -> float:
         """Reserve one operation under the rate limit; return the seconds to wait before it."""
-        due = now + self._bucket.borrow(now=now)
+        due = max(self._due, now - self._lead_s)
+        self._due = due + self._interval_s
         if due <= now:
             return 0.0
         if due > self._group_due + self._interval_s / 2:  # the half allows for rounding

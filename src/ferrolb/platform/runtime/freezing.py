@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import sys
+import time
 from contextlib import suppress
 from typing import Final, Literal
 
@@ -17,6 +18,15 @@ _GROWTH: Final = 1.1
 """The factor by which allocated memory blocks must grow before `gc.freeze` is called again."""
 
 _FULL: Final = 2
+
+_TRIM_S: Final = 60.0
+"""The least seconds between two returns of free memory. Under churn, the C heap gains holes."""
+
+
+class _Trimmed:
+    """When free memory was last returned."""
+
+    at = 0.0
 
 
 class _Frozen:
@@ -41,7 +51,7 @@ def freeze_loaded_objects() -> None:
     _freeze()
     gc.set_threshold(*_OFTEN)
     if _freeze_more not in gc.callbacks:
-        gc.callbacks.append(_freeze_more)
+        gc.callbacks.extend((_freeze_more, _trim_again))
 
 
 def _return_free_memory() -> None:
@@ -49,10 +59,17 @@ def _return_free_memory() -> None:
 
     The initial LIST responses leave about 2 MiB of it with 2,000 Services.
     """
+    _Trimmed.at = time.monotonic()
     with suppress(ImportError, AttributeError):  # only glibc has `malloc_trim`
         import ctypes  # noqa: PLC0415 - an optional part of Python
 
         ctypes.CDLL(None).malloc_trim(ctypes.c_size_t(0))
+
+
+def _trim_again(phase: Literal["start", "stop"], _info: dict[str, int]) -> None:
+    """Follow a collection, because only a program that allocates has any."""
+    if phase == "stop" and time.monotonic() > _Trimmed.at + _TRIM_S:
+        _return_free_memory()
 
 
 def _freeze_more(phase: Literal["start", "stop"], info: dict[str, int]) -> None:

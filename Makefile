@@ -53,7 +53,7 @@ $(STAMP): pyproject.toml requirements/dev.txt requirements/kubectl.txt scripts/s
 	@touch $@
 
 run: $(STAMP) ## Run a demo cluster with a failover; KEEP=1 MODE=bgp API=real
-	@$(IN_VENV) $(BIN)/ferrolb demo --mode $(MODE) --api $(API) $(if $(KEEP),--keep) $(ARGS)
+	@$(IN_VENV) $(BIN)/ferrolb demo --short --mode $(MODE) --api $(API) $(if $(KEEP),--keep) $(ARGS)
 
 cluster: can-run-nodes envtest-build $(IMAGE) ## Run real Kubernetes nodes with FerroLB installed (root, Go)
 	@$(IN_VENV) scripts/cluster.sh $(IMAGE)

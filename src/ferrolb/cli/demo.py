@@ -29,9 +29,12 @@ Examples:
     show_default=True,
     help="How addresses are announced.",
 )
+@click.option(
+    "--short/--full", help="Show only each step's result, or by default also its manifests."
+)
 @api_option
 @keep_connections_option
-def command(*, keep: bool, mode: str, api: str, keep_connections: bool) -> None:
+def command(*, keep: bool, short: bool, mode: str, api: str, keep_connections: bool) -> None:
     """Run a demo cluster in which Services get addresses and survive a failover.
 
     Starts a lab in network namespaces, applies the Services of the OpenShift documentation's
@@ -58,7 +61,7 @@ def command(*, keep: bool, mode: str, api: str, keep_connections: bool) -> None:
     signal.signal(signal.SIGTERM, interrupt)
     try:
         run = run_bgp_demo if mode == "bgp" else run_demo
-        run(options, keep=keep, say=_say)
+        run(options, keep=keep, say=_say, is_short=short)
     except DemoError as error:
         raise click.ClickException(str(error)) from error
     except KeyboardInterrupt:

@@ -24,7 +24,7 @@ DEMO_S = {Kind.DEV: 60, Kind.REAL: 180}
 """Seconds for all of it; the real programs took 42 beside other work."""
 
 
-def demo(*flags, **environment):
+def demo(*flags, expected=CHAPTER, **environment):
     done = subprocess.run(
         [sys.executable, "-m", "ferrolb", "demo", "--api", wanted_kind(), *flags],
         env={**os.environ, **environment},
@@ -34,7 +34,7 @@ def demo(*flags, **environment):
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr
-    assert [text for text in CHAPTER if text not in done.stdout] == []
+    assert [text for text in expected if text not in done.stdout] == []
     assert "\x1b[" not in done.stdout
     return done.stdout
 
@@ -170,3 +170,8 @@ def test_the_demo_without_the_tools_of_a_lab_says_so_and_shows_the_chapter(tmp_p
     assert "Endpoints:                10.244.0.50:8080" in shown
     assert "explain service invalid-request\ndefault/invalid-request has no address" in shown
     assert "curl" not in shown
+
+
+def test_the_short_form_has_each_result_on_two_screens(namespaces):
+    results = ("named-pool has 192.168.100.5", "stays <pending>", "connections broke", "try next")
+    assert len(demo("--short", expected=results).splitlines()) <= 80

@@ -28,13 +28,14 @@ _AFTER: Final = 20
 """Requests that are still made once the router knows that a node has left."""
 
 
-def run_bgp_demo(options: LabOptions, *, keep: bool, say: Say) -> None:
+def run_bgp_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = False) -> None:
     """Show that BGP spreads requests over the nodes, and that a node may leave.
 
     Args:
         options: what kind of lab; it is given a name of its own.
         keep: leave the cluster running at the end and say how to use it.
         say: prints one piece of text, without a line break of its own.
+        is_short: leave the manifests out.
 
     Raises:
         DemoError: something did not start, or did not come about.
@@ -54,9 +55,9 @@ def run_bgp_demo(options: LabOptions, *, keep: bool, say: Say) -> None:
         lab = up.lab
         router.start(lab)
         say(f"\n== 1. A pool, and the router that it is announced to: {router.name}\n\n")
-        apply(up, "50-router.yaml", say)
+        apply(up, "50-router.yaml", say, is_short=is_short)
         say("\n== 2. A Service with a pod on each node\n\n")
-        apply(up, "51-routed-service.yaml", say)
+        apply(up, "51-routed-service.yaml", say, is_short=is_short)
         nodes = [node.name for node in lab.status().nodes]
         await_true(
             f"the router has a way by each of {', '.join(nodes)}", lambda: _ways(lab) == nodes

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import importlib.resources
 import json
+import re
 import signal
 import tempfile
 import time
 from ipaddress import ip_address
 from pathlib import Path
+from textwrap import indent
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.sandbox.demo.cluster import Cluster, DemoError, running_cluster, running_lab
@@ -33,15 +35,28 @@ _STEP_DEADLINE_S: Final = 30.0
 """Seconds until a step must show its result; it takes a few hundredths of one, once the controller
 runs, which on a busy machine starts more slowly than the lab around it."""
 _POLL_S: Final = 0.05
+_SECTION: Final = re.compile(r"33\.9\.\d ")
+"""The numbers of OpenShift's sections in the titles."""
 
 
-def run_demo(options: LabOptions, *, keep: bool, say: Say) -> None:
+WHAT_NEXT: Final = """
+== What to try next
+
+  make run KEEP=1        keep this cluster, and use kubectl on it
+  make run MODE=bgp      a router, ECMP, and a node that is drained
+  make run ARGS=--full   every manifest and listing of these steps
+  docs/tutorial.md       the same on your own cluster
+"""
+
+
+def run_demo(options: LabOptions, *, keep: bool, say: Say, is_short: bool = False) -> None:
     """Run the main job; with `keep` stay up until interrupted.
 
     Args:
         options: what kind of lab; it is given a name of its own.
         keep: leave the cluster running at the end and say how to use it.
         say: prints one piece of text, without a line break of its own.
+        is_short: give each step's result, without its manifests and listings.
 
     Raises:
         DemoError: a program did not start, or a Service did not get what it must.
@@ -53,9 +68,11 @@ def run_demo(options: LabOptions, *, keep: bool, say: Say) -> None:
     ):
         say(f"The cluster is up ({time.monotonic() - began:.1f} s).\n")
         steps = [step for step in STEPS if up.lab is not None or not step.needs_lab]
+        say("\n== Pools, Pods and Services are applied\n\n" if is_short else "")
         for number, step in enumerate(steps, start=1):
-            _show(up, step, heading=f"{number}. {step.title}", say=say)
-        _show_all(up, say)
+            (_sum_up if is_short else _show)(up, step, heading=f"{number}. {step.title}", say=say)
+        if not is_short:
+            _show_all(up, say)
         say(f"\nEvery Service got what it must, in {time.monotonic() - began:.1f} s.\n")
         if up.lab is not None and up.judge is not None:
             show_traffic(up.lab, up.judge, say)
@@ -64,6 +81,8 @@ def run_demo(options: LabOptions, *, keep: bool, say: Say) -> None:
             show_failover(up.lab, up.judge, say)
         if keep:
             stay(up, _hint(up), say)
+        elif is_short:
+            say(WHAT_NEXT)
 
 
 def _running(folder: Path, options: LabOptions, say: Say) -> AbstractContextManager[Cluster]:
@@ -77,8 +96,7 @@ def _running(folder: Path, options: LabOptions, say: Say) -> AbstractContextMana
     return running_cluster(folder, options.api)
 
 
-def _show(up: Cluster, step: Step, *, heading: str, say: Say) -> None:
-    say(f"\n== {heading}\n{step.says}\n\n")
+def _carry_out(up: Cluster, step: Step, say: Say) -> None:
     if up.judge is not None:
         _notify_judge(up.judge, step)
     apply(up, step.manifest, say)
@@ -88,6 +106,20 @@ def _show(up: Cluster, step: Step, *, heading: str, say: Say) -> None:
         _await_address(up, service, address)
     for service, message in step.refused:
         _await_refusal(up, service, message)
+
+
+def _sum_up(up: Cluster, step: Step, *, heading: str, say: Say) -> None:
+    _carry_out(up, step, lambda _: None)
+    results = [f"{service} has {address}" for service, address in step.addresses]
+    results += (f"{service} stays <pending>" for service, _ in step.refused)
+    say(f"{_SECTION.sub('', heading):38} {', '.join(results) or step.says}\n")
+    for service, _ in step.refused:
+        say(indent(f"$ ferrolb explain service {service}\n{up.explain(service)}", "     "))
+
+
+def _show(up: Cluster, step: Step, *, heading: str, say: Say) -> None:
+    say(f"\n== {heading}\n{step.says}\n\n")
+    _carry_out(up, step, say)
     names = [service for service, _ in (*step.addresses, *step.refused)]
     if names:
         say(f"\n$ kubectl get service {' '.join(names)}\n")
@@ -108,11 +140,11 @@ def _notify_judge(judge: Judge, step: Step) -> None:
             judge.permit([ip_address(address)])
 
 
-def apply(up: Cluster, manifest: str, say: Say) -> None:
+def apply(up: Cluster, manifest: str, say: Say, *, is_short: bool = False) -> None:
     """Apply a manifest, and show it so that it can be typed, or pasted, again."""
     path = importlib.resources.files("ferrolb.sandbox.demo").joinpath("manifests", manifest)
     text = path.read_text(encoding="utf-8")
-    say(f"$ kubectl apply -f - <<EOF\n{text}EOF\n")
+    say("" if is_short else f"$ kubectl apply -f - <<EOF\n{text}EOF\n")
     say(up.kubectl("apply", "-f", "-", stdin=text))
 
 

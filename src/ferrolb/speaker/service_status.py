@@ -106,7 +106,7 @@ class ServiceStatusReconciler:
     otherwise deleted.
     """
 
-    def __init__(  # noqa: PLR0913 - seven have a default
+    def __init__(  # noqa: PLR0913 - eight have a default
         self,
         *,
         node: NodeName,
@@ -121,7 +121,9 @@ class ServiceStatusReconciler:
         node_owner: Callable[[str], NodeOwner | None] = lambda _: None,
         observer: QueueObserver | None = None,
         limiter: RateLimiter | None = None,
+        gate: asyncio.Event | None = None,
     ) -> None:
+        self._gate = gate
         self._node = node
         self._statuses = statuses
         self._writer = writer
@@ -244,6 +246,8 @@ class ServiceStatusReconciler:
             step = self._next_step(key)
             if step is None or isinstance(step, RequeueAfter):
                 return step
+            if self._gate is not None:
+                await self._gate.wait()
             await asyncio.sleep(self._limiter.take(now=clock.now()))
             # others may have done it, or undone the need for it, in the meantime
             step = self._next_step(key)

@@ -28,6 +28,7 @@ from ferrolb.speaker.decision_log import DecisionLogger
 from ferrolb.speaker.life import Life
 from ferrolb.speaker.passes import Passes
 from ferrolb.speaker.watches import Watches
+from ferrolb.speaker.write_gate import WriteGate
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
@@ -76,6 +77,8 @@ class Shared:
             metrics=self.client_metrics,
             turn=self.decided,  # frames before events
         )
+        self.write_gate: Final = WriteGate()
+        self.recorder.write_only_while(self.write_gate.is_open)
 
     async def status_owner(self) -> PodOwner | None:
         """Return this speaker's Pod, for status objects' ownerReferences; None if unreadable."""

@@ -81,6 +81,7 @@ class Layer2:
             is_pinned=speakers.failover.machine.is_pinned,
             node_owner=self._node_owner,
             observer=shared.failures,
+            gate=shared.write_gate.is_open,
         )
         self._unannounced = UnannouncedReporter(
             node=shared.node,
@@ -251,5 +252,6 @@ class Layer2:
 
     def _on_announced(self, key: ServiceKey) -> None:
         self._statuses.touch(key)
+        self._shared.write_gate.on_change(now=self._shared.now())
         self._conflicts.touch()
         self._changed()

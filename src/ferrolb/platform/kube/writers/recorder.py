@@ -129,6 +129,7 @@ class EventRecorder(Recorder):
         self._settings = settings
         self._metrics = metrics
         self._turn = turn
+        self._gate: asyncio.Event | None = None
         self._clock = clock
         self._wall = wall
         self._log = get_logger(source=settings.component)
@@ -167,6 +168,10 @@ class EventRecorder(Recorder):
     def forget(self, kind: str, namespace: str, name: str) -> None:
         """Free the counts and rate limits of a deleted object's events."""
         self._machine.forget(kind, namespace, name)
+
+    def write_only_while(self, gate: asyncio.Event) -> None:
+        """Hold Events back while this is not set, except at the shutdown."""
+        self._gate = gate
 
     def hasten(self) -> None:
         """Retry waiting writes at once, because the API server is reachable again.
@@ -223,6 +228,8 @@ class EventRecorder(Recorder):
 
     async def _give_way(self) -> None:
         """Delay an Event's write while the program has more urgent work, up to `patience_s`."""
+        if self._gate is not None:
+            await self._gate.wait()
         if self._turn is not None and not self._turn.is_set():
             with suppress(TimeoutError):
                 async with timeout(self._settings.patience_s):

@@ -83,8 +83,10 @@ def rank(
     siblings = service.siblings if isinstance(service, Part) and not is_shared(service) else ()
     failback_s, placing = eligibility.failback_s if view.fitness.knows_failback else 0.0, None
     is_held = is_draining(service, subject.endpoints, view)
-    unfit = _unfit(order, _as_ready(subject) if is_held else subject, eligibility, view)
-    failback_s = inf if is_held and view.fitness.knows_failback else failback_s
+    unfit = _unfit(order, subject, eligibility, view)
+    if is_held:
+        unfit &= _unfit(order, _as_ready(subject), eligibility, view)
+        failback_s = inf if view.fitness.knows_failback else 0.0
     if order and (siblings or eligibility.spread):
         able = frozenset(order) - unfit
         if siblings:

@@ -96,7 +96,8 @@ class ForwardingCheck:
 
     def set_targets(self, targets: Mapping[IPAddress, Target]) -> None:
         """Set the addresses to check."""
-        self._ctx.targets, self._must_plan = targets, True
+        self._must_plan |= targets != self._ctx.targets
+        self._ctx.targets = targets
 
     def set_cluster(
         self, own: Iterable[NodeInterface], peers: Mapping[NodeName, Peer], *, may_move: bool

@@ -123,6 +123,10 @@ def test_a_new_pod_is_awaited_until_its_proxy_is_healthy(node, other, healthy_at
     assert A not in rollout.arriving
 
 
+def test_maintenance_sends_no_address_to_a_draining_pod():
+    assert A not in judge(LOCAL, *situation("maintenance", "terminating"), now=0).verdict.unfit
+
+
 @given(st.dictionaries(st.ip_addresses(), st.booleans()))
 def test_the_gossip_carries_exactly_the_addresses_of_a_fault(is_chosen):
     ranges = AddressRanges.of({ip for ip in is_chosen if is_chosen[ip]}, among=is_chosen)

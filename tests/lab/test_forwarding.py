@@ -62,6 +62,7 @@ def test_probes_move_what_a_firewall_drops_and_the_commands_say_why(tmp_path):
         cluster.apply(web("own", OTHER, app="own"))
         cluster.wait_status("own", "n1")
         wait_all_serving(cluster)
+        cluster.lab.fault("api-freeze", "n1")  # as when its ClusterIP goes with the rules
         seconds_until_served(cluster, "forward-drop", "n1", IPV4, IPV6)
         assert [status["node"] for status in cluster.statuses("own")] == ["n1"]
         assert 'ferrolb_node_not_serving{cause="probes",node="n1"} 1' in cluster.metrics("n1")

@@ -52,6 +52,8 @@ def test_an_address_leaves_a_node_that_stops_serving(tmp_path, mode):
         for fault in ("no-forwarding", "forward-drop", "no-pod-routes", "no-vlan", "no-rules"):
             cluster.wait_status("web", "n1")
             wait_all_serving(cluster)
+            # or n1, without its rules, would route to the former owner for some seconds
+            cluster.lab.exec("n1", ["ip", "neighbour", "flush", IP])
             seconds = seconds_until_served(cluster, fault, "n1", IP)
             sys.stdout.write(f"{mode} {fault}: served after {seconds:.1f} s\n")
             wait_until(
@@ -65,6 +67,8 @@ def test_an_address_leaves_a_node_that_stops_serving(tmp_path, mode):
                 )
                 own = ("-lcomponent=speaker", "--field-selector=spec.nodeName=n1")
                 cluster.kubectl("delete", "pods", "-n=metallb-system", *own)  # ends the wait
+        # n1's speaker has lost the API server's ClusterIP with the rules
+        wait_until("n1 is named", lambda: "n1 does not serve" in ask(cluster, "status")["verdict"])
         assert warnings(cluster).keys() == {"n1"}
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from ferrolb.decisions.forwarding.check import ROUND_S, ForwardingCheck
 from ferrolb.decisions.forwarding.context import Peer, Target
 from ferrolb.decisions.forwarding.jobs import HostQuery, PodQuery, Query, Syn
+from ferrolb.decisions.forwarding.reporting import cure_of, faults_to_relay, not_serving, symptom_of
 from ferrolb.decisions.forwarding.rollout import Rollout
 from ferrolb.decisions.forwarding.signs import Sign
-from ferrolb.decisions.forwarding.texts import cure_of, not_serving, symptom_of
 
 __all__ = [
     "ROUND_S",
@@ -21,6 +21,7 @@ __all__ = [
     "Syn",
     "Target",
     "cure_of",
+    "faults_to_relay",
     "not_serving",
     "symptom_of",
 ]

@@ -23,7 +23,7 @@ from ferrolb.decisions.config import (
     review_configuration,
     speakers_without,
 )
-from ferrolb.decisions.election import MARK, fitness_of, read_report
+from ferrolb.decisions.election import MARK, Findings, fitness_of, node_id, read_report
 from ferrolb.decisions.last_valid import (
     Accepted,
     EarlierVersion,
@@ -186,15 +186,22 @@ class Decisions:
             for own in every
             if own.pod in pods - ready
             and own.node not in missed
-            and any(fault.cause is FaultCause.PROXY for fault in _faults_of(own))
+            and any(fault.cause is FaultCause.PROXY for fault in _findings_of(own).faults)
         )
         return {NodeName(facts.node): facts for facts in found}
 
     @cached_property
     def faults(self) -> dict[NodeName, frozenset[Fault]]:
         """What the forwarding check has found, by node."""
-        running = (pair for pair in self.facts.items() if pair[0] not in self.gaps.silent)
-        return {node: faults for node, facts in running if (faults := _faults_of(facts))}
+        running = {node_id(node): node for node in self.facts.keys() - self.gaps.silent}
+        found: dict[NodeName, frozenset[Fault]] = {}
+        for own_id, reporter in running.items():
+            findings = _findings_of(self.facts[reporter])
+            told = (*((own_id, fault) for fault in findings.faults), *findings.remembered)
+            for about, fault in () if reporter in self.gaps.without_api else told:
+                if node := running.get(about):
+                    found[node] = found.get(node, frozenset()) | {fault}
+        return found
 
     @property
     def has_no_speakers(self) -> bool:
@@ -262,6 +269,10 @@ class Decisions:
                 for ip in addresses_of(self.snapshot.services[key])
             ),
         )
+        if view.fitness.knows_serving:  # some faults are only in another speaker's report
+            view = replace(
+                view, fitness=view.fitness.with_faults(self.faults, view.fitness.subnets)
+            )
         return replace(view, guests=guests_of(self.snapshot.services.values(), view))
 
     def _election_keys(self) -> dict[IPAddress, IPAddress]:
@@ -384,6 +395,6 @@ class Decisions:
         return engine
 
 
-def _faults_of(facts: NodeFacts) -> frozenset[Fault]:
+def _findings_of(facts: NodeFacts) -> Findings:
     report = read_report(facts.gossip.mark.encode()) if facts.gossip else None
-    return report.findings.faults if report else frozenset()
+    return report.findings if report else Findings()

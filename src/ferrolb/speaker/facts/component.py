@@ -24,7 +24,7 @@ from ferrolb.decisions.config import (
     UnsettledFacts,
     facts_condition,
 )
-from ferrolb.decisions.election import MARK, Findings, with_report
+from ferrolb.decisions.election import MARK, Findings, node_id, with_report
 from ferrolb.model import array_at, text_at
 from ferrolb.platform.kube import contents
 from ferrolb.platform.net import REJOIN_S
@@ -144,7 +144,7 @@ class Facts:
             lb_class=options.lb_class,
             ignores_exclude_label=options.ignores_exclude_label,
             is_frr_k8s=options.is_frr_k8s,
-            gossip=self._gossip(),
+            gossip=self._gossip(forwarding),
             has_ipvs=settings.has_ipvs,
             lacks_strict_arp=settings.lacks_strict_arp,
             has_other_bgp_listener=self._sessions.has_other_listener,
@@ -190,11 +190,14 @@ class Facts:
             self._read_for, self._read_at = self._interfaces.by_index, now
         return self._settings
 
-    def _gossip(self) -> GossipFacts | None:
+    def _gossip(self, forwarding: Forwarding | None) -> GossipFacts | None:
         gossip, members = self._shared.options.gossip, self._members
         if gossip is None or members is None:
             return None
-        own = Findings(members.metadata.report.findings.faults)
+        relayed = (
+            (node_id(name), fault) for name, fault in (forwarding.relayed if forwarding else ())
+        )
+        own = Findings(members.metadata.report.findings.faults, frozenset(relayed))
         return GossipFacts(
             port=gossip.bind_port,
             hears_other_key=self._hears_other_key(members.drops()),

@@ -17,9 +17,10 @@ from ferrolb.decisions.forwarding import (
     PodQuery,
     Sign,
     Syn,
+    faults_to_relay,
     not_serving,
 )
-from ferrolb.model import FaultCause
+from ferrolb.model import Fault, FaultCause, NodeName
 from ferrolb.platform.net import (
     SynProbes,
     forwards_ipv4,
@@ -81,6 +82,8 @@ class Forwarding:
         self._signs_at = -inf
         self._unanswered: set[Query] = set()
         self._published = self._check.findings
+        self.relayed: list[tuple[NodeName, Fault]] = []
+        """The faults of other nodes that this speaker writes to the API server."""
         failover.report_replies(lambda name, ip: self._unanswered.discard(HostQuery(name, ip)))
         shared.watches.slices.subscribe(self._on_slice)
         follow_not_serving(shared.registry, self._causes, node=shared.node)
@@ -102,7 +105,11 @@ class Forwarding:
         all_know = sum(report.knows_serving for report in reports.values()) == members.count()
         may_move = all_know and members.check_mode is CheckMode.MOVE
         self._check.set_cluster(facts[node].interfaces, peers, may_move=may_move)
+        self.relayed = faults_to_relay(
+            node, {name: reports[name] for name in reports.keys() & {node, *peers}}
+        )
         self._publish()
+        self._warn()
 
     def facts(self) -> tuple[ProbeFacts, ...]:
         """Return what this speaker's probes show, for `ferrolb status`."""
@@ -185,12 +192,17 @@ class Forwarding:
         if (findings := self._check.findings) != self._published:
             self._published = findings
             self._fitness.set_findings(findings)
-        elif not findings.faults:
-            return
-        notes = {not_serving(fault) for fault in findings.faults if fault.is_confirmed}
-        if node := self._shared.watches.nodes.get(("", self._shared.node)):
-            for note in self._shared.recorder.keep(self, node_subject(node), [*notes]):
-                get_logger().warning("this node does not serve", message=note.message)
+            self._warn()
+
+    def _warn(self) -> None:
+        own = ((self._shared.node, fault) for fault in self._published.faults if fault.is_confirmed)
+        events = [
+            (node_subject(node), not_serving(name, fault))
+            for name, fault in (*own, *self.relayed)
+            if (node := self._shared.watches.nodes.get(("", name)))
+        ]
+        for note in self._shared.recorder.keep_all(self, events):
+            get_logger().warning("a node does not serve", message=note.message)
 
     def _causes(self) -> dict[str, bool]:
         found = {fault.cause for fault in self._published.faults if fault.is_confirmed}

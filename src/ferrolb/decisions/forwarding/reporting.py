@@ -1,13 +1,19 @@
-"""What events and `ferrolb explain` say about a node that does not serve."""
+"""What users are told about a node that does not serve, and by which speaker."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.model import EventNote, EventType, FaultCause, FaultStage, quote
+from ferrolb.model import EventNote, EventType, FaultCause, FaultStage, NodeName, quote
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ferrolb.decisions.election import Report
     from ferrolb.model import Fault
+
+MAX_RELAYED: Final = 8
+"""The most faults of other nodes in a speaker's ConfigurationState."""
 
 _TEXTS: Final = {
     FaultCause.PROBES: (
@@ -43,11 +49,30 @@ def cure_of(fault: Fault) -> str:
     return _TEXTS[fault.cause][1]
 
 
-def not_serving(fault: Fault) -> EventNote:
+def not_serving(node: NodeName, fault: Fault) -> EventNote:
     """Return the Warning for the Node."""
     effect = "Other nodes are preferred" if fault.stage is FaultStage.AVOIDED else "Nothing moves"
     return EventNote(
         EventType.WARNING,
         "nodeNotServing",
-        f"this node does not serve: {symptom_of(fault)}. {effect}. To end this, {cure_of(fault)}",
+        f"{node} does not serve: {symptom_of(fault)}. {effect}. To end this, {cure_of(fault)}",
     )
+
+
+def faults_to_relay(
+    node: NodeName, reports: Mapping[NodeName, Report]
+) -> list[tuple[NodeName, Fault]]:
+    """Return the faults that `node` reports for speakers which may not reach the API server.
+
+    A node without the service proxy's rules has lost the server's ClusterIP too, and notices that
+    only after a minute. The first speaker by name that is not in doubt reports for all.
+    """
+    found = [
+        (name, fault)
+        for name, report in reports.items()
+        for fault in report.findings.faults
+        if fault.is_confirmed and (fault.cause is FaultCause.PROBES or not report.has_api)
+    ]
+    able = {name for name, report in reports.items() if report.has_api and report.knows_serving}
+    is_first = node == min(able - {name for name, _ in found}, default=None)
+    return sorted(found, key=lambda pair: pair[0])[:MAX_RELAYED] if is_first else []

@@ -62,8 +62,8 @@ def prometheus(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Prometheus]
         targets["controller"] = partial(controller_metrics, port)
         try:
             with running_prometheus(folder, targets) as server:
-                steps = (be_healthy, move_often, misconfigure, lose_password, add_router)
-                for step in (*steps, cut_network, lose_speakers):
+                steps = (be_healthy, move_often, stop_forwarding, misconfigure, lose_password)
+                for step in (*steps, add_router, cut_network, lose_speakers):
                     step(cluster, server)
                 controller.stop()
                 server.wait_alert("FerroLBNoLeader")
@@ -97,6 +97,14 @@ def move_often(cluster: LabCluster, server: Prometheus) -> None:
     for node in NODES * 4:
         move_to(cluster, server, node)
     server.wait_alert("FerroLBAddressFlaps", ip=WEB)
+
+
+def stop_forwarding(cluster: LabCluster, server: Prometheus) -> None:
+    cluster.lab.fault("no-forwarding", "n2")
+    server.wait_alert("FerroLBNodeNotServing", node="n2", cause="forwarding")
+    cluster.lab.heal("no-forwarding", "n2")
+    server.wait("sum(ferrolb_node_not_serving) == 0")
+    move_to(cluster, server, "n2")
 
 
 def misconfigure(cluster: LabCluster, server: Prometheus) -> None:

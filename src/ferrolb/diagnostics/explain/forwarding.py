@@ -9,7 +9,7 @@ from ferrolb.decisions.announce import addresses_of, failed_interfaces, is_routi
 from ferrolb.decisions.forwarding import cure_of, symptom_of
 from ferrolb.diagnostics.explain.catalogue import of_nodes
 from ferrolb.diagnostics.report import name_some
-from ferrolb.model import FaultStage
+from ferrolb.model import Fault, FaultCause, FaultStage
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
@@ -54,9 +54,16 @@ def not_serving(
     for fault in sorted(faults, key=lambda each: (not each.is_confirmed, *each[:3])):
         if fault.stage is FaultStage.RECOVERING:
             return of_nodes.RECOVERING(node=node)
-        if fault.is_confirmed:
+        if fault.is_confirmed and not _has_own_finding(decisions, node, fault):
             return of_nodes.NOT_SERVING(node=node, symptom=symptom_of(fault), cure=cure_of(fault))
     return None
+
+
+def _has_own_finding(decisions: Decisions, node: NodeName, fault: Fault) -> bool:
+    """Return whether `noForwarding` says the same, and no move needs an explanation."""
+    off = (each.name for each in decisions.facts[node].interfaces if not each.forwards)
+    is_sysctl = (fault.stage, fault.cause) == (FaultStage.REPORTED, FaultCause.FORWARDING)
+    return is_sysctl and fault.interface in off
 
 
 def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:

@@ -71,6 +71,7 @@ def local_routes(network: Network, node: str, ips: Sequence[str]) -> None:
 def kube_proxy(network: Network, node: str, ips: Sequence[str]) -> None:
     flags = f"""--proxy-mode=ipvs --ipvs-strict-arp --kubeconfig={KUBECONFIG}
         --hostname-override={node} --conntrack-max-per-core=0
+        --conntrack-tcp-timeout-established=0 --conntrack-tcp-timeout-close-wait=0
         --kube-api-content-type=application/json"""
     network.start(node, become, str(find_binaries(os.environ).kube_proxy), *flags.split())
     wait_for("on kube-ipvs0", lambda: tuple(a for a in ips if a in ip(node, "address show")), ips)

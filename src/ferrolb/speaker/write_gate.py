@@ -9,7 +9,7 @@ from typing import Final
 
 from ferrolb.platform.clock import Timer
 
-MANY: Final = 50
+MANY: Final = 20
 QUIET_S: Final = 1.0
 """A burst lasts while `MANY` announcements have changed within so long."""
 

@@ -34,6 +34,13 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     def time(self) -> float:
         return self._virtual.now
 
+    @override
+    def call_at(self, when, callback, *args, context=None):
+        """Let each wait take time: asyncio ends one below 1 ns before the clock has moved."""
+        if when > self.time():
+            when = max(when, self.time() + 1e-8)
+        return super().call_at(when, callback, *args, context=context)
+
 
 def run_virtual(main: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine; hours in it take no time."""

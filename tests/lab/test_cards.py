@@ -91,6 +91,10 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
                 for name, ip in ADDRESSES.items()
             ),
         )
+        # Only a request ties a routed address to eth1. The client is also the gateway, and may
+        # have asked for a forwarded probe before n1 knew the Service.
+        up.wait_status("routed", "n1")
+        run(up, "client", "ip neigh flush dev eth1")
         served_by(up, "n1", *ADDRESSES)
         yield up
 

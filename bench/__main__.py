@@ -17,6 +17,7 @@ from bench.servers import Server
 from bench.trial import TINY, Product, Sizes
 from bench.trouble import run as trouble
 from bench.trouble import table as trouble_table
+from bench.trouble.chart import CHART, to_chart
 from bench.trouble.results import PUBLISHED, Results
 from bench.trouble.rows import ROWS
 
@@ -147,6 +148,8 @@ def _trouble(
     if page:
         text = trouble_table.with_table(PAGE.read_text(encoding="utf-8"), results)
         page.write_text(text, encoding="utf-8")
+    if page == PAGE:
+        CHART.write_text(to_chart(results), encoding="utf-8")
     click.echo(trouble_table.to_table(results, plan.rows))
     sys.exit(not is_complete)
 

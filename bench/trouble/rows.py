@@ -131,19 +131,19 @@ def _crash(scene: Scene) -> None:
     scene.interrupt(OWNER, "kill", seconds=0)
 
 
-@_row("it crashes, and starts after 10 s")
+@_row("the speaker crashes, and starts after 10 s")
 def _back_off(scene: Scene) -> None:
     _nothing(scene)
     scene.interrupt(OWNER, "kill", seconds=10)
 
 
-@_row("it pauses for 3 s")
+@_row("the speaker pauses for 3 s")
 def _pause(scene: Scene) -> None:
     _nothing(scene)
     scene.interrupt(OWNER, "freeze", seconds=3)
 
 
-@_row("it hangs")
+@_row("the speaker hangs")
 def _hang(scene: Scene) -> None:
     _nothing(scene)
     scene.lab.fault("freeze", OWNER)
@@ -175,7 +175,7 @@ def _api_away(scene: Scene) -> None:
     scene.interrupt("all", "api-stop", seconds=10)
 
 
-@_row("it is away, and the node dies")
+@_row("the API server is away, and the node dies")
 def _api_away_death(scene: Scene) -> None:
     _nothing(scene)
     scene.lab.fault("api-stop", "all")
@@ -183,7 +183,7 @@ def _api_away_death(scene: Scene) -> None:
     scene.power_off(OWNER)
 
 
-@_row("the elected node lacks it, and the Service is new")
+@_row("the elected node lacks the API, and the Service is new")
 def _no_api_new(scene: Scene) -> None:
     scene.add_pod(THIRD)
     time.sleep(3)
@@ -192,7 +192,7 @@ def _no_api_new(scene: Scene) -> None:
     scene.start_clients(connections=0)
 
 
-@_row("the next node lacks it, and the owner loses its Pod")
+@_row("the next node lacks the API, and the owner loses its Pod")
 def _no_api_next(scene: Scene) -> None:
     scene.serve(*ALL)
     scene.lab.fault("api-stop", NEXT)
@@ -207,7 +207,7 @@ def _no_icmp(scene: Scene) -> None:
     scene.drop(_ICMP, *ALL)
 
 
-@_row("they drop it, and the node dies")
+@_row("all drop ICMP, and the node dies")
 def _no_icmp_death(scene: Scene) -> None:
     scene.drop(_ICMP, *ALL)
     _death(scene)
@@ -230,13 +230,13 @@ def _tcp_only_replace(scene: Scene) -> None:
     scene.add_pod(OWNER)
 
 
-@_row("it is TCP only on all, and the node dies")
+@_row("port 7946 is TCP only, and the node dies")
 def _tcp_only_death(scene: Scene) -> None:
     scene.drop(_GOSSIP_UDP, *ALL)
     _death(scene)
 
 
-@_row("it is UDP only on all, and the node dies")
+@_row("port 7946 is UDP only, and the node dies")
 def _udp_only_death(scene: Scene) -> None:
     _close_tcp(scene)
     scene.power_off(OWNER)

@@ -29,7 +29,7 @@ def to_table(results: Results, rows: Sequence[str]) -> str:
     lines, causes = [_HEAD], []
     for name in rows:
         row = ROWS[name]
-        ours, theirs = (_median(results.of(name, product)) for product in Product)
+        ours, theirs = (median_harm(results.of(name, product)) for product in Product)
         worse = _worse(ours, theirs)
         cells = [
             f"**{our} / {their}**" if is_worse else f"{our} / {their}"
@@ -42,7 +42,7 @@ def to_table(results: Results, rows: Sequence[str]) -> str:
     return "\n\n".join("\n".join(part) for part in parts if part)
 
 
-def _median(samples: Sequence[Sample]) -> Harm | None:
+def median_harm(samples: Sequence[Sample]) -> Harm | None:
     if not samples:
         return None
     return Harm(

@@ -8,6 +8,7 @@ from bench import __main__ as command
 from bench import saved
 from bench.programs import BenchError
 from bench.trial import Product
+from bench.trouble.chart import CHART, to_chart
 from bench.trouble.results import PUBLISHED, Harm, Outage, Results
 from bench.trouble.reused_lab import ReusedLab
 from bench.trouble.rows import ROWS
@@ -83,3 +84,4 @@ def test_the_manual_shows_every_row_with_the_published_samples():
     page = command.PAGE.read_text()
     assert "| `death` |" in page
     assert with_table(page, Results(PUBLISHED)) == page
+    assert to_chart(Results(PUBLISHED)) == CHART.read_text()

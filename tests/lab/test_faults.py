@@ -161,11 +161,12 @@ def test_api_outage_changes_nothing_on_the_wire(cluster, judge, owned):
         assert judge.lost_questions(ip, began) == 0
         assert sum(span.questions for span in spans[ip]) > OUTAGE_S / 0.1  # was asked for
     assert is_ready(cluster, owner)
+    judge.pause()  # until the watches try again, both answers and silence are right
     cluster.kubectl("delete", "service", name)
-    # how soon depends on when the watches try again
     for ip in addresses:
         cluster.wait_silent(str(ip))
         judge.expect(ip, ())
+    judge.resume(interval_s=ASKING_S)
 
 
 def is_last_word(witness, ip, node):

@@ -29,6 +29,7 @@ for one in client:1 n1:11 n3:13; do host=${one%:*}
   ip -n $host link set eth1 up
 done
 ip -n client route add 192.168.100.128/25 dev eth1
+ip -n router route add 192.168.100.128/25 via 10.99.0.1
 """
 """n2 is not on it, although it comes before n3 in the election of each address here."""
 
@@ -91,10 +92,6 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LabCluster]:
                 for name, ip in ADDRESSES.items()
             ),
         )
-        # Only a request ties a routed address to eth1. The client is also the gateway, and may
-        # have asked for a forwarded probe before n1 knew the Service.
-        up.wait_status("routed", "n1")
-        run(up, "client", "ip neigh flush dev eth1")
         served_by(up, "n1", *ADDRESSES)
         yield up
 

@@ -169,9 +169,9 @@ def test_api_outage_changes_nothing_on_the_wire(cluster, judge, owned):
     judge.resume(interval_s=ASKING_S)
 
 
-def is_last_word(witness, ip, node):
+def is_last_word(witness, ip, node, since):
     """Return whether the newest frame that nobody asked for came from the node."""
-    claims = [one for one in witness.claims(ip=ip) if one.kind.is_claim and not one.kind.is_answer]
+    claims = [one for one in witness.claims(since, ip) if one.kind.is_claim and not one.kind.is_answer]
     return claims[-1].node == node
 
 
@@ -198,7 +198,7 @@ def test_frozen_speaker_is_replaced_and_gets_its_address_back(cluster, judge, ow
     for ip in addresses:
         owner_answers_alone(witness, ip, owner)
         # clients that learned of another node are won back
-        is_won_back = partial(is_last_word, witness, ip, owner)
+        is_won_back = partial(is_last_word, witness, ip, owner, began)
         wait_until(f"the last word about {ip} is the owner's", is_won_back)
     wait_until("the newest event names the owner", lambda: named_last(cluster, name) == {owner})
 

@@ -145,7 +145,7 @@ bench: $(STAMP) manifests ## Measure beside MetalLB, and write docs/benchmarks.m
 bench-failover: $(STAMP) ### measure failovers for three hours, into docs/long-runs.md; resumes if restarted
 	@$(IN_VENV) $(BIN)/python -m bench.failover $(ARGS)
 
-profile: $(STAMP) build/py-spy/.set-up ### where the programs spend their time in a case of `bench`; ARGS="controller --dev-server"
+profile: $(STAMP) build/py-spy/.set-up ### where the programs spend their time in a case of `bench`; ARGS="speakers --phase start"
 	@export PATH="$(CURDIR)/build/py-spy/bin:$$PATH"; $(IN_VENV) $(BIN)/python -m bench.profiling $(ARGS)
 
 build/py-spy/.set-up: requirements/profile.txt | $(STAMP)

@@ -55,13 +55,13 @@ async def measure(trial: Trial) -> None:
         services = _Services(lab, frr)
         async with connect(lab.kubeconfig) as client:
             await _configure(client)
-            await services.create(client, trial.sizes.routes)
-            times_ms = await services.time_routes(client, trial.sizes.samples)
-        trial.record(
-            p50_ms=percentile(times_ms, 0.5),
-            p99_ms=percentile(times_ms, 0.99),
-            start_s=services.time_start(),
-        )
+            with trial.phase("create"):
+                await services.create(client, trial.sizes.routes)
+            with trial.phase("latency"):
+                times_ms = await services.time_routes(client, trial.sizes.samples)
+        trial.record(p50_ms=percentile(times_ms, 0.5), p99_ms=percentile(times_ms, 0.99))
+        with trial.phase("start"):
+            trial.record(start_s=services.time_start())
 
 
 class _Services:

@@ -1,5 +1,6 @@
 """The cases, and the order of their runs."""
 
+import asyncio
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final, NamedTuple
@@ -29,11 +30,18 @@ class Case:
     by_turns: bool = True
     """MetalLB gets its own run. Otherwise it runs in the same lab, or has no counterpart."""
     is_repeated: bool = False
+    phases: tuple[str, ...] = ()
+    """The names that it passes to `Trial.phase`."""
+
+    def run(self, trial: Trial) -> None:
+        """Measure once."""
+        if (coroutine := self.measure(trial)) is not None:
+            asyncio.run(coroutine)
 
 
 CASES: Final = {
-    "speakers": Case(speakers.measure, is_repeated=True),
-    "bgp": Case(bgp.measure, is_repeated=True),
+    "speakers": Case(speakers.measure, is_repeated=True, phases=("create", "move", "start")),
+    "bgp": Case(bgp.measure, is_repeated=True, phases=("create", "latency", "start")),
     "outage": Case(large.measure_outages, by_turns=False),
     "takeover": Case(takeover.measure, by_turns=False),
     "bfd": Case(bfd_speed.measure, by_turns=False),

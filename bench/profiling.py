@@ -3,11 +3,13 @@
 import os
 import re
 import shutil
+import signal
 import subprocess
-import sys
 import tempfile
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, nullcontext
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
@@ -15,6 +17,15 @@ import click
 
 from bench.cases import CASES
 from bench.programs import ROOT
+from bench.progress import Progress
+from bench.run import compile_source
+from bench.servers import Server
+from bench.trial import TINY, Product, Sizes, Trial
+
+_ALL: Final = "all"
+_PHASES: Final = "; ".join(
+    f"{name}: {', '.join(case.phases)}" for name, case in CASES.items() if case.phases
+)
 
 _SAMPLING: Final = ("--subprocesses", "--nonblocking", "--gil", "--idle", "--function")
 """A paused speaker could look dead, so py-spy pauses none. Holding the GIL is what counts as work,
@@ -51,37 +62,53 @@ def table(stacks: Counter[str], *, top: int) -> Iterator[str]:
         yield f"{count / samples:6.1%}  {total[function] / samples:6.1%}  {function}"
 
 
+@contextmanager
+def _sampling(recording: Path, rate: int) -> Iterator[None]:
+    """Record the stacks of this process's descendants, also of those that start in the block."""
+    argv = ["py-spy", "record", *_SAMPLING, f"--rate={rate}", "-fraw", f"--output={recording}"]
+    with subprocess.Popen([*argv, f"--pid={os.getpid()}"], stdout=subprocess.PIPE) as spy:
+        if not (spy.stdout and spy.stdout.readline()):  # it prints a line once it has attached
+            raise click.ClickException("py-spy cannot attach; it may need root")
+        try:
+            yield
+        finally:
+            spy.send_signal(signal.SIGINT)
+            spy.communicate()
+    if not recording.exists():
+        raise click.ClickException("py-spy has failed")
+
+
 @click.command(context_settings={"help_option_names": ["-h", "--help"], "show_default": True})
 @click.argument("case", type=click.Choice(list(CASES)))
+@click.option("--phase", default=_ALL, help=f"Sample only this part. {_PHASES}.")
 @click.option("--quick", is_flag=True, help="Tiny sizes: shows mostly the programs' start.")
 @click.option("--dev-server", is_flag=True, help="Use `ferrolb devserver` wherever possible.")
 @click.option("--rate", type=click.IntRange(1), default=100, help="Samples per second.")
 @click.option("--top", type=click.IntRange(1), default=25, help="Functions shown per program.")
-def main(case: str, *, quick: bool, dev_server: bool, rate: int, top: int) -> None:
+def main(case: str, *, phase: str, quick: bool, dev_server: bool, rate: int, top: int) -> None:
     """Profile one run of a case. The kept results of `make bench` stay as they are.
 
     Each program's stacks are written to build/profile, in the folded format that speedscope and
     flamegraph.pl read.
     """
+    if phase not in (known := (_ALL, *CASES[case].phases)):
+        raise click.UsageError(f"{case} has no phase {phase!r}; choose from: {', '.join(known)}")
     if not shutil.which("py-spy"):
         raise click.ClickException("py-spy is not on the PATH: run `make profile`")
+    os.environ["FERROLB_METALLB_DIR"] = ""
+    compile_source()
+    sizes = replace(TINY if quick else Sizes(), server=Server.DEV if dev_server else Server.REAL)
     with tempfile.TemporaryDirectory(prefix="ferrolb-profile-") as scratch:
-        recording, results = Path(scratch, "stacks"), Path(scratch, "results")
-        spy = ["py-spy", "record", *_SAMPLING, f"--rate={rate}", "-fraw", f"--output={recording}"]
-        bench = [
-            sys.executable,
-            "-m",
-            "bench",
-            f"--case={case}",
-            "--runs=1",
-            f"--results={results}",
-        ]
-        bench += ["--quick"] * quick + ["--dev-server"] * dev_server
-        only_ours = os.environ | {"FERROLB_METALLB_DIR": ""}
-        subprocess.run([*spy, "--", *bench], cwd=ROOT, env=only_ours, check=False)
-        # py-spy's exit status is not that of the benchmark
-        if not (recording.exists() and any(results.rglob("*.json"))):
-            raise click.ClickException("the case or py-spy has failed")
+        recording = Path(scratch, "stacks")
+        trial = Trial(
+            product=Product.FERROLB,
+            sizes=sizes,
+            folder=Path(scratch),
+            progress=Progress(),
+            phase=lambda name: _sampling(recording, rate) if name == phase else nullcontext(),
+        )
+        with trial.phase(_ALL):
+            CASES[case].run(trial)
         programs = by_program(recording.read_text(errors="replace").splitlines())
     if not programs:
         raise click.ClickException("py-spy has sampled no program; it may need root")

@@ -1,6 +1,5 @@
 """Measures steps and saves each; one that fails does not end the run."""
 
-import asyncio
 import compileall
 import tempfile
 import traceback
@@ -42,8 +41,7 @@ def _measure(step: Step, sizes: Sizes, progress: Progress) -> Done:
     date, before = f"{datetime.now(UTC):%Y-%m-%d}", BusyTime.now()
     with tempfile.TemporaryDirectory(prefix="ferrolb-bench-") as folder:
         trial = Trial(product=step.product, sizes=sizes, folder=Path(folder), progress=progress)
-        if (coroutine := CASES[step.case].measure(trial)) is not None:
-            asyncio.run(coroutine)
+        CASES[step.case].run(trial)
     after = BusyTime.now()
     return Done(
         date=date,

@@ -87,8 +87,9 @@ class _Speakers:
         argv = self._lab.enter_argv("client", [sys.executable, "-P", sleeper.__file__])
         with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as control:
             since = time.monotonic()
-            asyncio.run(_create(self._lab.kubeconfig, len(self._addresses)))
-            self._await_claims(since, self._addresses)
+            with self._trial.phase("create"):
+                asyncio.run(_create(self._lab.kubeconfig, len(self._addresses)))
+                self._await_claims(since, self._addresses)
             self._quiet()
             control_ms = float(control.communicate()[0])
         spans = self._stage.witness.timeline(since)[IPV4]
@@ -105,8 +106,9 @@ class _Speakers:
         owned = {node: {ip for ip in owners if owners[ip] == node} for node in self._nodes}
         victim = max(self._nodes, key=lambda node: len(owned[node]))
         before = self._usages()
-        struck = self._stage.judge.fault("kill", victim)
-        last = self._await_claims(struck.at, owned[victim], but=victim)
+        with self._trial.phase("move"):
+            struck = self._stage.judge.fault("kill", victim)
+            last = self._await_claims(struck.at, owned[victim], but=victim)
         self._quiet()
         after = self._usages(but=victim)
         cpu_s = max(after[node].cpu_s - before[node].cpu_s for node in after)
@@ -120,11 +122,14 @@ class _Speakers:
                 self._stage.judge.fault("stop", node)
         asyncio.run(_delete_statuses(self._lab.kubeconfig))
         self._announce_from(self._nodes)
-        writes, since = self._quiet(), time.monotonic()
-        for node in self._nodes:
-            self._stage.judge.heal("kill" if node == killed else "stop", node)
+        writes = self._quiet()
+        with self._trial.phase("start"):
+            since = time.monotonic()
+            for node in self._nodes:
+                self._stage.judge.heal("kill" if node == killed else "stop", node)
+            last = self._await_claims(since, self._addresses)
         self._trial.record(
-            start_s=self._await_claims(since, self._addresses) - since,
+            start_s=last - since,
             start_writes=self._quiet() - writes,
             start_cpu_s=max(usage.cpu_s for usage in self._usages().values()),
         )

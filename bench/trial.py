@@ -1,5 +1,7 @@
 """What a case is given for one run, and where it records its figures."""
 
+from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from enum import StrEnum
 from pathlib import Path
@@ -69,6 +71,8 @@ class Trial:
     folder: Path
     progress: Progress
     samples: list[Sample] = field(default_factory=list)
+    phase: Callable[[str], AbstractContextManager[object]] = nullcontext
+    """Encloses a part of the case that can be profiled alone."""
 
     @property
     def is_metallb(self) -> bool:

@@ -171,7 +171,9 @@ def test_api_outage_changes_nothing_on_the_wire(cluster, judge, owned):
 
 def is_last_word(witness, ip, node, since):
     """Return whether the newest frame that nobody asked for came from the node."""
-    claims = [one for one in witness.claims(since, ip) if one.kind.is_claim and not one.kind.is_answer]
+    claims = [
+        one for one in witness.claims(since, ip) if one.kind.is_claim and not one.kind.is_answer
+    ]
     return claims[-1].node == node
 
 

@@ -1,6 +1,7 @@
 """py-spy's recording of a whole benchmark, reduced to FerroLB's programs."""
 
-from bench.profiling import by_program, table
+from bench.profiling import by_program, main, table
+from click.testing import CliRunner
 
 BENCH = 'process 1:"python -m bench --case=controller";'
 RECORDING = [
@@ -18,3 +19,9 @@ def test_all_speakers_count_together_and_a_recursive_function_once():
         " 75.0%   75.0%  elect (b.py:2)",
         " 25.0%  100.0%  run (a.py:1)",
     ]
+
+
+def test_an_unknown_phase_is_refused_before_the_case_runs():
+    result = CliRunner().invoke(main, ["speakers", "--phase=boot"])
+    assert result.exit_code == 2
+    assert "choose from: all, create, move, start" in result.output

@@ -10,7 +10,7 @@ import sys
 import textwrap
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from version import (
     CHART,
@@ -27,12 +27,27 @@ from version import (
 )
 
 _CHANGELOG: Final = ROOT / "CHANGELOG.md"
-_KINDS: Final = ("added", "changed", "removed", "fixed")
+_KINDS: Final = {
+    "highlight": "Highlights",
+    "action": "Required actions",
+    "added": "Added",
+    "changed": "Changed",
+    "removed": "Removed",
+    "fixed": "Fixed",
+}
+"""The heading for each kind of fragment, in the changelog's order."""
 _VERSION: Final = re.compile(r"\.".join(["(0|[1-9][0-9]{0,8})"] * 3))
 
 
 class ReleaseError(Exception):
     """No release was made; the text says why."""
+
+
+class _Fragment(NamedTuple):
+    kind: str
+    group: str
+    """The text of its heading, which for a fix is the symptom; empty if it has none."""
+    entries: list[str]
 
 
 def release(version: str) -> None:
@@ -76,20 +91,26 @@ def _check_repository(tag: str) -> None:
         raise ReleaseError(f"the tag {tag} exists already")
 
 
-def _read_fragments() -> dict[Path, str]:
-    fragments = {}
-    for path in sorted((ROOT / "changes").glob("[!.]*")):
-        if path.name == "README.md":
-            continue
-        if not path.name.endswith(tuple(f".{kind}.md" for kind in _KINDS)):
-            raise ReleaseError(f"changes/{path.name}: name it TOPIC.{{{','.join(_KINDS)}}}.md")
-        fragments[path] = path.read_text(encoding="utf-8").strip()
-        if not fragments[path]:
-            raise ReleaseError(f"changes/{path.name} is empty")
-    return fragments
+def _read_fragments() -> dict[Path, _Fragment]:
+    paths = sorted((ROOT / "changes").glob("[!.]*"))
+    return {path: _read_fragment(path) for path in paths if path.name != "README.md"}
 
 
-def _write(version: str, fragments: dict[Path, str]) -> None:
+def _read_fragment(path: Path) -> _Fragment:
+    kind = Path(path.stem).suffix.removeprefix(".")
+    if path.suffix != ".md" or kind not in _KINDS:
+        raise ReleaseError(f"changes/{path.name}: name it TOPIC.{{{','.join(_KINDS)}}}.md")
+    group, text = "", path.read_text(encoding="utf-8").strip()
+    if text.startswith("# "):
+        group, _, text = text.removeprefix("# ").partition("\n")
+    if not text:
+        raise ReleaseError(f"changes/{path.name} has no entry")
+    if kind == "fixed" and not group:
+        raise ReleaseError(f"changes/{path.name}: begin it with the line '# SYMPTOM'")
+    return _Fragment(kind, group.strip(), re.split(r"\n\s*\n", text.strip()))
+
+
+def _write(version: str, fragments: dict[Path, _Fragment]) -> None:
     old = _CHANGELOG.read_text(encoding="utf-8") if _CHANGELOG.exists() else "# Changelog\n"
     title, heading, releases = old.partition("\n## ")
     section = f"\n## {version} ({datetime.now(UTC):%Y-%m-%d})\n{_notes(fragments)}"
@@ -103,14 +124,20 @@ def _write(version: str, fragments: dict[Path, str]) -> None:
     RELEASED_DIGEST.write_text(f"{source_digest()}\n", encoding="utf-8")
 
 
-def _notes(fragments: dict[Path, str]) -> str:
-    """Return a list for each kind of change, with links that start at the repository's root."""
+def _notes(fragments: dict[Path, _Fragment]) -> str:
+    """Return the entries by kind and group, with links that start at the repository's root."""
     notes = ""
-    for kind in _KINDS:
-        texts = [text for path, text in fragments.items() if path.name.endswith(f".{kind}.md")]
-        if texts:
-            notes += f"\n### {kind.title()}\n\n"
-            notes += "".join(f"- {textwrap.indent(text, '  ').lstrip()}\n" for text in texts)
+    for kind, heading in _KINDS.items():
+        groups: dict[str, list[str]] = {}
+        for fragment in fragments.values():
+            if fragment.kind == kind:
+                groups.setdefault(fragment.group, []).extend(fragment.entries)
+        if groups:
+            notes += f"\n### {heading}\n"
+        for group in sorted(groups, key=bool):  # entries without a group come first
+            notes += f"\n#### {group}\n\n" if group else "\n"
+            for entry in groups[group]:
+                notes += f"- {textwrap.indent(entry, '  ').lstrip()}\n"
     return notes.replace("](../", "](") or "\nNo user-visible changes.\n"
 
 

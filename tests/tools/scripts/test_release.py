@@ -20,7 +20,7 @@ FILES = {
     "deploy/base/speaker.yaml": "image: localhost/ferrolb:1.9.0\n",
     "charts/ferrolb/Chart.yaml": 'version: "1.9.0"\nappVersion: "1.9.0"\n  version: 1.0.0\n',
     "changes/README.md": "# Change fragments\n",
-    "changes/a.fixed.md": "A fix\nof two lines.\n",
+    "changes/a.fixed.md": "# Routes are lost\n\nA fix\nof two lines.\n",
     "changes/b.added.md": "A [feature](../docs/b.md).\n",
 }
 COPIED = ("Makefile", ".gitignore", "scripts/release.py", "scripts/version.py", "scripts/image.py")
@@ -62,6 +62,14 @@ def refusal(folder, version):
     return done.stderr
 
 
+def notes_with(folder, fragments):
+    """Return the notes of a release that has these further fragments."""
+    commit(folder, {f"changes/{name}": text for name, text in fragments.items()})
+    done = run(folder, "make", "release", "VERSION=2.0.0", check=False)
+    assert not done.returncode, done.stderr
+    return (folder / "CHANGELOG.md").read_text().split("\n\n", 2)[2]
+
+
 @pytest.fixture
 def repository(tmp_path):
     folder = tmp_path / "repository"
@@ -87,8 +95,33 @@ def test_changelog_has_the_fragments_by_kind_and_the_newest_release_first(reposi
     run(repository, "make", "release", "VERSION=2.0.1")
     assert re.sub(r"\d{4}-\d\d-\d\d", "DAY", (repository / "CHANGELOG.md").read_text()) == (
         "# Changelog\n\n## 2.0.1 (DAY)\n\nNo user-visible changes.\n\n## 2.0.0 (DAY)\n\n"
-        "### Added\n\n- A [feature](docs/b.md).\n\n### Fixed\n\n- A fix\n  of two lines.\n"
+        "### Added\n\n- A [feature](docs/b.md).\n\n"
+        "### Fixed\n\n#### Routes are lost\n\n- A fix\n  of two lines.\n"
     )
+
+
+def test_changelog_begins_with_highlights_and_required_actions(repository):
+    fragments = {"y.action.md": "Do it.", "z.highlight.md": "First.\n \n\nSecond.\n"}
+    expected = "### Highlights\n\n- First.\n- Second.\n\n### Required actions\n\n- Do it.\n\n"
+    assert notes_with(repository, fragments).startswith(f"{expected}### Added\n")
+
+
+def test_fixes_of_one_symptom_share_a_heading(repository):
+    fragments = {"b.fixed.md": "# A Pod exits\nOther.", "c.fixed.md": "# Routes are lost \n\nMore."}
+    assert notes_with(repository, fragments).endswith(
+        "### Fixed\n\n#### Routes are lost\n\n- A fix\n  of two lines.\n- More.\n\n"
+        "#### A Pod exits\n\n- Other.\n"
+    )
+
+
+def test_entry_without_a_heading_does_not_join_another_group(repository):
+    notes = notes_with(repository, {"a.added.md": "# Tools\n\nA tool."})
+    assert notes.startswith("### Added\n\n- A [feature](docs/b.md).\n\n#### Tools\n\n- A tool.\n")
+
+
+def test_pending_fragments_can_be_released(repository):
+    pending = {path.name: path.read_text() for path in ROOT.glob("changes/[!.]*")}
+    assert notes_with(repository, pending)
 
 
 @pytest.mark.parametrize("version", ["", "2", "v2.0.0", "2.00.0", "2.0.0-rc1", '2.0.0" "'])
@@ -112,7 +145,15 @@ def test_uncommitted_change_is_refused(repository, name):
     assert name in refusal(repository, "2.0.0")
 
 
-@pytest.mark.parametrize(("name", "text"), [("c.fix.md", "A fix."), ("c.fixed.md", "\n")])
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("c.fix.md", "A fix."),
+        ("c.added.md", "\n"),
+        ("c.fixed.md", "# Only a symptom\n\n"),
+        ("c.fixed.md", "No symptom."),
+    ],
+)
 def test_unusable_fragment_is_refused(repository, name, text):
     commit(repository, {f"changes/{name}": text})
     assert name in refusal(repository, "2.0.0")

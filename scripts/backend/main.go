@@ -95,6 +95,10 @@ func serveUDP(port string) {
 	if err != nil {
 		log.Fatal(err)
 	}
+	// Requests wait here while the Pod gets no CPU; the default size lasts less than a second.
+	if err := socket.(*net.UDPConn).SetReadBuffer(4 << 20); err != nil {
+		log.Fatal(err)
+	}
 	for buffer := make([]byte, 1); ; {
 		_, client, err := socket.ReadFrom(buffer)
 		if err != nil {

@@ -1,13 +1,14 @@
 """Delivers address ownership messages to other speakers, in order, over lossy datagrams.
 
 Each peer has one datagram in flight, which is repeated until it is acknowledged. So a slow peer
-sets its own pace, and what waits for it is at most one entry of each kind and subject.
+sets its own pace, and what waits for it is at most one entry of each kind and subject. A
+*backlog* of thousands of entries may take seconds, so other entries overtake it.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from itertools import islice
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.model.deadlines import DueQueue
@@ -64,11 +65,19 @@ At this pace, sending to a thousand speakers takes 0.1 s, and never blocks the e
 @dataclass(slots=True)
 class _Peer:
     waiting: dict[Hashable, Entry] = field(default_factory=dict)
+    backlog: dict[Hashable, Entry] = field(default_factory=dict)
     in_flight: list[Entry] = field(default_factory=list)
     sequence: int = 0
     sent_at: float = 0.0
     pause_s: float = RETRY_S
     detour_at: float = 0.0
+
+    def queued(self) -> Iterable[Entry]:
+        return chain(self.waiting.values(), self.backlog.values())
+
+    def discard(self, subject: Hashable) -> None:
+        self.waiting.pop(subject, None)
+        self.backlog.pop(subject, None)
 
 
 class Channel:
@@ -93,19 +102,25 @@ class Channel:
 
     def send(self, to: NodeName, entries: Iterable[Entry], *, now: float) -> None:
         """Queue messages for a speaker; each replaces a waiting one of its kind and subject."""
-        if to not in self._peers:
-            self._peers[to] = _Peer()
-            self._due.set(to, now)
-        waiting = self._peers[to].waiting
+        peer = self._peer(to, now)
         for entry in entries:
             subject = _subject(entry)
-            waiting.pop(subject, None)
-            waiting[subject] = entry
+            peer.discard(subject)
+            peer.waiting[subject] = entry
+
+    def send_backlog(self, to: NodeName, entries: Iterable[Entry], *, now: float) -> None:
+        """Queue messages for the room that those of `send` leave in the datagrams."""
+        peer = self._peer(to, now)
+        for entry in entries:
+            subject = _subject(entry)
+            if peer.waiting.get(subject) != entry:
+                peer.discard(subject)
+                peer.backlog[subject] = entry
 
     def retract(self, entry: Entry) -> None:
         """Remove an outdated message from the send queues for all other speakers."""
         for peer in self._peers.values():
-            peer.waiting.pop(_subject(entry), None)
+            peer.discard(_subject(entry))
             peer.in_flight = [sent for sent in peer.in_flight if sent != entry]
 
     def hasten(self, name: NodeName, *, now: float) -> None:
@@ -148,7 +163,7 @@ class Channel:
             name, peer = popped[0], self._peers[popped[0]]
             if peer.in_flight:
                 data, _ = encode_message(self._node, peer.sequence, peer.in_flight)
-            elif peer.waiting:
+            elif peer.waiting or peer.backlog:
                 data = self._pack(peer, now)
             if not peer.in_flight or now - peer.sent_at > GIVE_UP_S:
                 del self._peers[name]
@@ -172,10 +187,18 @@ class Channel:
         due = self._due.next_due()
         return None if due is None else max(due, self._rests_until)
 
+    def _peer(self, name: NodeName, now: float) -> _Peer:
+        if name not in self._peers:
+            self._peers[name] = _Peer()
+            self._due.set(name, now)
+        return self._peers[name]
+
     def _pack(self, peer: _Peer, now: float) -> bytes:
         peer.sequence = self._sequence = (self._sequence + 1) % 2**32
-        data, count = encode_message(self._node, peer.sequence, peer.waiting.values())
-        peer.in_flight = [peer.waiting.pop(subject) for subject in [*islice(peer.waiting, count)]]
+        data, count = encode_message(self._node, peer.sequence, peer.queued())
+        peer.in_flight = [*islice(peer.queued(), count)]
+        for entry in peer.in_flight:
+            peer.discard(_subject(entry))
         peer.sent_at, peer.pause_s, peer.detour_at = now, RETRY_S, now + DETOUR_S
         return data
 

@@ -387,11 +387,12 @@ class Replica:
 
     def _on_digest(self, sender: NodeName, digest: Digest, now: float) -> None:
         sums = self._sums()
-        entries: list[Entry] = []
+        parts, entries = list["Entry"](), list["Entry"]()
         if sums != digest.sums:
             for key, stored in self._stored.items():
                 if sums[stored.bucket] != digest.sums[stored.bucket] and key not in self._unused:
-                    entries += stored.entries
+                    (parts if isinstance(key, str) else entries).extend(stored.entries)
             if digest.wants_digest:
                 entries.append(Digest(sums, wants_digest=False))
-        self.channel.send(sender, (*entries, Complete()), now=now)
+        self.channel.send(sender, parts, now=now)  # no other facts may come between these parts
+        self.channel.send_backlog(sender, (*entries, Complete()), now=now)

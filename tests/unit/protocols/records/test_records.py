@@ -153,6 +153,25 @@ def test_a_thousand_records_travel_as_a_batch():
     assert len(speakers.sent) < 50
 
 
+@pytest.mark.parametrize("delay_s", [0.0, 0.05], ids=["queued-before", "queued-after"])
+def test_a_new_record_does_not_wait_behind_a_repair(delay_s):
+    """Or a busy speaker seems idle, and the next node takes the addresses that it has taken."""
+    speakers = Speakers("n1", "n2")
+    speakers.run(0.1)
+    for number in range(2100):
+        speakers["n1"].use(IP + number)
+        speakers["n1"].merge(Record(IP + number, 1, "n1"), now=speakers.now)
+    speakers["n2"].catch_up(["n1"], now=speakers.now)
+    speakers.run(delay_s)
+    news = [Record(IP + number, 2, "n1") for number in range(2000, 2100)]
+    for record in news:
+        speakers["n1"].write(record, now=speakers.now)
+    speakers.run(0.05)
+    assert [speakers["n2"].records.get(record.ip) for record in news] == news
+    speakers.run(1)
+    assert speakers["n2"].records == speakers["n1"].records
+
+
 def test_large_facts_and_records_arrive_despite_losses():
     speakers, facts = Speakers("n1", "n2", "n3", loss=0.3), Facts(interfaces=interfaces(200))
     speakers["n1"].publish(facts, now=0.0)

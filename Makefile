@@ -232,7 +232,7 @@ clean: ### remove everything that make made
 # Each target test-NAME from here on is also `make test-long SUITE=NAME`. One line adds a suite.
 
 test-cgroups: can-run-nodes envtest-build ; @unshare --mount --net $(BIN)/python -m tests.nodes.static_pod ## one node with a static Pod, on the cgroups of this machine (as root)
-test-churn: $(STAMP) ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## memory and metric series while 13,000 Services come and go (as root); SPEAKERS=1
+test-churn: $(STAMP) ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## memory and metric series while 14,000 Services come and go (as root); SPEAKERS=1
 test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root)
 test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/{simulation,lab,nodes}/test_forwarding.py ## nodes that do not serve, rollouts beside MetalLB, and an hour of routine (as root); MINUTES=60
 test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## MetalLB's manifests with our images, on real nodes (as root)

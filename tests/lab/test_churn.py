@@ -23,8 +23,11 @@ from ferrolb.sandbox.lab import Lab, ProxyKind
 
 pytestmark = pytest.mark.skipif(not IS_LONG, reason="`make test-long SUITE=churn` runs it")
 
-TOTAL, LEVEL_FROM = 13_000, 11_000
-"""The controller remembers the last 10,000 Services that had an address."""
+TOTAL, LEVEL_FROM = 14_000, 12_000
+"""The controller remembers the last 10,000 Services that had an address.
+
+Python doubles those hash tables a last time at their 10,923rd entry, here after 11,500 Services.
+"""
 
 BATCH = 100
 NODES = [f"n{number + 1}" for number in range(int(os.environ.get("SPEAKERS", "1")))]

@@ -77,6 +77,8 @@ func load(rate int, sources, addresses []string) {
 				if err != nil {
 					tally.Lost++
 					log.Printf("%.3f s: %v; again: %v", began, broken, err)
+				} else if tally.Repeated%100 == 0 { // many that break late show an overloaded machine
+					log.Printf("%.3f s to %.3f s: %v", began, time.Since(start).Seconds(), broken)
 				}
 			}()
 		}

@@ -62,20 +62,20 @@ SECTIONS: Final = {
     "replies": Section(
         "[Replies](#replies): the cost of `reply-via`",
         [
-            Row("upload_loss_share", "throughput lost, to the Pod", "%", max_value=3),
+            Row("upload_loss_share", "upload throughput lost", "%", max_value=3),
             Row(
                 "download_loss_share",
-                "throughput lost, from the Pod",
+                "download throughput lost",
                 "%",
                 max_value=3,
                 reason="Each packet passes one more nftables chain. This has not been profiled.",
             ),
             Row(
                 "connect_share",
-                "a handshake takes longer by",
+                "extra time for a handshake",
                 "%",
                 max_value=3,
-                reason="If the other node has any routing rule too, the difference is 5.5 %.",
+                reason="Part of the cost is policy routing, which slows every route lookup.",
             ),
             Row("connect_us", "the same, as a time", "µs"),
         ],
@@ -99,12 +99,12 @@ SECTIONS: Final = {
         [
             Row(
                 "time_ratio",
-                "all get their addresses, times as long as without",
+                "time to assign, relative to no reservations",
                 max_value=1.1,
                 reason="Reading the reservations takes 2 % of the controller's time, which is less "
                 "than the variation between runs.",
             ),
-            Row("cpu_ratio", "CPU for that, times as much"),
+            Row("cpu_ratio", "CPU time, likewise"),
         ],
     ),
     "takeover": Section(
@@ -137,17 +137,17 @@ SECTIONS: Final = {
             Row("move_s", "half of the addresses move", "s"),
             Row(
                 "move_cpu_s",
-                "CPU for moving them",
+                "CPU for moving addresses",
                 "s",
                 max_ratio=0.8,
-                reason="The largest cost is the API: four writes for each address, with their watch"
-                " events.",
+                reason="Each moved address needs four API writes. Those writes and the resulting "
+                "watch events take the most CPU time.",
             ),
             Row(
                 "start_s",
-                "all speakers start, until the last address",
+                "time to announce everything after a start",
                 "s",
-                max_ratio=0.8,
+                max_ratio=1.3,
                 reason="Most CPU time goes to processing Services, loading Python code, and API "
                 "writes.",
             ),

@@ -83,5 +83,5 @@ def _circumstances(results: Results, rows: Sequence[str]) -> Iterator[str]:
         busy, cores = mean(one.busy_cores for one in samples), mean(one.cores for one in samples)
         yield (
             f"{product}: {runs} runs of each row, on {when}. "
-            f"The labs and other programs kept {busy:.1f} of {cores:.0f} cores busy."
+            f"The machine's CPU was {100 * busy / cores:.0f} % busy."
         )

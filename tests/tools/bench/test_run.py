@@ -53,7 +53,7 @@ def test_one_table_has_every_row_won_or_lost_and_a_missed_goal_has_its_reason(be
     assert "| `death` |" in trouble
     assert page.count("\n| ") == 1 + sum(1 + len(section.rows) for section in SECTIONS.values())
     assert "| the node dies | 1 ms | 4 ms | 0.25 |  |" in page
-    assert "| CPU for moving them | 6 s (1 to 11) | 4 s | **1.5** | 0.8: **missed** |" in page
+    assert "| CPU for moving addresses | 6 s (1 to 11) | 4 s | **1.5** | 0.8: **missed** |" in page
     assert "| a standby's takeover | 1 s |  |  | 1 s: met |" in page
     assert len(re.findall(r"- \*\*Missed: .*\*\* \w", page)) == page.count("**missed**") == 4
 

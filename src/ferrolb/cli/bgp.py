@@ -30,7 +30,7 @@ Examples:
 def command(what: str, output: str) -> None:
     """Show the BGP and BFD sessions of the speaker on this node, or the routes it has announced.
 
-    Asks the running speaker: in its Pod, or on the node as root.
+    Run this command in the speaker's Pod, or as root on its node.
     """
     from ferrolb.platform.net import NoStatusError, read_status
 

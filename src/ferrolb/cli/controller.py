@@ -87,8 +87,8 @@ Examples:
 def command(ctx: click.Context, /, **_params: object) -> None:
     """Give LoadBalancer Services their addresses.
 
-    Watches Services and address pools, writes each address into the Service's status, and says in
-    an event what it did, or why not. Takes MetalLB's flags and environment variables.
+    The controller watches Services and pools, and writes each address into the Service's status.
+    Events explain its decisions. The controller accepts MetalLB's flags and environment variables.
     """
     from ferrolb.controller import ControllerOptions, run_bystander, run_controller
     from ferrolb.platform.runtime import own_namespace, run_program

@@ -37,9 +37,9 @@ Examples:
 def command(*, keep: bool, short: bool, mode: str, api: str, keep_connections: bool) -> None:
     """Run a demo cluster in which Services get addresses and survive a failover.
 
-    Starts a lab in network namespaces, applies the Services of the OpenShift documentation's
-    chapter on MetalLB with kubectl, and lets nodes fail under traffic. Where no lab can run, it
-    shows only how addresses are assigned. `make envtest-build` builds the real API server.
+    The demo starts a lab in network namespaces. It applies the Services from OpenShift's MetalLB
+    chapter with kubectl, then makes nodes fail under traffic. If this machine cannot run a lab, the
+    demo shows only address assignment. `make envtest-build` builds the real API server.
     """
     if api == "dev":
         require_devserver("demo")

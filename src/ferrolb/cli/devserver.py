@@ -64,8 +64,8 @@ Examples:
 def command(ctx: click.Context, /, **_params: object) -> None:
     """Run a Kubernetes API server for development and tests; never use it in production.
 
-    Real kubectl works with it. It has no nodes and runs no pods, and anyone with its kubeconfig
-    may do everything. FerroLB's custom resources are installed.
+    The server works with kubectl, but has no nodes and runs no Pods. Anyone with its kubeconfig may
+    do everything. FerroLB's CRDs are installed.
     """
     require_devserver("devserver")
     from ferrolb.platform.runtime import run_program

@@ -69,8 +69,8 @@ Examples:
 def command(ctx: click.Context, /, **_params: object) -> None:
     """Run a real Kubernetes API server without nodes, for development and tests.
 
-    kube-apiserver, etcd and a controller manager run as children and end with this command, however
-    it ends. Roles are enforced. FerroLB's custom resources are installed.
+    kube-apiserver, etcd and a controller manager run as child processes, and never outlive this
+    command. RBAC is enforced. FerroLB's CRDs are installed.
     """
     from ferrolb.platform.runtime import run_program
     from ferrolb.platform.telemetry import LogLevelError, configure_logging

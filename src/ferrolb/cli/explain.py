@@ -55,7 +55,7 @@ Examples:
   ferrolb explain service shop/web --at 03:14
   ferrolb explain pool lan --from must-gather/ -o json
 
-Exit status: 0 no fault found, 1 something is wrong, 2 not known.
+Exit status: 0 if no fault was found, 1 if something is wrong, 2 if the result is unknown.
 """,
 )
 @click.argument(
@@ -67,11 +67,11 @@ Exit status: 0 no fault found, 1 something is wrong, 2 not known.
 @at_option
 @asking_options
 def command(*, asking: Asking, words: tuple[str, ...], connect: bool, at: str | None) -> None:
-    """Explain why a Service, address, pool, node or peer works or not, and what to do.
+    """Explain why a Service, address, pool, node or peer works or fails, and what to do.
 
-    A single argument is an address, KIND/NAME, NAMESPACE/NAME of a Service, or just a name.
-    It changes nothing, and also works where MetalLB runs. Unlike `kubectl explain`, which describes
-    the fields of a kind, it examines one object.
+    You can also pass just an address, a name, KIND/NAME, or a Service's NAMESPACE/NAME. The command
+    changes nothing, and also works with MetalLB. While `kubectl explain` describes a kind's fields,
+    this command examines one object.
     """
     words = tuple(word.strip().lower() for word in words)
     if len(words) not in {1, 2} or (len(words) == 2 and words[0] not in KINDS):

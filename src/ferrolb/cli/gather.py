@@ -47,7 +47,7 @@ Examples:
   ferrolb gather report.zip --since 2h
   ferrolb status --from report.zip
 
-Exit status: 0 if the archive was written, even with gaps; otherwise 2.
+Exit status: 0 if the archive was written, even if incomplete; otherwise 2.
 """,
 )
 @click.argument("target", metavar="[FILE|DIR]", type=click.Path(path_type=Path), default=".")
@@ -71,8 +71,8 @@ def command(
 ) -> None:
     """Write objects, logs and BGP sessions into one archive for a bug report.
 
-    It reads no Secret, and keeps only the fields that the other commands read, without passwords.
-    Names, labels and addresses stay. Every command with --from reads the archive.
+    The command reads no Secrets and omits passwords. It saves only the fields that other commands
+    need, including names, labels and addresses. Pass the archive to those commands with --from.
     """
     if since and since_time:
         raise click.UsageError("use either --since or --since-time")

@@ -163,9 +163,9 @@ Examples:
 def up(ctx: click.Context, /, **_params: object) -> None:
     """Start a lab.
 
-    It has an API server, a controller, and a speaker on each node. Everything ends with this
-    command, however it ends; with --detach, by `ferrolb lab down`. The real programs are those
-    that `make envtest-build` has built.
+    A lab has an API server, a controller, and one speaker per node. The lab stops when this command
+    ends for any reason. With --detach, the lab runs until `ferrolb lab down`. `make envtest-build`
+    builds the real Kubernetes components.
     """
     from ferrolb.sandbox.lab import (
         DEFAULT_SERVICE_NETWORKS,
@@ -282,8 +282,8 @@ Examples:
 def exec_(name: str, output: str, host: str, words: tuple[str, ...]) -> None:
     """Run a command on a node, `client`, `router`, `rogue` or the switch, `sw`.
 
-    It has this terminal, and its exit status is this command's. With -o json or yaml its output is
-    collected instead.
+    COMMAND uses your terminal, and `ferrolb` returns its exit status. With -o json or yaml,
+    COMMAND's output is captured instead.
     """
     from ferrolb.sandbox.lab import Lab, to_json
 
@@ -320,9 +320,10 @@ def fault(
 ) -> None:
     """Break something on purpose, or repair it.
 
-    NODE is a node; for signals also `controller`, `devserver` (`envtest` with a real API server)
-    or `kube-proxy-n1`, for cables any host, for the API `all`. The words `start`, `thaw` and
-    `port-up` undo `kill`, `freeze` and `port-down`.
+    Faults that send a signal can target a node's speaker, `controller`, `kube-proxy-n1` or
+    `devserver` (`envtest` with a real API server). Link faults can target any host. API faults can
+    target one node or `all`. Undo `kill` with `start`, `freeze` with `thaw`, and `port-down` with
+    `port-up`.
     """
     from ferrolb.sandbox.lab import Lab, to_json
 

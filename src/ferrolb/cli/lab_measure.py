@@ -74,13 +74,14 @@ Examples:
 @click.option("-o", "--output", type=OUTPUT, default="text", help="text, json or yaml.")
 @click.pass_context
 def command(ctx: click.Context, /, **_params: object) -> None:
-    """Measure in a lab that is made for it.
+    """Run a measurement in a temporary lab.
 
-    Answers are timed with client and speaker on one CPU, beside the answers of the kernel to the
-    same client; the client's own work is in both. Failovers are timed on the wire.
+    ARP and NDP replies are timed with client and speaker on one CPU. The kernel's replies are timed
+    for comparison. Both results include the client's own processing time. Failovers are timed on
+    the wire.
 
-    At the end the captured traffic shows whether each address was answered by one node, and by
-    an eligible node; exit status 1 and a text say what failed.
+    Captured traffic must show that exactly one node answered for each address, and that this node
+    was eligible. Otherwise the command prints the violations and exits with 1.
     """
     from ferrolb.sandbox.lab import LabError, Measured, run_measurement
 

@@ -37,7 +37,7 @@ Examples:
   ferrolb migrate check --fail-on warning --ignore oldAnnotation
   ferrolb migrate check --back
 
-Exit status: 0 ready, 1 something must be done first, 2 not known.
+Exit status: 0 if ready, 1 if something must be done first, 2 if the result is unknown.
 """,
 )
 @click.option(
@@ -59,9 +59,10 @@ def check(
 ) -> None:
     """List what must be done before FerroLB's images replace MetalLB's.
 
-    Checks version, flags, replicas, memory limits, roles, webhooks, alerts and BGP, and runs
-    FerroLB's rules on all Services. Each obstacle has its consequence and its remedy. When no
-    problem is left, it prints the commands that switch. It changes nothing and reads no Secret.
+    The check covers MetalLB's version, flags, replicas, memory limits, roles, webhooks, alerts and
+    BGP. It predicts how FerroLB would treat each Service, and lists each problem's consequence and
+    remedy. If no problems remain, it prints the migration commands. The check changes nothing and
+    reads no Secret.
     """
     asking = asking.about_installation()
 

@@ -78,7 +78,7 @@ def command(  # noqa: PLR0913
     """Show which Services would get, lose or change an address or a node. Nothing is written.
 
     Options can be repeated and combined. Exit status: 0 if nothing would be lost, 1 if something
-    would be lost or is invalid, 2 if that is not known.
+    would be lost or is invalid, 2 if the result is unknown.
     """
 
     async def question(survey: Survey) -> Answer:

@@ -20,7 +20,7 @@ Examples:
   ferrolb preflight
   ferrolb preflight --fail-on warning --ignore wireless
 
-Exit status: 0 no fault found, 1 something is wrong, 2 not known.
+Exit status: 0 if no fault was found, 1 if something is wrong, 2 if the result is unknown.
 """,
 )
 @pipeline_options
@@ -28,8 +28,8 @@ Exit status: 0 no fault found, 1 something is wrong, 2 not known.
 def command(*, asking: Asking, ignore: tuple[str, ...], fail_on: Severity) -> None:
     """Find problems in the cluster and its network, each with its remedy.
 
-    Run it before the installation and again afterwards, when the speakers have published what they
-    observe on their nodes. It changes nothing, and also works where MetalLB runs.
+    Run this command before installing FerroLB, and again once the speakers have published what they
+    observe on their nodes. The command changes nothing, and also works with MetalLB.
     """
     respond(
         asking.about_installation(),

@@ -35,16 +35,17 @@ Examples:
   ferrolb reservations > reservations.yaml
   ferrolb reservations lan --from saved-cluster.yaml
 
-Exit status: 0 complete, 1 some Service would not get its address again, 2 not known.
+Exit status: 0 if the patches are complete, 1 if some Service would not get its address again,
+2 if the result is unknown.
 """,
 )
 @click.argument("pools", nargs=-1, metavar="[POOL]...")
 @cluster_options
 def command(*, asking: Asking, pools: tuple[str, ...]) -> None:
-    """Print a patch for each pool that reserves the addresses which Services have now.
+    """Print patches that reserve the Services' current addresses, one patch per pool.
 
-    With this annotation, ferrolb.io/reserve, a rebuilt cluster gives each Service the same
-    addresses. Existing lines are kept. The command changes nothing.
+    The patches set the annotation ferrolb.io/reserve, so that a rebuilt cluster gives each Service
+    the same addresses. The annotation's existing lines are kept. The command changes nothing.
     """
     try:
         decisions = asyncio.run(_read(asking.about_installation(), pools))

@@ -235,8 +235,9 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
 def command(ctx: click.Context, /, **_params: object) -> None:
     """Announce the Services' addresses from this node.
 
-    Answers ARP and Neighbor Discovery for the addresses that this node is elected for, and says in
-    an event and in a ServiceL2Status that it does. Takes MetalLB's flags and environment variables.
+    If this node is elected for an address, the speaker answers ARP and Neighbor Discovery requests.
+    It reports the announcement in an event and a ServiceL2Status. The speaker accepts MetalLB's
+    flags and environment variables.
     """
     from ferrolb.platform.net import AnsweringLoop
     from ferrolb.platform.runtime import run_program

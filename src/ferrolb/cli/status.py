@@ -40,7 +40,7 @@ Examples:
   ferrolb status --at 03:14
   ferrolb status --fail-on warning --ignore poolNearlyFull -o json
 
-Exit status: 0 no fault found, 1 something is wrong, 2 not known.
+Exit status: 0 if no fault was found, 1 if something is wrong, 2 if the result is unknown.
 """,
 )
 @click.option("-w", "--watch", is_flag=True, help="Print the status again whenever it changes.")
@@ -59,9 +59,9 @@ def command(
     ignore: tuple[str, ...],
     fail_on: Severity,
 ) -> None:
-    """Show what is wrong now, the programs, the Services and the pools.
+    """Show current problems, and the state of controllers, speakers, Services and pools.
 
-    It changes nothing, and also works where MetalLB runs.
+    The command changes nothing, and also works with MetalLB.
     """
     if connect and (watch or at is not None or asking.saved is not None):
         raise click.UsageError(

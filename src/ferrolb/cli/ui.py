@@ -34,10 +34,10 @@ Exit status: 0 after Ctrl-C, 2 if the page cannot be served.
 @click.option("--no-browser", is_flag=True, help="Only print the address.")
 @cluster_options
 def command(*, asking: Asking, port: int, no_browser: bool) -> None:
-    """Show problems, pools, nodes and moves on a live web page.
+    """Show problems, pools, nodes and address moves on a live web page.
 
-    The page is read-only, with your permissions. It is served only to this machine, at an address
-    with a random token. As for `ferrolb status`, -n names the installation's namespace.
+    The page is read-only, and uses your Kubernetes permissions. It is served only to this machine,
+    at a URL with a random token. As in `ferrolb status`, -n specifies FerroLB's namespace.
     """
     if problem := missing_extra("ui", command="ui"):
         _fail(problem)

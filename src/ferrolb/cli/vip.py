@@ -95,9 +95,10 @@ Examples:
 )
 @click.pass_context
 def command(ctx: click.Context, /, **flags: object) -> None:
-    """Keep an address for the API server on a healthy control-plane node.
+    """Keep the API server's virtual IP on a healthy control-plane node.
 
-    Runs on each of them, as a static Pod or a systemd unit, and needs no working cluster.
+    Run this command on every control-plane node, as a static Pod or systemd unit. It needs no
+    working cluster.
     """
     if ctx.invoked_subcommand:
         if _given_flags(ctx):
@@ -161,7 +162,7 @@ def unit(ctx: click.Context, /, program: Path, **flags: object) -> None:
 @command.command(params=[_LISTEN], epilog="\b\nExamples:\n  ferrolb vip status -o json")
 @click.option("-o", "--output", type=OUTPUT, default="text", help="text, json or yaml.")
 def status(listen: ListenAddress, output: str) -> None:
-    """Show which node has the address. Run it on a control-plane node; the API may be down."""
+    """Show which node has the address, even if the API is down. Run on a control-plane node."""
     try:
         with closing(HTTPConnection(listen.host, listen.port, timeout=10)) as connection:
             connection.request("GET", "/status")

@@ -29,11 +29,11 @@ class _Flags:
 @click.command(
     "measure",
     epilog="""\b
-What there is:
-  arp, ndp, arp-load  answers
+Measurements:
+  arp, ndp, arp-load  reply times
   l2-failover, drain  how long nobody answers
   steadiness          how often an address moves that should not
-  return              for how long two answer
+  return              how long two nodes answer
   rest                CPU time and packets of a speaker
 
 \b
@@ -68,7 +68,7 @@ Examples:
     "--failover-profile",
     "profile",
     type=click.Choice(["fast", "metallb"]),
-    help="That of the speakers; default: theirs.",
+    help="Passed to the speakers.",
 )
 @click.option("--busy", "is_busy", is_flag=True, help="Keep all CPUs busy meanwhile.")
 @click.option("-o", "--output", type=OUTPUT, default="text", help="text, json or yaml.")

@@ -59,8 +59,8 @@ Examples:
 def command() -> None:
     """Run a cluster's network on this machine: nodes, switch, router and client.
 
-    Each is a network namespace; real frames go through real interfaces. One supervisor owns all of
-    it, and everything ends with it. Works as root, and without where user namespaces are allowed.
+    Each device is a network namespace with real interfaces. If the lab's supervisor process stops,
+    the whole lab stops. You need root unless your system allows user namespaces.
     """
 
 
@@ -312,7 +312,7 @@ Examples:
 @_name_option
 @_output_option
 @click.option("--clear", is_flag=True, help="Undo the fault.")
-@click.option("--list", "is_list", is_flag=True, help="List the kinds of faults, and those made.")
+@click.option("--list", "is_list", is_flag=True, help="List fault kinds and active faults.")
 @click.argument("kind", required=False)
 @click.argument("target", required=False, metavar="[NODE]")
 def fault(
@@ -320,10 +320,12 @@ def fault(
 ) -> None:
     """Break something on purpose, or repair it.
 
-    Faults that send a signal can target a node's speaker, `controller`, `kube-proxy-n1` or
-    `devserver` (`envtest` with a real API server). Link faults can target any host. API faults can
-    target one node or `all`. Undo `kill` with `start`, `freeze` with `thaw`, and `port-down` with
-    `port-up`.
+    `kill`, `stop`, `freeze` and `restart` act on NODE's speaker. To target another process, replace
+    NODE with `controller`, `kube-proxy-n1` or `devserver`. If the lab runs a real API server, use
+    `envtest` instead of `devserver`.
+
+    For link faults, NODE can be any lab host. For API faults, NODE is one node or `all`. Undo
+    `kill` with `start`, `freeze` with `thaw`, and `port-down` with `port-up`.
     """
     from ferrolb.sandbox.lab import Lab, to_json
 

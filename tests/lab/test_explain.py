@@ -266,9 +266,10 @@ def test_router_without_bfd_and_graceful_restart(scene):
 
     scene.cluster.configure_router("bgp graceful-restart-disable")
     try:
-        scene.apply(bfd_object())
-        scene.over_bgp(bfdProfile="fast", enableGracefulRestart=True)
+        scene.over_bgp(enableGracefulRestart=True)
         scene.paste_remedy("does not offer graceful restart")
+        scene.apply(bfd_object())  # only now, because its finding takes over the first line
+        scene.over_bgp(bfdProfile="fast", enableGracefulRestart=True)
         scene.paste_remedy("no packets from the router on UDP port 3784")
         for text in ("does not offer graceful restart", "BGP continues without BFD"):
             wait_until(f"an event and a condition say: {text}", partial(reported, text))

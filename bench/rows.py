@@ -126,7 +126,7 @@ SECTIONS: Final = {
         [
             Row(
                 "arp_ms",
-                "longest wait for ARP while Services arrive",
+                "slowest ARP reply while Services are created",
                 "ms",
                 max_ratio=0.8,
                 reason="A reply waits for the speaker's current task or a garbage collection, and "

@@ -75,7 +75,7 @@ def _sampling(recording: Path, rate: int) -> Iterator[None]:
             spy.send_signal(signal.SIGINT)
             spy.communicate()
     if not recording.exists():
-        raise click.ClickException("py-spy has failed")
+        raise click.ClickException("py-spy wrote no recording: see its message above")
 
 
 @click.command(context_settings={"help_option_names": ["-h", "--help"], "show_default": True})

@@ -102,22 +102,9 @@ def _with_tables(text: str) -> str:
         "the speaker with frr-k8s": frr_k8s_table().splitlines()[2:],
     }
     for name, rows in tables.items():
-        table = "\n".join([header, rule, *_merged(rows), ""])
+        table = "\n".join([header, rule, *rows, ""])
         text = re.sub(_TABLE.format(name), lambda found, new=table: found[1] + new, text)
     return text
-
-
-def _merged(rows: list[str]) -> list[str]:
-    """Join the rows of a table of rights that have the same scope, verbs and consequence."""
-    groups: dict[tuple[str, str, str], dict[str, str]] = {}
-    for row in rows:
-        where, resource, verbs, use, without = row.strip("| ").split(" | ")
-        groups.setdefault((where, verbs, without), {})[resource] = use
-    merged = []
-    for (where, verbs, without), by_resource in groups.items():
-        resources, uses = "; ".join(by_resource), "; ".join(dict.fromkeys(by_resource.values()))
-        merged.append(f"| {where} | {resources} | {verbs} | {uses} | {without} |")
-    return merged
 
 
 def differences() -> list[Path]:

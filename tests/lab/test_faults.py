@@ -174,7 +174,7 @@ def is_last_word(witness, ip, node, since):
     claims = [
         one for one in witness.claims(since, ip) if one.kind.is_claim and not one.kind.is_answer
     ]
-    return claims[-1].node == node
+    return bool(claims) and claims[-1].node == node
 
 
 def named_last(cluster, name):

@@ -37,10 +37,7 @@ def running_lab(options: LabOptions) -> Iterator[Lab]:
         try:
             yield lab
         except Exception:
-            kept = tempfile.mkdtemp(prefix="ferrolb-failed-")
-            for log in lab.folder.glob("*.log"):
-                shutil.copy(log, kept)
-            sys.stderr.write(f"the logs of lab {lab.name} are kept in {kept}\n")
+            _keep_logs(lab)
             raise
 
 
@@ -71,4 +68,13 @@ def record_breaches(trial: Trial, stage: Stage) -> None:
         breaches = stage.verdict()["violations"]
         for breach in breaches:
             trial.progress.tell(f"breach of an invariant: {breach['text']}")
+        if breaches:
+            _keep_logs(stage.lab)
         trial.record(breaches=len(breaches))
+
+
+def _keep_logs(lab: Lab) -> None:
+    kept = tempfile.mkdtemp(prefix="ferrolb-failed-")
+    for log in lab.folder.glob("*.log"):
+        shutil.copy(log, kept)
+    sys.stderr.write(f"the logs of lab {lab.name} are kept in {kept}\n")

@@ -1,8 +1,11 @@
+import asyncio
 from ipaddress import ip_address, ip_network
+
+import pytest
 
 from ferrolb.model import MacAddress, NodeName
 from ferrolb.sandbox.lab.judging.frames import Kind, Statement
-from ferrolb.sandbox.lab.judging.sightings import Sighting, SightingLog
+from ferrolb.sandbox.lab.judging.sightings import Sighting, SightingLog, to_json_in_batches
 
 MAC = MacAddress(bytes.fromhex("02fe0000000b"))
 N1, N2 = NodeName("n1"), NodeName("n2")
@@ -60,3 +63,14 @@ def test_an_answer_counts_for_the_node_that_it_names_and_shows_who_sent_it():
     seen.add(N2, say(V4), now=2.0)
     read = [Sighting.from_json(frame.to_json()) for frame in seen.since(0.0)]
     assert [(frame.node, frame.stand_in) for frame in read] == [(N1, None), (N1, N2)]
+
+
+@pytest.mark.anyio
+async def test_other_tasks_run_while_many_sightings_are_converted():
+    many = [Sighting(float(t), N1, Kind.REPLY, V4, MAC) for t in range(5_001)]
+    conversion, turns = asyncio.create_task(to_json_in_batches(many)), 0
+    while not conversion.done():
+        turns += 1
+        await asyncio.sleep(0)
+    assert turns > 10
+    assert [Sighting.from_json(each) for each in conversion.result()] == many

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections import deque
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, Final, Self
 
-from ferrolb.model import IPAddress, IPNetwork, JsonObject, MacAddress, NodeName
+from ferrolb.model import IPAddress, IPNetwork, Json, JsonObject, MacAddress, NodeName
 from ferrolb.sandbox.lab.judging.frames import Kind, Statement
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
 SIGHTINGS_KEPT: Final = 200_000
 """About 30 MB; an address that is asked every 10 ms fills it in half an hour."""
@@ -99,5 +100,18 @@ class SightingLog:
         return newest_first[::-1]
 
 
+async def to_json_in_batches(sightings: Sequence[Sighting]) -> list[Json]:
+    """Convert sightings, and let the prober run meanwhile.
+
+    A pause of the prober next to one late reply would count as a silence of the nodes.
+    """
+    converted: list[Json] = []
+    for start in range(0, len(sightings), _BATCH):
+        converted += [sighting.to_json() for sighting in sightings[start : start + _BATCH]]
+        await asyncio.sleep(0)
+    return converted
+
+
+_BATCH: Final = 200
 _DISORDER_S: Final = 1.0
 """Frames of several ports are read one port after the other; none lags by so much."""

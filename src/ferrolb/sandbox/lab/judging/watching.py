@@ -19,7 +19,7 @@ from ferrolb.model import IPAddress, Json, JsonObject, MacAddress, NodeName, arr
 from ferrolb.sandbox.lab.errors import RefusedError
 from ferrolb.sandbox.lab.judging.observer import Observer
 from ferrolb.sandbox.lab.judging.prober import Asker, Prober
-from ferrolb.sandbox.lab.judging.sightings import SightingLog
+from ferrolb.sandbox.lab.judging.sightings import SightingLog, to_json_in_batches
 from ferrolb.sandbox.lab.judging.witness import SETTINGS, WITNESS_SOCKET
 from ferrolb.sandbox.lab.supervising.control_server import ControlServer
 
@@ -66,9 +66,9 @@ class _Process:
             float(str(arguments.get("since", 0.0))), None if ip is None else _address(ip)
         )
         return {
-            "claims": [sighting.to_json() for sighting in seen],
             "lost": self.observer.lost,
             "whole_since": self._log.whole_since,
+            "claims": await to_json_in_batches(seen),
         }
 
     async def _probe(self, arguments: JsonObject) -> JsonObject:

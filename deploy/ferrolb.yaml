@@ -27,27 +27,27 @@ metadata:
   labels:
     app: metallb
 rules:
-  # which Services want an address, and which hold one
+  # to find Services and their addresses
   - apiGroups: [""]
     resources: ["services"]
     verbs: ["list", "watch"]
-  # to write the address, and the annotation that names its pool
+  # to write the address and pool annotation
   - apiGroups: [""]
     resources: ["services/status"]
     verbs: ["patch"]
-  # labels, for pools that select namespaces
+  # to evaluate `namespaceSelectors`
   - apiGroups: [""]
     resources: ["namespaces"]
     verbs: ["list", "watch"]
-  # to assign their own addresses last, and to warn about unannounced addresses
+  # to avoid node IPs, and detect unannounced addresses
   - apiGroups: [""]
     resources: ["nodes"]
     verbs: ["list", "watch"]
-  # to inform the Service's user; patch counts repeats
+  # to report assignments and problems
   - apiGroups: [""]
     resources: ["events"]
     verbs: ["create", "patch"]
-  # to see whether the pools were deleted with their definition
+  # to detect that the CRD was recreated
   - apiGroups: ["apiextensions.k8s.io"]
     resources: ["customresourcedefinitions"]
     resourceNames: ["ipaddresspools.metallb.io"]
@@ -56,7 +56,7 @@ rules:
   - apiGroups: ["authentication.k8s.io"]
     resources: ["tokenreviews"]
     verbs: ["create"]
-  # to check whether it may read metrics
+  # to authorize a metrics scraper
   - apiGroups: ["authorization.k8s.io"]
     resources: ["subjectaccessreviews"]
     verbs: ["create"]
@@ -72,12 +72,12 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["bgpadvertisements"]
     verbs: ["list", "watch"]
-  # to give the API server the certificate of MetalLB's webhooks
+  # to set the webhooks' `caBundle`
   - apiGroups: ["admissionregistration.k8s.io"]
     resources: ["validatingwebhookconfigurations"]
     resourceNames: ["metallb-webhook-configuration"]
     verbs: ["list", "watch", "patch"]
-  # the same for the webhook that converts versions
+  # to set the conversion webhook's `caBundle`
   - apiGroups: ["apiextensions.k8s.io"]
     resources: ["customresourcedefinitions"]
     resourceNames: ["addresspools.metallb.io", "bgppeers.metallb.io"]
@@ -91,31 +91,31 @@ metadata:
   labels:
     app: metallb
 rules:
-  # to elect the controller that assigns addresses
+  # for leader election
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
     verbs: ["create", "get", "list", "watch", "update"]
-  # the pools
+  # to read pools
   - apiGroups: ["metallb.io"]
     resources: ["ipaddresspools"]
     verbs: ["list", "watch"]
-  # the counters of each pool
+  # to update pool counters
   - apiGroups: ["metallb.io"]
     resources: ["ipaddresspools/status"]
     verbs: ["patch"]
-  # pools in their form before IPAddressPool
+  # to read legacy pools
   - apiGroups: ["metallb.io"]
     resources: ["addresspools"]
     verbs: ["list", "watch"]
-  # names that pools may use
+  # to resolve community names
   - apiGroups: ["metallb.io"]
     resources: ["communities"]
     verbs: ["list", "watch"]
-  # to warn about addresses that no node announces
+  # to detect unannounced addresses
   - apiGroups: ["metallb.io"]
     resources: ["l2advertisements"]
     verbs: ["list", "watch"]
-  # to warn about addresses that no node announces
+  # to detect unannounced addresses
   - apiGroups: ["metallb.io"]
     resources: ["bgpadvertisements"]
     verbs: ["list", "watch"]
@@ -123,12 +123,12 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates"]
     verbs: ["create"]
-  # to keep its own ConfigurationState; patch hands it to a new Pod
+  # to adopt the previous Pod's ConfigurationState
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates"]
     resourceNames: ["controller"]
     verbs: ["get", "patch"]
-  # its own, and the speakers' reports of addresses that other hosts use
+  # to watch its own state, and speakers' address conflicts
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates"]
     verbs: ["list", "watch"]
@@ -137,50 +137,50 @@ rules:
     resources: ["configurationstates/status"]
     resourceNames: ["controller"]
     verbs: ["patch"]
-  # the key that the speakers' gossip is encrypted with, and the last valid configuration
+  # to store the gossip key and last valid configuration
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["create"]
-  # to see whether that key is there
+  # to look for the gossip key
   - apiGroups: [""]
     resources: ["secrets"]
     resourceNames: ["memberlist"]
     verbs: ["get"]
-  # to make the Deployment that secret's owner
+  # to set the gossip Secret's owner
   - apiGroups: ["apps"]
     resources: ["deployments"]
     resourceNames: ["controller"]
     verbs: ["get"]
-  # to report that MetalLB's configuration before 0.13 is not read, whatever its name
+  # to warn about ConfigMaps for MetalLB before 0.13
   - apiGroups: [""]
     resources: ["configmaps"]
     verbs: ["list", "watch"]
-  # to make its own Pod the owner
+  # to set owner references
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["get"]
-  # to warn when no speaker is left to announce anything
+  # to detect missing speakers
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["list"]
-  # to report a BGPPeer that names a missing one
+  # to report missing BFDProfiles
   - apiGroups: ["metallb.io"]
     resources: ["bfdprofiles"]
     verbs: ["list", "watch"]
-  # to compare a new one with them, for its webhook
+  # for the webhooks
   - apiGroups: ["metallb.io"]
     resources: ["bgppeers"]
     verbs: ["list"]
-  # to report invalid ones, and BGPAdvertisements without a peer
+  # to report invalid or missing BGPPeers
   - apiGroups: ["metallb.io"]
     resources: ["bgppeers"]
     verbs: ["watch"]
-  # to keep the webhooks' certificate
+  # to store the webhooks' certificate
   - apiGroups: [""]
     resources: ["secrets"]
     resourceNames: ["metallb-webhook-cert"]
     verbs: ["list", "watch", "patch"]
-  # to save the last valid version of each configuration object
+  # to save the last valid configuration
   - apiGroups: [""]
     resources: ["secrets"]
     resourceNames: ["ferrolb-last-valid"]
@@ -233,19 +233,19 @@ metadata:
   labels:
     app: metallb
 rules:
-  # which addresses there are to announce
+  # to find addresses to announce
   - apiGroups: [""]
     resources: ["services"]
     verbs: ["list", "watch"]
-  # which nodes have an endpoint that works
+  # to find usable endpoints
   - apiGroups: ["discovery.k8s.io"]
     resources: ["endpointslices"]
     verbs: ["list", "watch"]
-  # labels and conditions of the nodes among which one is elected
+  # to find eligible nodes
   - apiGroups: [""]
     resources: ["nodes"]
     verbs: ["list", "watch"]
-  # to report which node announces; patch counts repeats
+  # to report announcements and problems
   - apiGroups: [""]
     resources: ["events"]
     verbs: ["create", "patch"]
@@ -253,7 +253,7 @@ rules:
   - apiGroups: ["authentication.k8s.io"]
     resources: ["tokenreviews"]
     verbs: ["create"]
-  # to check whether it may read metrics
+  # to authorize a metrics scraper
   - apiGroups: ["authorization.k8s.io"]
     resources: ["subjectaccessreviews"]
     verbs: ["create"]
@@ -266,44 +266,44 @@ metadata:
   labels:
     app: metallb
 rules:
-  # the pools
+  # to read pools
   - apiGroups: ["metallb.io"]
     resources: ["ipaddresspools"]
     verbs: ["list", "watch"]
-  # pools in their form before IPAddressPool
+  # to read legacy pools
   - apiGroups: ["metallb.io"]
     resources: ["addresspools"]
     verbs: ["list", "watch"]
-  # names that pools may use
+  # to resolve community names
   - apiGroups: ["metallb.io"]
     resources: ["communities"]
     verbs: ["list", "watch"]
-  # which pools are announced, and where
+  # to configure layer 2
   - apiGroups: ["metallb.io"]
     resources: ["l2advertisements"]
     verbs: ["list", "watch"]
-  # what is configured for BGP
+  # to configure BGP
   - apiGroups: ["metallb.io"]
     resources: ["bgppeers"]
     verbs: ["list", "watch"]
-  # what is configured for BGP
+  # to configure BGP
   - apiGroups: ["metallb.io"]
     resources: ["bgpadvertisements"]
     verbs: ["list", "watch"]
-  # what is configured for BGP
+  # to configure BGP
   - apiGroups: ["metallb.io"]
     resources: ["bfdprofiles"]
     verbs: ["list", "watch"]
-  # the last valid configuration; other Secrets once a BGPPeer has a `passwordSecret`
+  # to read the last valid configuration, and any `passwordSecret`
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["list", "watch"]
-  # to report that raw configuration for FRR is not read
+  # to warn that `bgpextras` is ignored
   - apiGroups: [""]
     resources: ["configmaps"]
     resourceNames: ["bgpextras"]
     verbs: ["list", "watch"]
-  # one object for each Service announced over BGP; patch repairs its labels
+  # to record announced Services; patch repairs labels
   - apiGroups: ["metallb.io"]
     resources: ["servicebgpstatuses"]
     verbs: ["create", "delete", "list", "watch", "patch"]
@@ -311,11 +311,11 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["servicebgpstatuses/status"]
     verbs: ["patch"]
-  # frr-k8s's configuration, to avoid a second session with its routers
+  # to avoid duplicating frr-k8s's sessions
   - apiGroups: ["frrk8s.metallb.io"]
     resources: ["frrconfigurations"]
     verbs: ["list", "watch"]
-  # one object for each Service that the node announces; patch repairs its labels
+  # to record announced Services; patch repairs labels
   - apiGroups: ["metallb.io"]
     resources: ["servicel2statuses"]
     verbs: ["create", "delete", "list", "watch", "patch"]
@@ -323,7 +323,7 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["servicel2statuses/status"]
     verbs: ["patch"]
-  # to keep the node's own ConfigurationState; patch hands it to a new Pod
+  # to create or adopt the node's ConfigurationState
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates"]
     verbs: ["create", "get", "list", "watch", "patch"]
@@ -331,11 +331,11 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates/status"]
     verbs: ["patch"]
-  # where the other speakers are
+  # to find other speakers
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["list"]
-  # to make its own Pod the owner
+  # to set owner references
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["get"]
@@ -507,8 +507,8 @@ spec:
       deprecationWarning: metallb.io v1alpha1 AddressPool is deprecated
       schema:
         openAPIV3Schema:
-          description: 'A pool of addresses together with the way it is announced. An older kind: use
-            IPAddressPool with L2Advertisement or BGPAdvertisement instead.'
+          description: A legacy kind that combines a pool and its advertisement. Use IPAddressPool with
+            L2Advertisement or BGPAdvertisement instead.
           type: object
           required:
             - spec
@@ -535,46 +535,44 @@ spec:
                     - layer2
                     - bgp
                 addresses:
-                  description: The addresses of the pool, used in this order. Each entry is a CIDR (192.0.2.0/24)
-                    or a range with both ends included (192.0.2.10-192.0.2.20). No address may be in two
-                    entries or two pools of either kind.
+                  description: The pool's addresses, in order of use. Each entry is a CIDR
+                    (192.0.2.0/24) or an inclusive range (192.0.2.10-192.0.2.20). Entries must not
+                    overlap, even across pools.
                   type: array
                   items:
                     type: string
                 autoAssign:
-                  description: Whether Services that ask for nothing particular may be given addresses
-                    of this pool.
+                  description: If false, a Service must request this pool or one of its addresses.
                   type: boolean
                   default: true
                 bgpAdvertisements:
-                  description: BGP routes made for each address, one for each entry, from all nodes to
-                    all peers. Only with protocol bgp; without any, each address is announced once with
-                    the default values.
+                  description: Requires protocol bgp. Each entry advertises the addresses from all nodes
+                    to all peers. If omitted, each address gets a host route.
                   type: array
                   items:
                     description: One BGP route for each address.
                     type: object
                     properties:
                       aggregationLength:
-                        description: Length of the IPv4 prefix that is announced; shorter than 32 covers
-                          neighbouring addresses as well.
+                        description: Prefix length of IPv4 routes. Values below 32 produce aggregate
+                          routes.
                         type: integer
                         format: int32
                         minimum: 1
                         default: 32
                       aggregationLengthV6:
-                        description: Length of the IPv6 prefix that is announced.
+                        description: Prefix length of IPv6 routes.
                         type: integer
                         format: int32
                         default: 128
                       communities:
-                        description: 'BGP communities to put on the route: a value such as 65535:65282,
-                          or the name of an alias.'
+                        description: 'Communities to attach: a value such as 65535:65282, or the name of
+                          an alias.'
                         type: array
                         items:
                           type: string
                       localPref:
-                        description: LOCAL_PREF of the route, used towards internal peers; higher wins.
+                        description: LOCAL_PREF for iBGP peers; higher wins.
                         type: integer
                         format: int32
             status:
@@ -589,8 +587,8 @@ spec:
       deprecationWarning: metallb.io v1beta1 AddressPool is deprecated, consider using IPAddressPool
       schema:
         openAPIV3Schema:
-          description: 'A pool of addresses together with the way it is announced. An older kind: use
-            IPAddressPool with L2Advertisement or BGPAdvertisement instead.'
+          description: A legacy kind that combines a pool and its advertisement. Use IPAddressPool with
+            L2Advertisement or BGPAdvertisement instead.
           type: object
           required:
             - spec
@@ -617,46 +615,44 @@ spec:
                     - layer2
                     - bgp
                 addresses:
-                  description: The addresses of the pool, used in this order. Each entry is a CIDR (192.0.2.0/24)
-                    or a range with both ends included (192.0.2.10-192.0.2.20). No address may be in two
-                    entries or two pools of either kind.
+                  description: The pool's addresses, in order of use. Each entry is a CIDR
+                    (192.0.2.0/24) or an inclusive range (192.0.2.10-192.0.2.20). Entries must not
+                    overlap, even across pools.
                   type: array
                   items:
                     type: string
                 autoAssign:
-                  description: Whether Services that ask for nothing particular may be given addresses
-                    of this pool.
+                  description: If false, a Service must request this pool or one of its addresses.
                   type: boolean
                   default: true
                 bgpAdvertisements:
-                  description: BGP routes made for each address, one for each entry, from all nodes to
-                    all peers. Only with protocol bgp; without any, each address is announced once with
-                    the default values.
+                  description: Requires protocol bgp. Each entry advertises the addresses from all nodes
+                    to all peers. If omitted, each address gets a host route.
                   type: array
                   items:
                     description: One BGP route for each address.
                     type: object
                     properties:
                       aggregationLength:
-                        description: Length of the IPv4 prefix that is announced; shorter than 32 covers
-                          neighbouring addresses as well.
+                        description: Prefix length of IPv4 routes. Values below 32 produce aggregate
+                          routes.
                         type: integer
                         format: int32
                         minimum: 1
                         default: 32
                       aggregationLengthV6:
-                        description: Length of the IPv6 prefix that is announced.
+                        description: Prefix length of IPv6 routes.
                         type: integer
                         format: int32
                         default: 128
                       communities:
-                        description: 'BGP communities to put on the route: a value such as 65535:65282,
-                          or the name of an alias.'
+                        description: 'Communities to attach: a value such as 65535:65282, or the name of
+                          an alias.'
                         type: array
                         items:
                           type: string
                       localPref:
-                        description: LOCAL_PREF of the route, used towards internal peers; higher wins.
+                        description: LOCAL_PREF for iBGP peers; higher wins.
                         type: integer
                         format: int32
             status:
@@ -696,8 +692,7 @@ spec:
           jsonPath: .spec.detectMultiplier
       schema:
         openAPIV3Schema:
-          description: Settings of BFD sessions, which notice within fractions of a second that a BGP
-            router is gone.
+          description: Settings for BFD, which quickly detects a failed BGP peer.
           type: object
           properties:
             apiVersion:
@@ -713,42 +708,37 @@ spec:
               type: object
               properties:
                 receiveInterval:
-                  description: Shortest interval between packets that we can receive, in milliseconds;
-                    300 unless given.
+                  description: Minimum interval between received packets, in milliseconds; default 300.
                   type: integer
                   format: int32
                   minimum: 10
                   maximum: 60000
                 transmitInterval:
-                  description: Shortest interval between packets that we want to send, in milliseconds;
-                    300 unless given.
+                  description: Minimum interval between sent packets, in milliseconds; default 300.
                   type: integer
                   format: int32
                   minimum: 10
                   maximum: 60000
                 detectMultiplier:
-                  description: Number of packets that may be missing before the session counts as down.
+                  description: The session fails after this many missed packets.
                   type: integer
                   format: int32
                   minimum: 2
                   maximum: 255
                 echoInterval:
-                  description: Shortest interval between echo packets that we can handle, in milliseconds;
-                    50 unless given.
+                  description: Minimum interval between echo packets, in milliseconds; default 50.
                   type: integer
                   format: int32
                   minimum: 10
                   maximum: 60000
                 echoMode:
-                  description: Whether echo packets are used. Not possible between link-local
-                    addresses, nor over more than one hop.
+                  description: Enables echo packets, except on link-local and multihop sessions.
                   type: boolean
                 passiveMode:
-                  description: Whether we wait for the router to send the first packet.
+                  description: The node waits for the router to send the first packet.
                   type: boolean
                 minimumTtl:
-                  description: Lowest TTL that a received packet may have; for sessions over more than
-                    one hop.
+                  description: Lowest TTL accepted on multihop sessions.
                   type: integer
                   format: int32
                   minimum: 1
@@ -813,35 +803,35 @@ spec:
                     used together with default aggregationLength (32) and aggregationLengthV6 (128)
               properties:
                 aggregationLength:
-                  description: Length of the IPv4 prefix that is announced; shorter than 32 covers neighbouring
-                    addresses as well. It may not be shorter than the pool's own prefixes.
+                  description: Prefix length of IPv4 routes. Values below 32 produce aggregate routes.
+                    An aggregate cannot exceed the pool's CIDR.
                   type: integer
                   format: int32
                   minimum: 1
                   default: 32
                 aggregationLengthV6:
-                  description: Length of the IPv6 prefix that is announced.
+                  description: Prefix length of IPv6 routes.
                   type: integer
                   format: int32
                   default: 128
                 localPref:
-                  description: LOCAL_PREF of the route, used towards internal peers; higher wins.
+                  description: LOCAL_PREF for iBGP peers; higher wins.
                   type: integer
                   format: int32
                 communities:
-                  description: 'BGP communities to put on the route: a standard value (65535:65282), a
-                    large one (large:65000:1:2), or the name of an alias of a Community object.'
+                  description: 'Communities to attach: a standard value (65535:65282), a large one
+                    (large:65000:1:2), or a name from a Community object.'
                   type: array
                   items:
                     type: string
                 ipAddressPools:
-                  description: Names of the IPAddressPools to announce. A name that no pool has is ignored.
+                  description: Names of the IPAddressPools to announce. Unknown names are ignored.
                   type: array
                   items:
                     type: string
                 ipAddressPoolSelectors:
-                  description: IPAddressPools to announce, by their labels. One selector that matches
-                    is enough. With neither names nor selectors all pools are announced.
+                  description: Selects the IPAddressPools to announce. Any selector may match. If you
+                    omit both this and ipAddressPools, all pools are announced.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -878,8 +868,8 @@ spec:
                         additionalProperties:
                           type: string
                 nodeSelectors:
-                  description: Nodes that announce, by their labels. One selector that matches is enough;
-                    without any, all nodes do.
+                  description: Selects the nodes that announce. Any selector may match. Defaults to all
+                    nodes.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -916,14 +906,13 @@ spec:
                         additionalProperties:
                           type: string
                 peers:
-                  description: Names of the BGPPeers that get the route; without any, all do.
+                  description: BGPPeers that get the routes. Defaults to all.
                   type: array
                   items:
                     type: string
                 serviceSelectors:
-                  description: Services to announce, by their labels, among those with an address of these
-                    pools; without any, all of them. Only together with single-address routes (aggregation
-                    lengths 32 and 128).
+                  description: Selects which of the pools' Services to announce. Defaults to all.
+                    Requires host routes (aggregation lengths 32 and 128).
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -1004,7 +993,7 @@ spec:
           jsonPath: .spec.ebgpMultiHop
       schema:
         openAPIV3Schema:
-          description: A BGP router that nodes hold a session with.
+          description: A BGP router that nodes peer with.
           type: object
           properties:
             apiVersion:
@@ -1047,19 +1036,18 @@ spec:
                   minimum: 0
                   maximum: 16384
                 holdTime:
-                  description: How long the session survives without a message from the router. Written
-                    as a duration, for example 90s or 1m30s.
+                  description: How long the session survives without a message from the router. For
+                    example, 90s.
                   type: string
                 keepaliveTime:
-                  description: Time between two keepalive messages. Written as a duration, for example
-                    90s or 1m30s.
+                  description: Time between two keepalive messages. For example, 90s.
                   type: string
                 routerID:
-                  description: BGP identifier of our end, an IPv4 address.
+                  description: The node's BGP identifier, an IPv4 address.
                   type: string
                 nodeSelectors:
-                  description: Nodes that hold a session with this peer. One selector that matches is
-                    enough; without any, all nodes do.
+                  description: Selects the nodes that peer with this router. Any selector may match.
+                    Defaults to all nodes.
                   type: array
                   items:
                     description: A node selector; what it lists must all hold.
@@ -1094,12 +1082,10 @@ spec:
                         additionalProperties:
                           type: string
                 password:
-                  description: Password of the session (TCP MD5). It is readable by all users that may
-                    read this object.
+                  description: TCP MD5 password, visible to anyone who can read this object.
                   type: string
                 bfdProfile:
-                  description: Name of the BFDProfile that watches over the session; without it there
-                    is no BFD.
+                  description: Enables BFD with the named BFDProfile.
                   type: string
                 ebgpMultiHop:
                   description: Whether an external router may be more than one hop away.
@@ -1127,7 +1113,7 @@ spec:
           jsonPath: .spec.ebgpMultiHop
       schema:
         openAPIV3Schema:
-          description: A BGP router that nodes hold a session with.
+          description: A BGP router that nodes peer with.
           type: object
           properties:
             apiVersion:
@@ -1145,13 +1131,13 @@ spec:
                 - myASN
               properties:
                 myASN:
-                  description: AS number of our end of the session; zero is refused.
+                  description: The node's AS number; must not be zero.
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 4294967295
                 peerASN:
-                  description: AS number of the router. Give either this or dynamicASN.
+                  description: AS number of the router. Set either this or dynamicASN.
                   type: integer
                   format: int64
                   minimum: 0
@@ -1163,18 +1149,18 @@ spec:
                   minimum: 1
                   maximum: 4294967295
                 dynamicASN:
-                  description: 'Take the AS number that the router presents: internal accepts only our
-                    own, external only another one. Give either this or peerASN.'
+                  description: Accepts a router in the node's AS (internal), or in any other AS
+                    (external). Set either this or peerASN.
                   type: string
                   enum:
                     - internal
                     - external
                 peerAddress:
-                  description: Address of the router. Give either this or interface.
+                  description: Address of the router. Set either this or interface.
                   type: string
                 interface:
-                  description: Interface behind which the router is found by its link-local address (unnumbered
-                    session). Give either this or peerAddress.
+                  description: Interface for an unnumbered session, which uses the router's link-local
+                    address. Set either this or peerAddress.
                   type: string
                 sourceAddress:
                   description: Local address to connect from.
@@ -1186,16 +1172,14 @@ spec:
                   maximum: 16384
                   default: 179
                 holdTime:
-                  description: How long the session survives without a message from the router. Written
-                    as a duration, for example 90s or 1m30s.
+                  description: How long the session survives without a message from the router. For
+                    example, 90s.
                   type: string
                 keepaliveTime:
-                  description: Time between two keepalive messages. Written as a duration, for example
-                    90s or 1m30s.
+                  description: Time between two keepalive messages. For example, 90s.
                   type: string
                 connectTime:
-                  description: Time to wait between two attempts to connect, in whole seconds. Written
-                    as a duration, for example 90s or 1m30s.
+                  description: Time between connection attempts, in whole seconds. For example, 90s.
                   type: string
                   x-kubernetes-validations:
                     - rule: duration(self) >= duration('1s') && duration(self).getSeconds() <= 65535
@@ -1203,11 +1187,11 @@ spec:
                     - rule: duration(self).getMilliseconds() % 1000 == 0
                       message: connect time should contain a whole number of seconds
                 routerID:
-                  description: BGP identifier of our end, an IPv4 address.
+                  description: The node's BGP identifier, an IPv4 address.
                   type: string
                 nodeSelectors:
-                  description: Nodes that hold a session with this peer. One selector that matches is
-                    enough; without any, all nodes do.
+                  description: Selects the nodes that peer with this router. Any selector may match.
+                    Defaults to all nodes.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -1244,12 +1228,11 @@ spec:
                         additionalProperties:
                           type: string
                 password:
-                  description: Password of the session (TCP MD5). It is readable by all users that may
-                    read this object.
+                  description: TCP MD5 password, visible to anyone who can read this object.
                   type: string
                 passwordSecret:
-                  description: 'Secret with the password of the session: type kubernetes.io/basic-auth,
-                    key password, in the namespace of this object. Give either this or password.'
+                  description: A kubernetes.io/basic-auth Secret in this namespace. Its `password` key
+                    holds the TCP MD5 password. Set either this or password.
                   type: object
                   x-kubernetes-map-type: atomic
                   properties:
@@ -1257,16 +1240,13 @@ spec:
                       description: Name of the Secret.
                       type: string
                     namespace:
-                      description: Namespace of the Secret; only the namespace of this object is looked
-                        at.
+                      description: The Secret must be in the BGPPeer's namespace.
                       type: string
                 bfdProfile:
-                  description: Name of the BFDProfile that watches over the session; without it there
-                    is no BFD.
+                  description: Enables BFD with the named BFDProfile.
                   type: string
                 enableGracefulRestart:
-                  description: Whether the router is asked to keep our routes while a speaker restarts.
-                    Fixed once set.
+                  description: Asks the router to keep the routes while a speaker restarts. Immutable.
                   type: boolean
                   x-kubernetes-validations:
                     - rule: self == oldSelf
@@ -1275,15 +1255,15 @@ spec:
                   description: Whether an external router may be more than one hop away.
                   type: boolean
                 vrf:
-                  description: VRF that the session belongs to; without it the default one.
+                  description: The session's VRF, if any.
                   type: string
                 disableMP:
-                  description: 'Whether only the address family of the session itself is exchanged. Deprecated,
-                    without effect: it is so unless dualStackAddressFamily is true.'
+                  description: Deprecated and ignored. A session carries only its own IP family unless
+                    dualStackAddressFamily is true.
                   type: boolean
                   default: false
                 dualStackAddressFamily:
-                  description: Whether routes of both address families are exchanged over this one session.
+                  description: Sends both IPv4 and IPv6 routes over this session.
                   type: boolean
                   default: false
             status:
@@ -1310,7 +1290,7 @@ spec:
       storage: true
       schema:
         openAPIV3Schema:
-          description: Names for BGP communities, to be used in place of their values in BGPAdvertisements.
+          description: Defines names for BGP communities, for use in BGPAdvertisements.
           type: object
           properties:
             apiVersion:
@@ -1326,8 +1306,7 @@ spec:
               type: object
               properties:
                 communities:
-                  description: Names and what they stand for. A name may be defined only once, in all
-                    objects of this kind together.
+                  description: Named communities. Names must be unique across all Community objects.
                   type: array
                   items:
                     description: A name for a community.
@@ -1337,8 +1316,8 @@ spec:
                         description: The name.
                         type: string
                       value:
-                        description: 'What it stands for: a standard community (65535:65282) or a large
-                          one (large:65000:1:2).'
+                        description: A standard community (65535:65282) or a large one
+                          (large:65000:1:2).
                         type: string
             status:
               description: Nothing is reported here for this kind.
@@ -1374,8 +1353,8 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          description: What one component, the controller or the speaker of one node, thinks of the configuration.
-            Written by that component.
+          description: Shows whether the configuration is valid. The controller and each speaker write
+            their own.
           type: object
           properties:
             apiVersion:
@@ -1403,7 +1382,7 @@ spec:
                     valid.
                   type: string
                 conditions:
-                  description: What each reader of the configuration found.
+                  description: Each reconciler's result.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -1480,7 +1459,7 @@ spec:
           jsonPath: .spec.addresses
       schema:
         openAPIV3Schema:
-          description: A pool of addresses that Services of type LoadBalancer are given from.
+          description: A pool of addresses for LoadBalancer Services.
           type: object
           required:
             - spec
@@ -1500,40 +1479,36 @@ spec:
                 - addresses
               properties:
                 addresses:
-                  description: The addresses of the pool, IPv4 and IPv6 as you like, used in this order.
-                    Each entry is a CIDR (192.0.2.0/24; a single address is 192.0.2.7/32) or a range
-                    with both ends included (192.0.2.10-192.0.2.20). No address may be in two entries
-                    or two pools.
+                  description: The pool's IPv4 and IPv6 addresses, in order of use. Each entry is a CIDR
+                    (192.0.2.0/24; a single address is 192.0.2.7/32) or an inclusive range
+                    (192.0.2.10-192.0.2.20). Entries must not overlap, even across pools.
                   type: array
                   items:
                     type: string
                 autoAssign:
-                  description: Whether Services that ask for nothing particular may be given addresses
-                    of this pool. When false only those that name the pool or the address get one.
+                  description: If false, a Service must request this pool or one of its addresses.
                   type: boolean
                   default: true
                 avoidBuggyIPs:
-                  description: Whether IPv4 addresses that end in .0 or .255 are left out, because some
-                    old network devices drop them.
+                  description: Skips IPv4 addresses ending in .0 or .255, which some old devices drop.
                   type: boolean
                   default: false
                 serviceAllocation:
-                  description: Pins the pool to some Services. Without it every Service may use the pool.
+                  description: Restricts which Services can use the pool.
                   type: object
                   properties:
                     priority:
-                      description: 'Order among the pools pinned to a Service: lower numbers first. Zero,
-                        negative or absent comes last.'
+                      description: Pools with lower numbers are tried first. Pools without a positive
+                        priority come last.
                       type: integer
                     namespaces:
-                      description: Names of namespaces whose Services may use the pool; together with
-                        those that namespaceSelectors match.
+                      description: Namespaces that can use the pool.
                       type: array
                       items:
                         type: string
                     namespaceSelectors:
-                      description: Namespaces, by their labels, whose Services may use the pool. One selector
-                        that matches is enough.
+                      description: Selects additional namespaces that can use the pool. Any selector may
+                        match.
                       type: array
                       items:
                         description: A label selector; what it lists must all hold. An empty one matches
@@ -1571,8 +1546,8 @@ spec:
                             additionalProperties:
                               type: string
                     serviceSelectors:
-                      description: Services, by their labels, that may use the pool. One selector that
-                        matches is enough. With namespaces given too, both must hold.
+                      description: Selects the Services that can use the pool. Any selector may match.
+                        Namespace restrictions still apply.
                       type: array
                       items:
                         description: A label selector; what it lists must all hold. An empty one matches
@@ -1686,13 +1661,13 @@ spec:
               type: object
               properties:
                 ipAddressPools:
-                  description: Names of the IPAddressPools to announce. A name that no pool has is ignored.
+                  description: Names of the IPAddressPools to announce. Unknown names are ignored.
                   type: array
                   items:
                     type: string
                 ipAddressPoolSelectors:
-                  description: IPAddressPools to announce, by their labels. One selector that matches
-                    is enough. With neither names nor selectors all pools are announced.
+                  description: Selects the IPAddressPools to announce. Any selector may match. If you
+                    omit both this and ipAddressPools, all pools are announced.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -1729,8 +1704,8 @@ spec:
                         additionalProperties:
                           type: string
                 nodeSelectors:
-                  description: Nodes that announce, by their labels. One selector that matches is enough;
-                    without any, all nodes do.
+                  description: Selects the nodes that announce. Any selector may match. Defaults to all
+                    nodes.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -1767,14 +1742,14 @@ spec:
                         additionalProperties:
                           type: string
                 interfaces:
-                  description: Network interfaces that answer; without any, all interfaces do. An interface
-                    that a node does not have is ignored there.
+                  description: Interfaces to announce on. Each node ignores interfaces that it lacks.
+                    Defaults to all interfaces.
                   type: array
                   items:
                     type: string
                 serviceSelectors:
-                  description: Services to announce, by their labels, among those with an address of these
-                    pools; without any, all of them. Not for addresses that several Services share.
+                  description: Selects which of the pools' Services to announce. Defaults to all. If
+                    set, shared addresses are not announced.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -1811,8 +1786,8 @@ spec:
                         additionalProperties:
                           type: string
                 preferredNodeSelectors:
-                  description: Nodes to be preferred among those that may announce. Weights of all matching
-                    entries add up; the node with the highest sum answers.
+                  description: Ranks the eligible nodes. The node with the highest total weight
+                    announces.
                   type: array
                   items:
                     description: A preference and how much it counts.
@@ -1895,8 +1870,8 @@ spec:
           jsonPath: .status.serviceNamespace
       schema:
         openAPIV3Schema:
-          description: Shows to which BGP peers a node announces a Service. Written by the speaker of
-            that node.
+          description: Shows to which BGP peers a node announces a Service. Written by that node's
+            speaker.
           type: object
           properties:
             apiVersion:
@@ -1933,8 +1908,8 @@ spec:
                     - rule: self == oldSelf
                       message: Value is immutable
                 peers:
-                  description: Names of the BGPPeers that the Service's routes are handed to, whether
-                    or not the session is up.
+                  description: BGPPeers that should get the Service's routes, even if their sessions are
+                    down.
                   type: array
                   items:
                     type: string
@@ -1969,8 +1944,8 @@ spec:
           jsonPath: .status.serviceNamespace
       schema:
         openAPIV3Schema:
-          description: Shows which node answers for a Service on the local network. Written by the speaker
-            of that node.
+          description: Shows which node answers for a Service on the local network. Written by that
+            node's speaker.
           type: object
           properties:
             apiVersion:

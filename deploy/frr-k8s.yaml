@@ -8,7 +8,7 @@ metadata:
   labels:
     app: metallb
 rules:
-  # to give frr-k8s what the node announces; it replaces the whole spec, as MetalLB does
+  # to configure frr-k8s, replacing the whole spec
   - apiGroups: ["frrk8s.metallb.io"]
     resources: ["frrconfigurations"]
     verbs: ["create", "update"]
@@ -36,7 +36,7 @@ metadata:
   labels:
     app: metallb
 rules:
-  # to report what frr-k8s, or FRR, has not loaded
+  # to detect rejected configuration
   - apiGroups: ["frrk8s.metallb.io"]
     resources: ["frrnodestates"]
     verbs: ["list", "watch"]

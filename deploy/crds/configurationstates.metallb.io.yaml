@@ -26,8 +26,8 @@ spec:
           jsonPath: .metadata.creationTimestamp
       schema:
         openAPIV3Schema:
-          description: What one component, the controller or the speaker of one node, thinks of the configuration.
-            Written by that component.
+          description: Shows whether the configuration is valid. The controller and each speaker write
+            their own.
           type: object
           properties:
             apiVersion:
@@ -55,7 +55,7 @@ spec:
                     valid.
                   type: string
                 conditions:
-                  description: What each reader of the configuration found.
+                  description: Each reconciler's result.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

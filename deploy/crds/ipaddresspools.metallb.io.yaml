@@ -26,7 +26,7 @@ spec:
           jsonPath: .spec.addresses
       schema:
         openAPIV3Schema:
-          description: A pool of addresses that Services of type LoadBalancer are given from.
+          description: A pool of addresses for LoadBalancer Services.
           type: object
           required:
             - spec
@@ -46,40 +46,36 @@ spec:
                 - addresses
               properties:
                 addresses:
-                  description: The addresses of the pool, IPv4 and IPv6 as you like, used in this order.
-                    Each entry is a CIDR (192.0.2.0/24; a single address is 192.0.2.7/32) or a range
-                    with both ends included (192.0.2.10-192.0.2.20). No address may be in two entries
-                    or two pools.
+                  description: The pool's IPv4 and IPv6 addresses, in order of use. Each entry is a CIDR
+                    (192.0.2.0/24; a single address is 192.0.2.7/32) or an inclusive range
+                    (192.0.2.10-192.0.2.20). Entries must not overlap, even across pools.
                   type: array
                   items:
                     type: string
                 autoAssign:
-                  description: Whether Services that ask for nothing particular may be given addresses
-                    of this pool. When false only those that name the pool or the address get one.
+                  description: If false, a Service must request this pool or one of its addresses.
                   type: boolean
                   default: true
                 avoidBuggyIPs:
-                  description: Whether IPv4 addresses that end in .0 or .255 are left out, because some
-                    old network devices drop them.
+                  description: Skips IPv4 addresses ending in .0 or .255, which some old devices drop.
                   type: boolean
                   default: false
                 serviceAllocation:
-                  description: Pins the pool to some Services. Without it every Service may use the pool.
+                  description: Restricts which Services can use the pool.
                   type: object
                   properties:
                     priority:
-                      description: 'Order among the pools pinned to a Service: lower numbers first. Zero,
-                        negative or absent comes last.'
+                      description: Pools with lower numbers are tried first. Pools without a positive
+                        priority come last.
                       type: integer
                     namespaces:
-                      description: Names of namespaces whose Services may use the pool; together with
-                        those that namespaceSelectors match.
+                      description: Namespaces that can use the pool.
                       type: array
                       items:
                         type: string
                     namespaceSelectors:
-                      description: Namespaces, by their labels, whose Services may use the pool. One selector
-                        that matches is enough.
+                      description: Selects additional namespaces that can use the pool. Any selector may
+                        match.
                       type: array
                       items:
                         description: A label selector; what it lists must all hold. An empty one matches
@@ -117,8 +113,8 @@ spec:
                             additionalProperties:
                               type: string
                     serviceSelectors:
-                      description: Services, by their labels, that may use the pool. One selector that
-                        matches is enough. With namespaces given too, both must hold.
+                      description: Selects the Services that can use the pool. Any selector may match.
+                        Namespace restrictions still apply.
                       type: array
                       items:
                         description: A label selector; what it lists must all hold. An empty one matches

@@ -26,8 +26,8 @@ spec:
           jsonPath: .status.serviceNamespace
       schema:
         openAPIV3Schema:
-          description: Shows to which BGP peers a node announces a Service. Written by the speaker of
-            that node.
+          description: Shows to which BGP peers a node announces a Service. Written by that node's
+            speaker.
           type: object
           properties:
             apiVersion:
@@ -64,8 +64,8 @@ spec:
                     - rule: self == oldSelf
                       message: Value is immutable
                 peers:
-                  description: Names of the BGPPeers that the Service's routes are handed to, whether
-                    or not the session is up.
+                  description: BGPPeers that should get the Service's routes, even if their sessions are
+                    down.
                   type: array
                   items:
                     type: string

@@ -14,27 +14,27 @@ metadata:
   labels:
     app: metallb
 rules:
-  # which Services want an address, and which hold one
+  # to find Services and their addresses
   - apiGroups: [""]
     resources: ["services"]
     verbs: ["list", "watch"]
-  # to write the address, and the annotation that names its pool
+  # to write the address and pool annotation
   - apiGroups: [""]
     resources: ["services/status"]
     verbs: ["patch"]
-  # labels, for pools that select namespaces
+  # to evaluate `namespaceSelectors`
   - apiGroups: [""]
     resources: ["namespaces"]
     verbs: ["list", "watch"]
-  # to assign their own addresses last, and to warn about unannounced addresses
+  # to avoid node IPs, and detect unannounced addresses
   - apiGroups: [""]
     resources: ["nodes"]
     verbs: ["list", "watch"]
-  # to inform the Service's user; patch counts repeats
+  # to report assignments and problems
   - apiGroups: [""]
     resources: ["events"]
     verbs: ["create", "patch"]
-  # to see whether the pools were deleted with their definition
+  # to detect that the CRD was recreated
   - apiGroups: ["apiextensions.k8s.io"]
     resources: ["customresourcedefinitions"]
     resourceNames: ["ipaddresspools.metallb.io"]
@@ -43,7 +43,7 @@ rules:
   - apiGroups: ["authentication.k8s.io"]
     resources: ["tokenreviews"]
     verbs: ["create"]
-  # to check whether it may read metrics
+  # to authorize a metrics scraper
   - apiGroups: ["authorization.k8s.io"]
     resources: ["subjectaccessreviews"]
     verbs: ["create"]
@@ -59,12 +59,12 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["bgpadvertisements"]
     verbs: ["list", "watch"]
-  # to give the API server the certificate of MetalLB's webhooks
+  # to set the webhooks' `caBundle`
   - apiGroups: ["admissionregistration.k8s.io"]
     resources: ["validatingwebhookconfigurations"]
     resourceNames: ["metallb-webhook-configuration"]
     verbs: ["list", "watch", "patch"]
-  # the same for the webhook that converts versions
+  # to set the conversion webhook's `caBundle`
   - apiGroups: ["apiextensions.k8s.io"]
     resources: ["customresourcedefinitions"]
     resourceNames: ["addresspools.metallb.io", "bgppeers.metallb.io"]
@@ -78,31 +78,31 @@ metadata:
   labels:
     app: metallb
 rules:
-  # to elect the controller that assigns addresses
+  # for leader election
   - apiGroups: ["coordination.k8s.io"]
     resources: ["leases"]
     verbs: ["create", "get", "list", "watch", "update"]
-  # the pools
+  # to read pools
   - apiGroups: ["metallb.io"]
     resources: ["ipaddresspools"]
     verbs: ["list", "watch"]
-  # the counters of each pool
+  # to update pool counters
   - apiGroups: ["metallb.io"]
     resources: ["ipaddresspools/status"]
     verbs: ["patch"]
-  # pools in their form before IPAddressPool
+  # to read legacy pools
   - apiGroups: ["metallb.io"]
     resources: ["addresspools"]
     verbs: ["list", "watch"]
-  # names that pools may use
+  # to resolve community names
   - apiGroups: ["metallb.io"]
     resources: ["communities"]
     verbs: ["list", "watch"]
-  # to warn about addresses that no node announces
+  # to detect unannounced addresses
   - apiGroups: ["metallb.io"]
     resources: ["l2advertisements"]
     verbs: ["list", "watch"]
-  # to warn about addresses that no node announces
+  # to detect unannounced addresses
   - apiGroups: ["metallb.io"]
     resources: ["bgpadvertisements"]
     verbs: ["list", "watch"]
@@ -110,12 +110,12 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates"]
     verbs: ["create"]
-  # to keep its own ConfigurationState; patch hands it to a new Pod
+  # to adopt the previous Pod's ConfigurationState
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates"]
     resourceNames: ["controller"]
     verbs: ["get", "patch"]
-  # its own, and the speakers' reports of addresses that other hosts use
+  # to watch its own state, and speakers' address conflicts
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates"]
     verbs: ["list", "watch"]
@@ -124,50 +124,50 @@ rules:
     resources: ["configurationstates/status"]
     resourceNames: ["controller"]
     verbs: ["patch"]
-  # the key that the speakers' gossip is encrypted with, and the last valid configuration
+  # to store the gossip key and last valid configuration
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["create"]
-  # to see whether that key is there
+  # to look for the gossip key
   - apiGroups: [""]
     resources: ["secrets"]
     resourceNames: ["memberlist"]
     verbs: ["get"]
-  # to make the Deployment that secret's owner
+  # to set the gossip Secret's owner
   - apiGroups: ["apps"]
     resources: ["deployments"]
     resourceNames: ["controller"]
     verbs: ["get"]
-  # to report that MetalLB's configuration before 0.13 is not read, whatever its name
+  # to warn about ConfigMaps for MetalLB before 0.13
   - apiGroups: [""]
     resources: ["configmaps"]
     verbs: ["list", "watch"]
-  # to make its own Pod the owner
+  # to set owner references
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["get"]
-  # to warn when no speaker is left to announce anything
+  # to detect missing speakers
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["list"]
-  # to report a BGPPeer that names a missing one
+  # to report missing BFDProfiles
   - apiGroups: ["metallb.io"]
     resources: ["bfdprofiles"]
     verbs: ["list", "watch"]
-  # to compare a new one with them, for its webhook
+  # for the webhooks
   - apiGroups: ["metallb.io"]
     resources: ["bgppeers"]
     verbs: ["list"]
-  # to report invalid ones, and BGPAdvertisements without a peer
+  # to report invalid or missing BGPPeers
   - apiGroups: ["metallb.io"]
     resources: ["bgppeers"]
     verbs: ["watch"]
-  # to keep the webhooks' certificate
+  # to store the webhooks' certificate
   - apiGroups: [""]
     resources: ["secrets"]
     resourceNames: ["metallb-webhook-cert"]
     verbs: ["list", "watch", "patch"]
-  # to save the last valid version of each configuration object
+  # to save the last valid configuration
   - apiGroups: [""]
     resources: ["secrets"]
     resourceNames: ["ferrolb-last-valid"]

@@ -14,19 +14,19 @@ metadata:
   labels:
     app: metallb
 rules:
-  # which addresses there are to announce
+  # to find addresses to announce
   - apiGroups: [""]
     resources: ["services"]
     verbs: ["list", "watch"]
-  # which nodes have an endpoint that works
+  # to find usable endpoints
   - apiGroups: ["discovery.k8s.io"]
     resources: ["endpointslices"]
     verbs: ["list", "watch"]
-  # labels and conditions of the nodes among which one is elected
+  # to find eligible nodes
   - apiGroups: [""]
     resources: ["nodes"]
     verbs: ["list", "watch"]
-  # to report which node announces; patch counts repeats
+  # to report announcements and problems
   - apiGroups: [""]
     resources: ["events"]
     verbs: ["create", "patch"]
@@ -34,7 +34,7 @@ rules:
   - apiGroups: ["authentication.k8s.io"]
     resources: ["tokenreviews"]
     verbs: ["create"]
-  # to check whether it may read metrics
+  # to authorize a metrics scraper
   - apiGroups: ["authorization.k8s.io"]
     resources: ["subjectaccessreviews"]
     verbs: ["create"]
@@ -47,44 +47,44 @@ metadata:
   labels:
     app: metallb
 rules:
-  # the pools
+  # to read pools
   - apiGroups: ["metallb.io"]
     resources: ["ipaddresspools"]
     verbs: ["list", "watch"]
-  # pools in their form before IPAddressPool
+  # to read legacy pools
   - apiGroups: ["metallb.io"]
     resources: ["addresspools"]
     verbs: ["list", "watch"]
-  # names that pools may use
+  # to resolve community names
   - apiGroups: ["metallb.io"]
     resources: ["communities"]
     verbs: ["list", "watch"]
-  # which pools are announced, and where
+  # to configure layer 2
   - apiGroups: ["metallb.io"]
     resources: ["l2advertisements"]
     verbs: ["list", "watch"]
-  # what is configured for BGP
+  # to configure BGP
   - apiGroups: ["metallb.io"]
     resources: ["bgppeers"]
     verbs: ["list", "watch"]
-  # what is configured for BGP
+  # to configure BGP
   - apiGroups: ["metallb.io"]
     resources: ["bgpadvertisements"]
     verbs: ["list", "watch"]
-  # what is configured for BGP
+  # to configure BGP
   - apiGroups: ["metallb.io"]
     resources: ["bfdprofiles"]
     verbs: ["list", "watch"]
-  # the last valid configuration; other Secrets once a BGPPeer has a `passwordSecret`
+  # to read the last valid configuration, and any `passwordSecret`
   - apiGroups: [""]
     resources: ["secrets"]
     verbs: ["list", "watch"]
-  # to report that raw configuration for FRR is not read
+  # to warn that `bgpextras` is ignored
   - apiGroups: [""]
     resources: ["configmaps"]
     resourceNames: ["bgpextras"]
     verbs: ["list", "watch"]
-  # one object for each Service announced over BGP; patch repairs its labels
+  # to record announced Services; patch repairs labels
   - apiGroups: ["metallb.io"]
     resources: ["servicebgpstatuses"]
     verbs: ["create", "delete", "list", "watch", "patch"]
@@ -92,11 +92,11 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["servicebgpstatuses/status"]
     verbs: ["patch"]
-  # frr-k8s's configuration, to avoid a second session with its routers
+  # to avoid duplicating frr-k8s's sessions
   - apiGroups: ["frrk8s.metallb.io"]
     resources: ["frrconfigurations"]
     verbs: ["list", "watch"]
-  # one object for each Service that the node announces; patch repairs its labels
+  # to record announced Services; patch repairs labels
   - apiGroups: ["metallb.io"]
     resources: ["servicel2statuses"]
     verbs: ["create", "delete", "list", "watch", "patch"]
@@ -104,7 +104,7 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["servicel2statuses/status"]
     verbs: ["patch"]
-  # to keep the node's own ConfigurationState; patch hands it to a new Pod
+  # to create or adopt the node's ConfigurationState
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates"]
     verbs: ["create", "get", "list", "watch", "patch"]
@@ -112,11 +112,11 @@ rules:
   - apiGroups: ["metallb.io"]
     resources: ["configurationstates/status"]
     verbs: ["patch"]
-  # where the other speakers are
+  # to find other speakers
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["list"]
-  # to make its own Pod the owner
+  # to set owner references
   - apiGroups: [""]
     resources: ["pods"]
     verbs: ["get"]

@@ -100,7 +100,7 @@ def test_without_the_right_to_write_statuses_services_wait_and_the_cause_is_logg
         line = wait_said(installation, "services/status", "patch")
         add = '- {apiGroups: [""], resources: ["services/status"], verbs: ["patch"]}'
         assert (line["add"], line["to"]) == (add, "ClusterRole")
-        assert line["effect"] == "no Service gets an address, none is taken back"
+        assert line["effect"] == "addresses are neither assigned nor removed"
         wait_until("the state says so", lambda: add in condition(installation).get("message", ""))
         assert condition(installation)["status"] == "False"
         wait_until("its Pod says so", lambda: add in told(installation))
@@ -134,7 +134,7 @@ def test_without_the_right_to_create_events_addresses_are_given(installation):
         line = wait_said(installation, "events", "create")
         assert line["to"] == "ClusterRole"
         assert cluster.events("silent") == []
-    assert "users get no events" in line["effect"]
+    assert "no events" in line["effect"]
 
 
 def test_without_the_right_to_write_pool_status_the_rest_goes_on(installation):
@@ -213,7 +213,7 @@ def test_without_the_right_to_read_passwords_one_line_names_it(installation):
         line = wait_said(installation, "secrets", "list")
         add = '- {apiGroups: [""], resources: ["secrets"], verbs: ["list"]}'
         assert (line["add"], line["to"]) == (add, "Role")
-        assert line["effect"] == "there is no session with a router that has a password"
+        assert line["effect"] == "BGPPeers with a `passwordSecret` get no session"
 
 
 @pytest.mark.rule("C-26")

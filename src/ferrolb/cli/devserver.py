@@ -44,7 +44,7 @@ Examples:
 @click.option(
     "--write-kubeconfig",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="File to write, whole, once the server answers.",
+    help="Written atomically once the server answers.",
 )
 @click.option(
     "--data",

@@ -43,7 +43,7 @@ Examples:
 @click.option(
     "--write-kubeconfig",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="File to write, whole, once the server answers.",
+    help="Written atomically once the server answers.",
 )
 @click.option(
     "--data",
@@ -54,7 +54,7 @@ Examples:
 @click.option(
     "--controllers",
     metavar="LIST",
-    help="Controllers to run, separated by commas; empty: none. A few without nodes by default.",
+    help="Controllers to run, separated by commas; empty: none. Default: some that need no nodes.",
 )
 @click.option("--node", "nodes", multiple=True, hidden=True, help="Name of a real node.")
 @click.option(

@@ -70,8 +70,7 @@ def command(*, asking: Asking, words: tuple[str, ...], connect: bool, at: str | 
     """Explain why a Service, address, pool, node or peer works or fails, and what to do.
 
     You can also pass just an address, a name, KIND/NAME, or a Service's NAMESPACE/NAME. The command
-    changes nothing, and also works with MetalLB. While `kubectl explain` describes a kind's fields,
-    this command examines one object.
+    changes nothing, and also works with MetalLB. Unlike `kubectl explain`, it examines one object.
     """
     words = tuple(word.strip().lower() for word in words)
     if len(words) not in {1, 2} or (len(words) == 2 and words[0] not in KINDS):

@@ -136,7 +136,7 @@ Examples:
     "service_networks",
     multiple=True,
     metavar="NETWORK",
-    help="Network that client and router look for on the segment; repeatable.",
+    help="CIDR that client and router treat as on-link; repeatable.",
 )
 @click.option("--log-level", default="info", show_default=True, help="Of controller and speakers.")
 @click.option("--no-controller", is_flag=True, help="Start no controller.")

@@ -80,8 +80,8 @@ def command(ctx: click.Context, /, **_params: object) -> None:
     for comparison. Both results include the client's own processing time. Failovers are timed on
     the wire.
 
-    Captured traffic must show that exactly one node answered for each address, and that this node
-    was eligible. Otherwise the command prints the violations and exits with 1.
+    Exactly one eligible node must answer for each address. Otherwise the command prints the
+    violations and exits with 1.
     """
     from ferrolb.sandbox.lab import LabError, Measured, run_measurement
 

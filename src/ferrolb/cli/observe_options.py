@@ -30,7 +30,7 @@ def observe_options(function: Callable[..., None]) -> Callable[..., None]:
     return click.option(
         "--observe",
         is_flag=True,
-        help="Change nothing; compare with the MetalLB in --namespace, by the flags of its Pods. "
+        help="Only compare decisions with the MetalLB in --namespace, using its Pods' flags. "
         "--port serves /summary, /metrics and the probes by plain HTTP.",
     )(function)
 

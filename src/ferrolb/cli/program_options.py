@@ -46,8 +46,8 @@ _OPTIONS: Final = (
     click.option(
         "--ignore-exclude-lb",
         is_flag=True,
-        help="Nodes labelled exclude-from-external-load-balancers announce too. For all speakers, "
-        "and for the controller, which otherwise warns that no node announces.",
+        help="Ignore the node label exclude-from-external-load-balancers. Set this on all "
+        "speakers, and on the controller to avoid false warnings.",
     ),
 )
 

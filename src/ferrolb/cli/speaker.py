@@ -142,7 +142,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     "--bgp-listen-port",
     type=click.IntRange(0, 65535),
     default=0,
-    help="Port on which routers may connect to this speaker, which dials them as well; 0 = none. "
+    help="Also accept incoming BGP connections on this port; 0 = off. "
     "179 needs CAP_NET_BIND_SERVICE.",
 )
 @click.option(
@@ -161,8 +161,8 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
 @click.option(
     "--ml-peers-prefer",
     is_flag=True,
-    help="Every speaker knows preferredNodeSelectors, also those that do not say so: MetalLB after "
-    "0.16.1, FerroLB's first release.",
+    help="Assume that all speakers support preferredNodeSelectors. Use beside MetalLB after "
+    "0.16.1, or FerroLB's first release.",
 )
 @click.option(
     "--failover-profile",

@@ -70,7 +70,7 @@ _OPTIONS: Final = (
     click.option(
         "--tls-cipher-suites",
         default="",
-        help="For TLS 1.2, by comma, as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.",
+        help="Comma-separated TLS 1.2 suites, like TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.",
     ),
     click.option(
         "--tls-curve-preferences",

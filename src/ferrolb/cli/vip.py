@@ -51,22 +51,22 @@ _LISTEN: Final = _flag(
 )
 _FLAGS: Final = (
     _flag("--address addresses", "The API's address; repeat it for the other family.", **_IPS),
-    _flag("--peer peers", "Each control-plane node's address; this one's is optional.", **_IPS),
+    _flag(
+        "--peer peers", "Repeat for each control-plane node; the local node is optional.", **_IPS
+    ),
     _flag("--key-file", "From `ferrolb vip key`.", default="/etc/ferrolb/vip.key", **_FILE),
     _flag("--interface", "By default the one in the address's subnet, or lo with BGP."),
     _flag("--gossip-port", "TCP and UDP.", type=click.IntRange(1, 65535), default=7948),
     _LISTEN,
     _flag("--api-server", "This node's API server.", type=LISTEN, default="127.0.0.1:6443"),
-    _flag(
-        "--api-timeout api_timeout_s", "After this, /readyz is asked again.", default="1s", **_TIME
-    ),
+    _flag("--api-timeout api_timeout_s", "Timeout of each /readyz request.", default="1s", **_TIME),
     _flag("--ca-file", "Its CA certificate.", default="/etc/kubernetes/pki/ca.crt", **_FILE),
     _flag("--client-cert", "For a server that refuses anonymous requests.", **_FILE),
     _flag("--client-key", "The key of that certificate.", **_FILE),
     _flag("--failover-time failover_s", "How long a node may be silent.", default="0.3s", **_TIME),
     _flag(
         "--restart-grace lifetime_s",
-        "Seconds for which the address outlasts this program; the same on all nodes.",
+        "Seconds to keep the address after `vip` stops. Must match on all nodes.",
         type=click.IntRange(3, 600),
         default=15,
     ),
@@ -76,7 +76,9 @@ _FLAGS: Final = (
         type=click.IntRange(0, 600),
         default=0,
     ),
-    _flag("--bgp-peer bgp_peers", "Announce to each such router instead of on layer 2.", **_IPS),
+    _flag(
+        "--bgp-peer bgp_peers", "Announce to this router instead of layer 2; repeatable.", **_IPS
+    ),
     _flag("--bgp-asn", "The nodes' AS.", **_ASN),
     _flag("--bgp-peer-asn", "The routers' AS.", **_ASN),
     _flag("--bgp-password-file", "Holds the sessions' TCP MD5 password.", **_FILE),
@@ -130,7 +132,7 @@ def key() -> None:
 @click.option(
     "--append-hash",
     is_flag=True,
-    help="Append a hash of the Pod to its name, so that it replaces a running one without a gap.",
+    help="Append a hash to the Pod's name, so that updates cause no outage.",
 )
 @click.pass_context
 def manifest(

@@ -23,15 +23,15 @@ _OPTIONS: Final = (
         "--webhook-mode",
         default="enabled",
         show_default=True,
-        help=f"One of {', '.join(MODES)}. The last assigns no addresses: it stands beside a "
-        "controller that does.",
+        help=f"One of {', '.join(MODES)}. With onlywebhook, another controller must assign the "
+        "addresses.",
     ),
     click.option(
         "--webhook-port",
         type=click.IntRange(1, 65535),
         default=9443,
         show_default=True,
-        help="Served once MetalLB's webhook configuration is there.",
+        help="Opened once the webhooks are registered.",
     ),
     click.option(
         "--webhook-secret",

@@ -37,7 +37,7 @@ spec:
           jsonPath: .spec.ebgpMultiHop
       schema:
         openAPIV3Schema:
-          description: A BGP router that nodes hold a session with.
+          description: A BGP router that nodes peer with.
           type: object
           properties:
             apiVersion:
@@ -80,19 +80,18 @@ spec:
                   minimum: 0
                   maximum: 16384
                 holdTime:
-                  description: How long the session survives without a message from the router. Written
-                    as a duration, for example 90s or 1m30s.
+                  description: How long the session survives without a message from the router. For
+                    example, 90s.
                   type: string
                 keepaliveTime:
-                  description: Time between two keepalive messages. Written as a duration, for example
-                    90s or 1m30s.
+                  description: Time between two keepalive messages. For example, 90s.
                   type: string
                 routerID:
-                  description: BGP identifier of our end, an IPv4 address.
+                  description: The node's BGP identifier, an IPv4 address.
                   type: string
                 nodeSelectors:
-                  description: Nodes that hold a session with this peer. One selector that matches is
-                    enough; without any, all nodes do.
+                  description: Selects the nodes that peer with this router. Any selector may match.
+                    Defaults to all nodes.
                   type: array
                   items:
                     description: A node selector; what it lists must all hold.
@@ -127,12 +126,10 @@ spec:
                         additionalProperties:
                           type: string
                 password:
-                  description: Password of the session (TCP MD5). It is readable by all users that may
-                    read this object.
+                  description: TCP MD5 password, visible to anyone who can read this object.
                   type: string
                 bfdProfile:
-                  description: Name of the BFDProfile that watches over the session; without it there
-                    is no BFD.
+                  description: Enables BFD with the named BFDProfile.
                   type: string
                 ebgpMultiHop:
                   description: Whether an external router may be more than one hop away.
@@ -160,7 +157,7 @@ spec:
           jsonPath: .spec.ebgpMultiHop
       schema:
         openAPIV3Schema:
-          description: A BGP router that nodes hold a session with.
+          description: A BGP router that nodes peer with.
           type: object
           properties:
             apiVersion:
@@ -178,13 +175,13 @@ spec:
                 - myASN
               properties:
                 myASN:
-                  description: AS number of our end of the session; zero is refused.
+                  description: The node's AS number; must not be zero.
                   type: integer
                   format: int64
                   minimum: 0
                   maximum: 4294967295
                 peerASN:
-                  description: AS number of the router. Give either this or dynamicASN.
+                  description: AS number of the router. Set either this or dynamicASN.
                   type: integer
                   format: int64
                   minimum: 0
@@ -196,18 +193,18 @@ spec:
                   minimum: 1
                   maximum: 4294967295
                 dynamicASN:
-                  description: 'Take the AS number that the router presents: internal accepts only our
-                    own, external only another one. Give either this or peerASN.'
+                  description: Accepts a router in the node's AS (internal), or in any other AS
+                    (external). Set either this or peerASN.
                   type: string
                   enum:
                     - internal
                     - external
                 peerAddress:
-                  description: Address of the router. Give either this or interface.
+                  description: Address of the router. Set either this or interface.
                   type: string
                 interface:
-                  description: Interface behind which the router is found by its link-local address (unnumbered
-                    session). Give either this or peerAddress.
+                  description: Interface for an unnumbered session, which uses the router's link-local
+                    address. Set either this or peerAddress.
                   type: string
                 sourceAddress:
                   description: Local address to connect from.
@@ -219,16 +216,14 @@ spec:
                   maximum: 16384
                   default: 179
                 holdTime:
-                  description: How long the session survives without a message from the router. Written
-                    as a duration, for example 90s or 1m30s.
+                  description: How long the session survives without a message from the router. For
+                    example, 90s.
                   type: string
                 keepaliveTime:
-                  description: Time between two keepalive messages. Written as a duration, for example
-                    90s or 1m30s.
+                  description: Time between two keepalive messages. For example, 90s.
                   type: string
                 connectTime:
-                  description: Time to wait between two attempts to connect, in whole seconds. Written
-                    as a duration, for example 90s or 1m30s.
+                  description: Time between connection attempts, in whole seconds. For example, 90s.
                   type: string
                   x-kubernetes-validations:
                     - rule: duration(self) >= duration('1s') && duration(self).getSeconds() <= 65535
@@ -236,11 +231,11 @@ spec:
                     - rule: duration(self).getMilliseconds() % 1000 == 0
                       message: connect time should contain a whole number of seconds
                 routerID:
-                  description: BGP identifier of our end, an IPv4 address.
+                  description: The node's BGP identifier, an IPv4 address.
                   type: string
                 nodeSelectors:
-                  description: Nodes that hold a session with this peer. One selector that matches is
-                    enough; without any, all nodes do.
+                  description: Selects the nodes that peer with this router. Any selector may match.
+                    Defaults to all nodes.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -277,12 +272,11 @@ spec:
                         additionalProperties:
                           type: string
                 password:
-                  description: Password of the session (TCP MD5). It is readable by all users that may
-                    read this object.
+                  description: TCP MD5 password, visible to anyone who can read this object.
                   type: string
                 passwordSecret:
-                  description: 'Secret with the password of the session: type kubernetes.io/basic-auth,
-                    key password, in the namespace of this object. Give either this or password.'
+                  description: A kubernetes.io/basic-auth Secret in this namespace. Its `password` key
+                    holds the TCP MD5 password. Set either this or password.
                   type: object
                   x-kubernetes-map-type: atomic
                   properties:
@@ -290,16 +284,13 @@ spec:
                       description: Name of the Secret.
                       type: string
                     namespace:
-                      description: Namespace of the Secret; only the namespace of this object is looked
-                        at.
+                      description: The Secret must be in the BGPPeer's namespace.
                       type: string
                 bfdProfile:
-                  description: Name of the BFDProfile that watches over the session; without it there
-                    is no BFD.
+                  description: Enables BFD with the named BFDProfile.
                   type: string
                 enableGracefulRestart:
-                  description: Whether the router is asked to keep our routes while a speaker restarts.
-                    Fixed once set.
+                  description: Asks the router to keep the routes while a speaker restarts. Immutable.
                   type: boolean
                   x-kubernetes-validations:
                     - rule: self == oldSelf
@@ -308,15 +299,15 @@ spec:
                   description: Whether an external router may be more than one hop away.
                   type: boolean
                 vrf:
-                  description: VRF that the session belongs to; without it the default one.
+                  description: The session's VRF, if any.
                   type: string
                 disableMP:
-                  description: 'Whether only the address family of the session itself is exchanged. Deprecated,
-                    without effect: it is so unless dualStackAddressFamily is true.'
+                  description: Deprecated and ignored. A session carries only its own IP family unless
+                    dualStackAddressFamily is true.
                   type: boolean
                   default: false
                 dualStackAddressFamily:
-                  description: Whether routes of both address families are exchanged over this one session.
+                  description: Sends both IPv4 and IPv6 routes over this session.
                   type: boolean
                   default: false
             status:

@@ -16,7 +16,7 @@ spec:
       storage: true
       schema:
         openAPIV3Schema:
-          description: Names for BGP communities, to be used in place of their values in BGPAdvertisements.
+          description: Defines names for BGP communities, for use in BGPAdvertisements.
           type: object
           properties:
             apiVersion:
@@ -32,8 +32,7 @@ spec:
               type: object
               properties:
                 communities:
-                  description: Names and what they stand for. A name may be defined only once, in all
-                    objects of this kind together.
+                  description: Named communities. Names must be unique across all Community objects.
                   type: array
                   items:
                     description: A name for a community.
@@ -43,8 +42,8 @@ spec:
                         description: The name.
                         type: string
                       value:
-                        description: 'What it stands for: a standard community (65535:65282) or a large
-                          one (large:65000:1:2).'
+                        description: A standard community (65535:65282) or a large one
+                          (large:65000:1:2).
                         type: string
             status:
               description: Nothing is reported here for this kind.

@@ -24,8 +24,8 @@ spec:
       deprecationWarning: metallb.io v1alpha1 AddressPool is deprecated
       schema:
         openAPIV3Schema:
-          description: 'A pool of addresses together with the way it is announced. An older kind: use
-            IPAddressPool with L2Advertisement or BGPAdvertisement instead.'
+          description: A legacy kind that combines a pool and its advertisement. Use IPAddressPool with
+            L2Advertisement or BGPAdvertisement instead.
           type: object
           required:
             - spec
@@ -52,46 +52,44 @@ spec:
                     - layer2
                     - bgp
                 addresses:
-                  description: The addresses of the pool, used in this order. Each entry is a CIDR (192.0.2.0/24)
-                    or a range with both ends included (192.0.2.10-192.0.2.20). No address may be in two
-                    entries or two pools of either kind.
+                  description: The pool's addresses, in order of use. Each entry is a CIDR
+                    (192.0.2.0/24) or an inclusive range (192.0.2.10-192.0.2.20). Entries must not
+                    overlap, even across pools.
                   type: array
                   items:
                     type: string
                 autoAssign:
-                  description: Whether Services that ask for nothing particular may be given addresses
-                    of this pool.
+                  description: If false, a Service must request this pool or one of its addresses.
                   type: boolean
                   default: true
                 bgpAdvertisements:
-                  description: BGP routes made for each address, one for each entry, from all nodes to
-                    all peers. Only with protocol bgp; without any, each address is announced once with
-                    the default values.
+                  description: Requires protocol bgp. Each entry advertises the addresses from all nodes
+                    to all peers. If omitted, each address gets a host route.
                   type: array
                   items:
                     description: One BGP route for each address.
                     type: object
                     properties:
                       aggregationLength:
-                        description: Length of the IPv4 prefix that is announced; shorter than 32 covers
-                          neighbouring addresses as well.
+                        description: Prefix length of IPv4 routes. Values below 32 produce aggregate
+                          routes.
                         type: integer
                         format: int32
                         minimum: 1
                         default: 32
                       aggregationLengthV6:
-                        description: Length of the IPv6 prefix that is announced.
+                        description: Prefix length of IPv6 routes.
                         type: integer
                         format: int32
                         default: 128
                       communities:
-                        description: 'BGP communities to put on the route: a value such as 65535:65282,
-                          or the name of an alias.'
+                        description: 'Communities to attach: a value such as 65535:65282, or the name of
+                          an alias.'
                         type: array
                         items:
                           type: string
                       localPref:
-                        description: LOCAL_PREF of the route, used towards internal peers; higher wins.
+                        description: LOCAL_PREF for iBGP peers; higher wins.
                         type: integer
                         format: int32
             status:
@@ -106,8 +104,8 @@ spec:
       deprecationWarning: metallb.io v1beta1 AddressPool is deprecated, consider using IPAddressPool
       schema:
         openAPIV3Schema:
-          description: 'A pool of addresses together with the way it is announced. An older kind: use
-            IPAddressPool with L2Advertisement or BGPAdvertisement instead.'
+          description: A legacy kind that combines a pool and its advertisement. Use IPAddressPool with
+            L2Advertisement or BGPAdvertisement instead.
           type: object
           required:
             - spec
@@ -134,46 +132,44 @@ spec:
                     - layer2
                     - bgp
                 addresses:
-                  description: The addresses of the pool, used in this order. Each entry is a CIDR (192.0.2.0/24)
-                    or a range with both ends included (192.0.2.10-192.0.2.20). No address may be in two
-                    entries or two pools of either kind.
+                  description: The pool's addresses, in order of use. Each entry is a CIDR
+                    (192.0.2.0/24) or an inclusive range (192.0.2.10-192.0.2.20). Entries must not
+                    overlap, even across pools.
                   type: array
                   items:
                     type: string
                 autoAssign:
-                  description: Whether Services that ask for nothing particular may be given addresses
-                    of this pool.
+                  description: If false, a Service must request this pool or one of its addresses.
                   type: boolean
                   default: true
                 bgpAdvertisements:
-                  description: BGP routes made for each address, one for each entry, from all nodes to
-                    all peers. Only with protocol bgp; without any, each address is announced once with
-                    the default values.
+                  description: Requires protocol bgp. Each entry advertises the addresses from all nodes
+                    to all peers. If omitted, each address gets a host route.
                   type: array
                   items:
                     description: One BGP route for each address.
                     type: object
                     properties:
                       aggregationLength:
-                        description: Length of the IPv4 prefix that is announced; shorter than 32 covers
-                          neighbouring addresses as well.
+                        description: Prefix length of IPv4 routes. Values below 32 produce aggregate
+                          routes.
                         type: integer
                         format: int32
                         minimum: 1
                         default: 32
                       aggregationLengthV6:
-                        description: Length of the IPv6 prefix that is announced.
+                        description: Prefix length of IPv6 routes.
                         type: integer
                         format: int32
                         default: 128
                       communities:
-                        description: 'BGP communities to put on the route: a value such as 65535:65282,
-                          or the name of an alias.'
+                        description: 'Communities to attach: a value such as 65535:65282, or the name of
+                          an alias.'
                         type: array
                         items:
                           type: string
                       localPref:
-                        description: LOCAL_PREF of the route, used towards internal peers; higher wins.
+                        description: LOCAL_PREF for iBGP peers; higher wins.
                         type: integer
                         format: int32
             status:

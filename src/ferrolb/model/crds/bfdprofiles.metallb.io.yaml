@@ -29,8 +29,7 @@ spec:
           jsonPath: .spec.detectMultiplier
       schema:
         openAPIV3Schema:
-          description: Settings of BFD sessions, which notice within fractions of a second that a BGP
-            router is gone.
+          description: Settings for BFD, which quickly detects a failed BGP peer.
           type: object
           properties:
             apiVersion:
@@ -46,42 +45,37 @@ spec:
               type: object
               properties:
                 receiveInterval:
-                  description: Shortest interval between packets that we can receive, in milliseconds;
-                    300 unless given.
+                  description: Minimum interval between received packets, in milliseconds; default 300.
                   type: integer
                   format: int32
                   minimum: 10
                   maximum: 60000
                 transmitInterval:
-                  description: Shortest interval between packets that we want to send, in milliseconds;
-                    300 unless given.
+                  description: Minimum interval between sent packets, in milliseconds; default 300.
                   type: integer
                   format: int32
                   minimum: 10
                   maximum: 60000
                 detectMultiplier:
-                  description: Number of packets that may be missing before the session counts as down.
+                  description: The session fails after this many missed packets.
                   type: integer
                   format: int32
                   minimum: 2
                   maximum: 255
                 echoInterval:
-                  description: Shortest interval between echo packets that we can handle, in milliseconds;
-                    50 unless given.
+                  description: Minimum interval between echo packets, in milliseconds; default 50.
                   type: integer
                   format: int32
                   minimum: 10
                   maximum: 60000
                 echoMode:
-                  description: Whether echo packets are used. Not possible between link-local
-                    addresses, nor over more than one hop.
+                  description: Enables echo packets, except on link-local and multihop sessions.
                   type: boolean
                 passiveMode:
-                  description: Whether we wait for the router to send the first packet.
+                  description: The node waits for the router to send the first packet.
                   type: boolean
                 minimumTtl:
-                  description: Lowest TTL that a received packet may have; for sessions over more than
-                    one hop.
+                  description: Lowest TTL accepted on multihop sessions.
                   type: integer
                   format: int32
                   minimum: 1

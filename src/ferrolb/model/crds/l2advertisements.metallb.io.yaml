@@ -47,13 +47,13 @@ spec:
               type: object
               properties:
                 ipAddressPools:
-                  description: Names of the IPAddressPools to announce. A name that no pool has is ignored.
+                  description: Names of the IPAddressPools to announce. Unknown names are ignored.
                   type: array
                   items:
                     type: string
                 ipAddressPoolSelectors:
-                  description: IPAddressPools to announce, by their labels. One selector that matches
-                    is enough. With neither names nor selectors all pools are announced.
+                  description: Selects the IPAddressPools to announce. Any selector may match. If you
+                    omit both this and ipAddressPools, all pools are announced.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -90,8 +90,8 @@ spec:
                         additionalProperties:
                           type: string
                 nodeSelectors:
-                  description: Nodes that announce, by their labels. One selector that matches is enough;
-                    without any, all nodes do.
+                  description: Selects the nodes that announce. Any selector may match. Defaults to all
+                    nodes.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -128,14 +128,14 @@ spec:
                         additionalProperties:
                           type: string
                 interfaces:
-                  description: Network interfaces that answer; without any, all interfaces do. An interface
-                    that a node does not have is ignored there.
+                  description: Interfaces to announce on. Each node ignores interfaces that it lacks.
+                    Defaults to all interfaces.
                   type: array
                   items:
                     type: string
                 serviceSelectors:
-                  description: Services to announce, by their labels, among those with an address of these
-                    pools; without any, all of them. Not for addresses that several Services share.
+                  description: Selects which of the pools' Services to announce. Defaults to all. If
+                    set, shared addresses are not announced.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -172,8 +172,8 @@ spec:
                         additionalProperties:
                           type: string
                 preferredNodeSelectors:
-                  description: Nodes to be preferred among those that may announce. Weights of all matching
-                    entries add up; the node with the highest sum answers.
+                  description: Ranks the eligible nodes. The node with the highest total weight
+                    announces.
                   type: array
                   items:
                     description: A preference and how much it counts.

@@ -26,8 +26,8 @@ spec:
           jsonPath: .status.serviceNamespace
       schema:
         openAPIV3Schema:
-          description: Shows which node answers for a Service on the local network. Written by the speaker
-            of that node.
+          description: Shows which node answers for a Service on the local network. Written by that
+            node's speaker.
           type: object
           properties:
             apiVersion:

@@ -95,14 +95,12 @@ def _everywhere(
     )
 
 
-_WAITS: Final = "the program waits, is not ready, and changes nothing"
-_NO_STATE: Final = "no ConfigurationState, or an outdated one; the rest goes on"
-_NO_BGP_STATUS: Final = "ServiceBGPStatus objects are missing or wrong; addresses are announced"
+_WAITS: Final = "the program stays unready and idle"
+_NO_STATE: Final = "the ConfigurationState is missing or outdated"
+_NO_BGP_STATUS: Final = "ServiceBGPStatus objects are missing or wrong"
 _NO_METRICS: Final = "metrics on port 9120 are refused with 503"
-_NO_OWNER: Final = "what the program writes has no owner, and stays when its Pod goes"
-_NO_WEBHOOKS: Final = (
-    "where MetalLB's webhooks are installed, pools and advertisements cannot be made or changed"
-)
+_NO_OWNER: Final = "status objects are not garbage-collected with the Pod"
+_NO_WEBHOOKS: Final = "with MetalLB's webhooks, you cannot apply pools or advertisements"
 
 
 def _metrics(program: Program) -> tuple[Rule, Rule]:
@@ -120,7 +118,7 @@ def _metrics(program: Program) -> tuple[Rule, Rule]:
             "subjectaccessreviews",
             "create",
             group="authorization.k8s.io",
-            use="to check whether it may read metrics",
+            use="to authorize a metrics scraper",
             without=_NO_METRICS,
         ),
     )
@@ -131,71 +129,71 @@ RULES: Final = (
         Program.CONTROLLER,
         "services",
         *_FOLLOW,
-        use="which Services want an address, and which hold one",
+        use="to find Services and their addresses",
         without=_WAITS,
     ),
     _everywhere(
         Program.CONTROLLER,
         "services/status",
         "patch",
-        use="to write the address, and the annotation that names its pool",
-        without="no Service gets an address, none is taken back",
+        use="to write the address and pool annotation",
+        without="addresses are neither assigned nor removed",
     ),
     _everywhere(
         Program.CONTROLLER,
         "namespaces",
         *_FOLLOW,
-        use="labels, for pools that select namespaces",
+        use="to evaluate `namespaceSelectors`",
         without=_WAITS,
     ),
     _everywhere(
         Program.CONTROLLER,
         "nodes",
         *_FOLLOW,
-        use="to assign their own addresses last, and to warn about unannounced addresses",
-        without="their addresses are assigned like any other, and `notAnnounced` is not written "
-        "(without `watch`: both a minute late)",
+        use="to avoid node IPs, and detect unannounced addresses",
+        without="node IPs are not avoided, and `notAnnounced` is not reported (without `watch`: "
+        "Node changes arrive a minute late)",
     ),
     _everywhere(
         Program.CONTROLLER,
         "events",
         "create",
         "patch",
-        use="to inform the Service's user; patch counts repeats",
-        without="users get no events (without `patch`: repeats are not counted)",
+        use="to report assignments and problems",
+        without="no events (without `patch`: repeats are not counted)",
     ),
     _controller(
         "leases",
         *_ELECT,
         group=_COORDINATION,
-        use="to elect the controller that assigns addresses",
-        without="a single controller works; a second one assigns nothing while the first runs",
+        use="for leader election",
+        without="controllers use a Secret as their lock",
     ),
-    _controller("ipaddresspools", *_FOLLOW, use="the pools", without=_WAITS),
+    _controller("ipaddresspools", *_FOLLOW, use="to read pools", without=_WAITS),
     _controller(
         "ipaddresspools/status",
         "patch",
-        use="the counters of each pool",
-        without="the counters in the pools' status are not up to date; the rest goes on",
+        use="to update pool counters",
+        without="the pools' counters are outdated",
     ),
     _controller(
         "addresspools",
         *_FOLLOW,
-        use="pools in their form before IPAddressPool",
-        without="such pools are ignored without a warning, as MetalLB's roles lack it",
+        use="to read legacy pools",
+        without="AddressPools are silently ignored",
     ),
-    _controller("communities", *_FOLLOW, use="names that pools may use", without=_WAITS),
+    _controller("communities", *_FOLLOW, use="to resolve community names", without=_WAITS),
     _controller(
         "l2advertisements",
         *_FOLLOW,
-        use="to warn about addresses that no node announces",
-        without="the event `notAnnounced` is not written",
+        use="to detect unannounced addresses",
+        without="no `notAnnounced` events",
     ),
     _controller(
         "bgpadvertisements",
         *_FOLLOW,
-        use="to warn about addresses that no node announces",
-        without="the event `notAnnounced` is not written",
+        use="to detect unannounced addresses",
+        without="no `notAnnounced` events",
     ),
     _controller(
         "configurationstates",
@@ -209,14 +207,14 @@ RULES: Final = (
         resource="configurationstates",
         names=("controller",),
         verbs=("get", "patch"),
-        use="to keep its own ConfigurationState; patch hands it to a new Pod",
+        use="to adopt the previous Pod's ConfigurationState",
         without=_NO_STATE,
     ),
     _controller(
         "configurationstates",
         *_FOLLOW,
-        use="its own, and the speakers' reports of addresses that other hosts use",
-        without="such addresses are not replaced",
+        use="to watch its own state, and speakers' address conflicts",
+        without="conflicting addresses are not replaced",
     ),
     Rule(
         program=Program.CONTROLLER,
@@ -225,8 +223,9 @@ RULES: Final = (
         names=("ipaddresspools.metallb.io",),
         verbs=("get",),
         is_namespaced=False,
-        use="to see whether the pools were deleted with their definition",
-        without="a controller that starts between its return and theirs removes all addresses",
+        use="to detect that the CRD was recreated",
+        without="a starting controller removes all addresses if the CRD is restored but the pools "
+        "are not",
     ),
     Rule(
         program=Program.CONTROLLER,
@@ -241,16 +240,16 @@ RULES: Final = (
         "secrets",
         "create",
         group="",
-        use="the key that the speakers' gossip is encrypted with, and the last valid configuration",
-        without="the secret is not created, the controller not ready; addresses are assigned",
+        use="to store the gossip key and last valid configuration",
+        without="no gossip key; the controller is unready, but assigns addresses",
     ),
     Rule(
         program=Program.CONTROLLER,
         resource="secrets",
         names=("memberlist",),
         verbs=("get",),
-        use="to see whether that key is there",
-        without="the secret is not created, the controller not ready; addresses are assigned",
+        use="to look for the gossip key",
+        without="no gossip key; the controller is unready, but assigns addresses",
     ),
     Rule(
         program=Program.CONTROLLER,
@@ -258,23 +257,23 @@ RULES: Final = (
         resource="deployments",
         names=("controller",),
         verbs=("get",),
-        use="to make the Deployment that secret's owner",
-        without="the secret is not created, the controller not ready; addresses are assigned",
+        use="to set the gossip Secret's owner",
+        without="no gossip key; the controller is unready, but assigns addresses",
     ),
     Rule(
         program=Program.CONTROLLER,
         resource="configmaps",
         verbs=_FOLLOW,
-        use="to report that MetalLB's configuration before 0.13 is not read, whatever its name",
-        without="it is not reported",
+        use="to warn about ConfigMaps for MetalLB before 0.13",
+        without="no warning about the ConfigMap",
     ),
-    _controller("pods", "get", group="", use="to make its own Pod the owner", without=_NO_OWNER),
+    _controller("pods", "get", group="", use="to set owner references", without=_NO_OWNER),
     _controller(
         "pods",
         "list",
         group="",
-        use="to warn when no speaker is left to announce anything",
-        without="the event `notAnnounced` is not written where all speakers are gone",
+        use="to detect missing speakers",
+        without="no `notAnnounced` events if all speakers disappear",
     ),
     *_metrics(Program.CONTROLLER),
     *(
@@ -284,43 +283,43 @@ RULES: Final = (
             *_FOLLOW,
             group=METALLB,
             use="to report objects in the wrong namespace",
-            without="they are ignored without an event",
+            without="misplaced objects are silently ignored",
         )
         for resource in _ALSO_ELSEWHERE
     ),
     _controller(
         "bfdprofiles",
         *_FOLLOW,
-        use="to report a BGPPeer that names a missing one",
-        without="only the speakers' ConfigurationStates report it",
+        use="to report missing BFDProfiles",
+        without="only speakers report a missing BFDProfile",
     ),
     _controller(
         "bgppeers",
         "list",
-        use="to compare a new one with them, for its webhook",
-        without="a BGPPeer is judged by itself, and a BFDProfile that one uses may be deleted",
+        use="for the webhooks",
+        without="webhooks allow conflicting BGPPeers, and deleting a BFDProfile in use",
     ),
     _controller(
         "bgppeers",
         "watch",
-        use="to report invalid ones, and BGPAdvertisements without a peer",
-        without="invalid ones are reported a minute late, missing ones not at all",
+        use="to report invalid or missing BGPPeers",
+        without="invalid BGPPeers are reported a minute late, and missing ones never",
     ),
     Rule(
         program=Program.CONTROLLER,
         resource="secrets",
         names=("metallb-webhook-cert",),
         verbs=(*_FOLLOW, "patch"),
-        use="to keep the webhooks' certificate",
-        without="each start brings a new certificate",
+        use="to store the webhooks' certificate",
+        without="each start generates a new certificate",
     ),
     Rule(
         program=Program.CONTROLLER,
         resource="secrets",
         names=(LAST_VALID_NAME,),
         verbs=(*_FOLLOW, "patch"),
-        use="to save the last valid version of each configuration object",
-        without="an invalid object is served only until the speakers restart, which they report",
+        use="to save the last valid configuration",
+        without="an invalid object stops working when the speakers restart",
     ),
     Rule(
         program=Program.CONTROLLER,
@@ -329,7 +328,7 @@ RULES: Final = (
         names=("metallb-webhook-configuration",),
         verbs=(*_FOLLOW, "patch"),
         is_namespaced=False,
-        use="to give the API server the certificate of MetalLB's webhooks",
+        use="to set the webhooks' `caBundle`",
         without=_NO_WEBHOOKS,
     ),
     Rule(
@@ -339,14 +338,14 @@ RULES: Final = (
         names=("addresspools.metallb.io", "bgppeers.metallb.io"),
         verbs=(*_FOLLOW, "patch"),
         is_namespaced=False,
-        use="the same for the webhook that converts versions",
-        without="where MetalLB's definitions are, BGPPeers of v1beta1 cannot be read or created",
+        use="to set the conversion webhook's `caBundle`",
+        without="with MetalLB's CRDs, v1beta1 BGPPeers cannot be read or created",
     ),
     _everywhere(
         Program.SPEAKER,
         "services",
         *_FOLLOW,
-        use="which addresses there are to announce",
+        use="to find addresses to announce",
         without=_WAITS,
     ),
     _everywhere(
@@ -354,14 +353,14 @@ RULES: Final = (
         "endpointslices",
         *_FOLLOW,
         group="discovery.k8s.io",
-        use="which nodes have an endpoint that works",
+        use="to find usable endpoints",
         without=_WAITS,
     ),
     _everywhere(
         Program.SPEAKER,
         "nodes",
         *_FOLLOW,
-        use="labels and conditions of the nodes among which one is elected",
+        use="to find eligible nodes",
         without=_WAITS,
     ),
     _everywhere(
@@ -369,26 +368,24 @@ RULES: Final = (
         "events",
         "create",
         "patch",
-        use="to report which node announces; patch counts repeats",
-        without="users get no events (without `patch`: repeats are not counted)",
+        use="to report announcements and problems",
+        without="no events (without `patch`: repeats are not counted)",
     ),
-    _speaker("ipaddresspools", *_FOLLOW, use="the pools", without=_WAITS),
+    _speaker("ipaddresspools", *_FOLLOW, use="to read pools", without=_WAITS),
     _speaker(
         "addresspools",
         *_FOLLOW,
-        use="pools in their form before IPAddressPool",
-        without="such pools are ignored without a warning, as MetalLB's roles lack it",
+        use="to read legacy pools",
+        without="AddressPools are silently ignored",
     ),
-    _speaker("communities", *_FOLLOW, use="names that pools may use", without=_WAITS),
-    _speaker(
-        "l2advertisements", *_FOLLOW, use="which pools are announced, and where", without=_WAITS
-    ),
+    _speaker("communities", *_FOLLOW, use="to resolve community names", without=_WAITS),
+    _speaker("l2advertisements", *_FOLLOW, use="to configure layer 2", without=_WAITS),
     *(
         _speaker(
             resource,
             *_FOLLOW,
-            use="what is configured for BGP",
-            without=f"with frr-k8s {_WAITS}; else routers get no routes",
+            use="to configure BGP",
+            without=f"no routes; with frr-k8s, {_WAITS}",
         )
         for resource in ("bgppeers", "bgpadvertisements", "bfdprofiles")
     ),
@@ -396,16 +393,16 @@ RULES: Final = (
         "secrets",
         *_FOLLOW,
         group="",
-        use="the last valid configuration; other Secrets once a BGPPeer has a `passwordSecret`",
-        without="there is no session with a router that has a password",
+        use="to read the last valid configuration, and any `passwordSecret`",
+        without="BGPPeers with a `passwordSecret` get no session",
     ),
     Rule(
         program=Program.SPEAKER,
         resource="configmaps",
         names=("bgpextras",),
         verbs=_FOLLOW,
-        use="to report that raw configuration for FRR is not read",
-        without="it is not reported",
+        use="to warn that `bgpextras` is ignored",
+        without="no warning about the ConfigMap",
     ),
     _speaker(
         "servicebgpstatuses",
@@ -413,7 +410,7 @@ RULES: Final = (
         "delete",
         *_FOLLOW,
         "patch",
-        use="one object for each Service announced over BGP; patch repairs its labels",
+        use="to record announced Services; patch repairs labels",
         without=_NO_BGP_STATUS,
     ),
     _speaker(
@@ -426,8 +423,8 @@ RULES: Final = (
         "frrconfigurations",
         *_FOLLOW,
         group=FRR_K8S,
-        use="frr-k8s's configuration, to avoid a second session with its routers",
-        without="with frr-k8s routes do not change; else both may connect to a router",
+        use="to avoid duplicating frr-k8s's sessions",
+        without="routers may get duplicate sessions; in frr-k8s mode, routes do not change",
     ),
     _speaker(
         "servicel2statuses",
@@ -435,14 +432,14 @@ RULES: Final = (
         "delete",
         *_FOLLOW,
         "patch",
-        use="one object for each Service that the node announces; patch repairs its labels",
-        without="ServiceL2Status objects are missing or wrong; addresses are announced",
+        use="to record announced Services; patch repairs labels",
+        without="ServiceL2Status objects are missing or wrong",
     ),
     _speaker(
         "servicel2statuses/status",
         "patch",
         use="to report which node announces, and on which interfaces",
-        without="ServiceL2Status objects are missing or wrong; addresses are announced",
+        without="ServiceL2Status objects are missing or wrong",
     ),
     _speaker(
         "configurationstates",
@@ -450,7 +447,7 @@ RULES: Final = (
         "get",
         *_FOLLOW,
         "patch",
-        use="to keep the node's own ConfigurationState; patch hands it to a new Pod",
+        use="to create or adopt the node's ConfigurationState",
         without=_NO_STATE,
     ),
     _speaker(
@@ -463,10 +460,10 @@ RULES: Final = (
         "pods",
         "list",
         group="",
-        use="where the other speakers are",
+        use="to find other speakers",
         without="a speaker announces nothing until another one has found it",
     ),
-    _speaker("pods", "get", group="", use="to make its own Pod the owner", without=_NO_OWNER),
+    _speaker("pods", "get", group="", use="to set owner references", without=_NO_OWNER),
     *_metrics(Program.SPEAKER),
 )
 """The rights that controller and speaker always get. List only rights that they use."""
@@ -477,7 +474,7 @@ RULES_OF_FRR_K8S: Final = (
         "create",
         "update",
         group=FRR_K8S,
-        use="to give frr-k8s what the node announces; it replaces the whole spec, as MetalLB does",
+        use="to configure frr-k8s, replacing the whole spec",
         without="routes do not change",
     ),
     _everywhere(
@@ -485,9 +482,9 @@ RULES_OF_FRR_K8S: Final = (
         "frrnodestates",
         *_FOLLOW,
         group=FRR_K8S,
-        use="to report what frr-k8s, or FRR, has not loaded",
-        without="what they refuse after the write counts as announced; `ferrolb.io/bgpServed` "
-        "says that it is not known, as MetalLB's roles lack this",
+        use="to detect rejected configuration",
+        without="rejected routes appear announced; `ferrolb.io/bgpServed` says that the result is "
+        "unknown",
     ),
 )
 """The additional rights that the speaker needs with frr-k8s."""

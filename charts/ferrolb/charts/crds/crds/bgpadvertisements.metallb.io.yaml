@@ -52,35 +52,35 @@ spec:
                     used together with default aggregationLength (32) and aggregationLengthV6 (128)
               properties:
                 aggregationLength:
-                  description: Length of the IPv4 prefix that is announced; shorter than 32 covers neighbouring
-                    addresses as well. It may not be shorter than the pool's own prefixes.
+                  description: Prefix length of IPv4 routes. Values below 32 produce aggregate routes.
+                    An aggregate cannot exceed the pool's CIDR.
                   type: integer
                   format: int32
                   minimum: 1
                   default: 32
                 aggregationLengthV6:
-                  description: Length of the IPv6 prefix that is announced.
+                  description: Prefix length of IPv6 routes.
                   type: integer
                   format: int32
                   default: 128
                 localPref:
-                  description: LOCAL_PREF of the route, used towards internal peers; higher wins.
+                  description: LOCAL_PREF for iBGP peers; higher wins.
                   type: integer
                   format: int32
                 communities:
-                  description: 'BGP communities to put on the route: a standard value (65535:65282), a
-                    large one (large:65000:1:2), or the name of an alias of a Community object.'
+                  description: 'Communities to attach: a standard value (65535:65282), a large one
+                    (large:65000:1:2), or a name from a Community object.'
                   type: array
                   items:
                     type: string
                 ipAddressPools:
-                  description: Names of the IPAddressPools to announce. A name that no pool has is ignored.
+                  description: Names of the IPAddressPools to announce. Unknown names are ignored.
                   type: array
                   items:
                     type: string
                 ipAddressPoolSelectors:
-                  description: IPAddressPools to announce, by their labels. One selector that matches
-                    is enough. With neither names nor selectors all pools are announced.
+                  description: Selects the IPAddressPools to announce. Any selector may match. If you
+                    omit both this and ipAddressPools, all pools are announced.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -117,8 +117,8 @@ spec:
                         additionalProperties:
                           type: string
                 nodeSelectors:
-                  description: Nodes that announce, by their labels. One selector that matches is enough;
-                    without any, all nodes do.
+                  description: Selects the nodes that announce. Any selector may match. Defaults to all
+                    nodes.
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.
@@ -155,14 +155,13 @@ spec:
                         additionalProperties:
                           type: string
                 peers:
-                  description: Names of the BGPPeers that get the route; without any, all do.
+                  description: BGPPeers that get the routes. Defaults to all.
                   type: array
                   items:
                     type: string
                 serviceSelectors:
-                  description: Services to announce, by their labels, among those with an address of these
-                    pools; without any, all of them. Only together with single-address routes (aggregation
-                    lengths 32 and 128).
+                  description: Selects which of the pools' Services to announce. Defaults to all.
+                    Requires host routes (aggregation lengths 32 and 128).
                   type: array
                   items:
                     description: A label selector; what it lists must all hold. An empty one matches everything.

@@ -49,7 +49,7 @@ NOT_READABLE = Entry(
     Severity.UNKNOWN,
     (),
     "the answer is not known: {why}",
-    meaning="RBAC hides an object that the answer needs, or it is not published.",
+    meaning="A required object is hidden by RBAC, or not published.",
     remedy="Ask for [the troubleshooting roles](rbac.md#people).",
 )
 CAUSE_UNKNOWN = NOT_READABLE.variant("the cause is not known")

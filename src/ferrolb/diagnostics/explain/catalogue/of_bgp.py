@@ -17,7 +17,7 @@ NO_PEER = Entry(
     (Kind.NODE,),
     _NONE,
     ("create a BGPPeer in {namespace} with peerAddress, peerASN and myASN",),
-    meaning="No BGPPeer selects the node, or the advertisement names none that does.",
+    meaning="None of the advertisement's BGPPeers selects the node.",
     remedy="Create one, or correct `nodeSelectors` or `peers`.",
 )
 PEER_NOT_SELECTING = NO_PEER.variant(_SELECTORS, of_nodes.ADD_NODE)
@@ -61,7 +61,7 @@ WRONG_OWN_AS = Entry(
     _SESSION,
     "the router {router} expects another AS than {my_asn}",
     ("set remote-as {my_asn} for the nodes on the router", ByHand("or correct myASN")),
-    meaning="The router expects another AS than `myASN`.",
+    meaning="The router rejects `myASN`.",
     remedy="Correct either side.",
 )
 
@@ -71,7 +71,7 @@ WRONG_PEER_AS = Entry(
     _SESSION,
     "the router {router} has another AS than peerASN {peer_asn}",
     (Run(otherwise=ByHand("correct peerASN or dynamicASN")),),
-    meaning="The router has another AS than `peerASN`.",
+    meaning="The router's ASN differs from `peerASN`.",
     remedy="Correct `peerASN`.",
 )
 
@@ -82,7 +82,7 @@ REJECTED = Entry(
     "the router {router} rejects the session: {message}",
     ("check that the router has the node as an enabled neighbor, and read its log",),
     meaning="The router ends the session.",
-    remedy="Make the node's source address an enabled neighbor, and read the router's log.",
+    remedy="Configure the node's source IP as a neighbor, and read the router's log.",
 )
 REJECTED_FROM_SOURCE = REJECTED.variant(
     REJECTED.text,
@@ -114,7 +114,8 @@ FLAPPING = Entry(
     _SESSION,
     "the session with the router {router} keeps ending: {why}",
     ("read the router's log, and check the link and the timers of both sides",),
-    meaning="Three sessions were lost within ten minutes. While it is down, this is an error.",
+    meaning="Three sessions were lost within ten minutes. While the session is down, this is an "
+    "error.",
     remedy="Remove the named cause. For BFD echo, [let the node forward it](bfd.md#limits).",
 )
 ECHO_LOST = FLAPPING.variant(
@@ -150,7 +151,7 @@ BFD_DOWN = Entry(
     _SESSION,
     "{why} ({router})",
     ("until BFD is up, a dead node keeps its routes for the hold time",),
-    meaning="The session is up without the BFD that the BGPPeer asks for.",
+    meaning="BGP is up, but BFD is down.",
     remedy="[Check the BFD session](bfd.md#check-a-session).",
 )
 
@@ -171,10 +172,10 @@ FAMILY_NOT_CONFIGURED = Entry(
     "{why}",
     (Run("this restarts the sessions with that router, which loses their routes meanwhile"),),
     meaning=(
-        "[The route of one IP family is withheld](bgp.md#find-a-missing-route): the BGPPeer "
-        "or the router does not enable it, or the node has no next hop of it."
+        "[The route of one IP family is withheld](bgp.md#find-a-missing-route). That family is "
+        "disabled, or has no next hop."
     ),
-    remedy="Enable the family on both sides, and give the node an address of it.",
+    remedy="Enable the family on both sides, and give the node an address in that family.",
 )
 FAMILY_NOT_NEGOTIATED = FAMILY_NOT_CONFIGURED.variant(
     ("the route to {ip} is withheld: the session with {router} does not carry IPv{ip.version}"),
@@ -208,8 +209,8 @@ SUMMARY_WITH_LOCAL = Entry(
         Run("or give up the policy Local, so that Pods no longer see client addresses"),
     ),
     meaning=(
-        "A router gets only a summary route to a Service with `externalTrafficPolicy: Local`, "
-        "also from a node without its Pods. That node drops the requests."
+        "A Service with `externalTrafficPolicy: Local` has only a summary route. Nodes without "
+        "its Pods advertise that route too, and drop the traffic."
     ),
     remedy="Announce host routes too, or use the policy `Cluster`.",
 )

@@ -14,9 +14,7 @@ POD_SECURITY = Entry(
     (),
     "namespace {namespace:q} enforces Pod Security {level:q}, which rejects speakers",
     (Run("this admits privileged Pods to that namespace, as the speakers need"),),
-    meaning=(
-        "The namespace's label, or without one the cluster's default, does not admit speakers."
-    ),
+    meaning=("The namespace's Pod Security level forbids the speakers' Pods."),
     remedy="Label the namespace `pod-security.kubernetes.io/enforce=privileged`.",
 )
 
@@ -58,7 +56,8 @@ LEFT_REQUEST = Entry(
     (Kind.SERVICE,),
     "{instead} must replace {annotation} of {service}, which FerroLB does not read",
     (Run(),),
-    meaning="A Service has its request in a [former load balancer's](switching.md) annotation.",
+    meaning="A Service requests its address in a [former load balancer's](switching.md) "
+    "annotation.",
     remedy="Write `metallb.io/loadBalancerIPs`, or reserve the address.",
 )
 LEFT_REQUEST_UNMET = replace(LEFT_REQUEST, impairs=True)

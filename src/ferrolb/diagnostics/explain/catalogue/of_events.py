@@ -87,7 +87,7 @@ ADDRESS_REPLACED = Entry(
     (Kind.SERVICE,),
     _DATED,
     meaning="The Service had another address before.",
-    remedy="Update what still names the old one.",
+    remedy="Update references to the old address.",
 )
 
 DUPLICATE_ADDRESS = Entry(

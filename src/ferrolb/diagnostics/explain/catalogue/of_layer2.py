@@ -47,7 +47,7 @@ NO_NDP = Entry(
     "the interface {name:q} of {node} has no usable link-local address, so it cannot answer NDP",
     ("enable IPv6 on that interface, and look for `dadfailed` in `ip -6 address`",),
     meaning="An interface cannot answer NDP, so other nodes get the IPv6 addresses.",
-    remedy="Enable IPv6 on it, and give it a link-local address that no other host has.",
+    remedy="Enable IPv6 on it, and give it a unique link-local address.",
 )
 
 WRONG_INTERFACE = Entry(
@@ -56,7 +56,7 @@ WRONG_INTERFACE = Entry(
     (Kind.LAYER2, Kind.NODE),
     ("its subnet is on the interface {name:q} of {node}, which the L2Advertisement does not name"),
     (_ADD_INTERFACES,),
-    meaning="The address's subnet is on another interface than the advertisement names.",
+    meaning="The advertisement omits the interface that has the address's subnet.",
     remedy="Add that interface, for every node.",
 )
 
@@ -90,8 +90,8 @@ STRICT_RP_FILTER = Entry(
     ),
     ("on these nodes: sysctl -w net/ipv4/conf/{name}/rp_filter=2",),
     meaning=(
-        "Requests arrive on another interface than the node's main one, which may drop routed "
-        "clients. With BGP, it is a warning for a Service only if `--connect` fails."
+        "Requests arrive on a secondary interface, whose strict `rp_filter` may drop routed "
+        "traffic. With BGP, it is a warning for a Service only if `--connect` fails."
     ),
     remedy="Set its `rp_filter` to 2.",
     impairs=True,
@@ -114,7 +114,7 @@ RP_FILTER_WITHOUT_ADDRESS = Entry(
     ),
     meaning=(
         "On an interface without an IPv4 address, Linux treats a loose `rp_filter` as strict. "
-        "If requests may also arrive elsewhere, it is a warning only if `--connect` fails."
+        "If clients could use another interface, the warning needs a failed `--connect`."
     ),
     remedy="Give the interface an address, or set `rp_filter` to 0 for it and for `all`.",
     impairs=True,
@@ -130,7 +130,7 @@ NO_FORWARDING = Entry(
     (Kind.POOL, Kind.LAYER2, Kind.NODE),
     "IPv4 forwarding is off on the interface {name:q}: requests reach only the node's own network",
     ("on these nodes: sysctl -w net/ipv4/conf/{name}/forwarding=1",),
-    meaning="The interface on which requests arrive does not forward them to Pods.",
+    meaning="IP forwarding is off on the interface that receives requests.",
     remedy="Set its `forwarding` to 1.",
     impairs=True,
 )
@@ -151,8 +151,8 @@ OUTSIDE_SUBNETS = Entry(
     ),
     (_ROUTE_IT, Run()),
     meaning=(
-        "The range is in no subnet of the nodes, so it works only if it is routed onto their "
-        "link. One ARP or NDP request for an address of a Service in that range proves this. "
+        "The range is outside the nodes' subnets, so it must be routed onto their link. The "
+        "finding clears once an ARP or NDP request arrives for a Service in that range. "
         "It is a warning if only the elected node lacks the subnet."
     ),
     remedy=(
@@ -246,7 +246,7 @@ PLACEMENT_NOT_IN_FORCE = Entry(
     (Kind.SERVICE,),
     "the speakers of {older:some} are MetalLB's or older, so no speaker follows {wishes:some}",
     ("finish the upgrade of the speakers",),
-    meaning="`spread`, `in-subnet` and a node for each address need all speakers to know them.",
+    meaning="Some speakers do not support the requested [placement](placement.md#what-it-needs).",
     remedy="Finish the upgrade. For `spread`, use gossip and the fast failover profile.",
 )
 SPREAD_NOT_IN_FORCE = PLACEMENT_NOT_IN_FORCE.variant(
@@ -263,8 +263,8 @@ UNEVEN_SPREAD = Entry(
         "{fullest} has {most} and {emptiest} has {fewest}"
     ),
     (Run(cost="this evens them out, and may break the connections of those that move"),),
-    meaning="With `spread`, a node has at least two addresses more than one that could take some.",
-    remedy="Write `ferrolb.io/failback` on the L2Advertisement, as `immediate` or a time.",
+    meaning="Despite `spread`, eligible nodes differ by two or more addresses.",
+    remedy="Set the L2Advertisement's `ferrolb.io/failback` to `immediate` or a duration.",
 )
 
 GOSSIP_BLOCKED = Entry(
@@ -277,8 +277,8 @@ GOSSIP_BLOCKED = Entry(
         "if it is open, restart the speakers so that all have the same memberlist key",
     ),
     meaning=(
-        "Speakers do not reach each other, or only by one of TCP and UDP. "
-        "For `status` and `preflight` this is an error where layer 2 is used."
+        "Speakers cannot reach each other over TCP, UDP or both. "
+        "For `status` and `preflight` this is an error if you use layer 2."
     ),
     remedy="Open port 7946 for TCP and UDP, and give all speakers one key.",
 )
@@ -333,6 +333,6 @@ STANDING_IN = Entry(
     (Kind.LAYER2, Kind.NODE),
     "the speaker of {node} is absent; {by:some} answers in its name for {services}",
     ("wait for that speaker; after the restart grace its addresses move",),
-    meaning="A node keeps its addresses and connections while another answers ARP and NDP for it.",
+    meaning="A node's speaker is absent, so another speaker answers ARP and NDP for it.",
     remedy="None during a rollout. Otherwise start the speaker before the restart grace ends.",
 )

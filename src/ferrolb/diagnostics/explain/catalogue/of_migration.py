@@ -105,7 +105,7 @@ MANAGED_BY_OPERATOR = Entry(
     (),
     "MetalLB's operator would undo kubectl set image",
     ("switch by the variables CONTROLLER_IMAGE and SPEAKER_IMAGE of the operator",),
-    meaning="MetalLB's operator makes the workloads.",
+    meaning="MetalLB's operator manages the workloads.",
     remedy="Set the images in its variables.",
 )
 
@@ -158,7 +158,7 @@ OPERATOR_BFD_PORTS_TAKEN = Entry(
     (),
     "BFD would not start, because FRR's containers hold its ports",
     (Run(),),
-    meaning="FRR's containers hold the ports of BFD.",
+    meaning="FRR's containers occupy the BFD ports.",
     remedy="Remove them when you switch.",
 )
 BFD_PORTS_TAKEN = OPERATOR_BFD_PORTS_TAKEN.variant(
@@ -203,8 +203,8 @@ HOLD_TIME_ZERO = Entry(
     ),
     (Run(),),
     meaning=(
-        "A hold time of `0s`, which means 90 s to MetalLB before 0.14.9, would switch the timer "
-        "off. It is a warning if the release is not known."
+        "`holdTime: 0s` disables the timer, but meant 90 s before MetalLB 0.14.9. It is a warning "
+        "if MetalLB's version is unknown."
     ),
     remedy="Write `holdTime: 90s`.",
 )
@@ -346,7 +346,7 @@ SEVERAL_ADDRESSES = Entry(
     "MetalLB gives one address of each IP family, and {service:some} would lose the others",
     ("take the others out of DNS; then request only one, and remove {annotation}",),
     meaning="`--back` finds a Service with several addresses of one IP family.",
-    remedy="Reduce it to the address that is to stay.",
+    remedy="Keep only one address per family.",
 )
 
 SEVERAL_CLASSES = Entry(
@@ -364,6 +364,6 @@ ANNOTATION_LOST = Entry(
     Severity.WARNING,
     (),
     "MetalLB ignores the annotation {annotation:short} of {objects:some}",
-    meaning="`--back` finds an annotation that only FerroLB follows.",
+    meaning="`--back` finds an annotation that only FerroLB supports.",
     remedy="Do without it, or use MetalLB's own fields, such as ranges for exclusions.",
 )

@@ -113,7 +113,7 @@ RECOVERING = Entry(
     Severity.WARNING,
     (Kind.NODE,),
     "node {node} serves again, and waits before it takes its addresses back",
-    meaning="A node has lost addresses by the forwarding check, and passes it again.",
+    meaning="A node passes the forwarding check again, but its addresses have not returned.",
     remedy="Wait [a minute or more](forwarding.md#when-the-node-is-repaired).",
 )
 
@@ -123,7 +123,7 @@ OTHER_NODES_ADDRESS = Entry(
     (Kind.NODE,),
     "the address is the InternalIP of {home}, so no other node may answer for it",
     ("let {home} announce it, or give the Service an address that no Node has",),
-    meaning="Only the Node that has an address as its InternalIP announces it on layer 2.",
+    meaning="The address is a Node's InternalIP, so only that node may announce it on layer 2.",
     remedy="Let that node announce, or use another address.",
 )
 
@@ -133,7 +133,7 @@ NOT_ANNOUNCED_YET = Entry(
     (Kind.NODE,),
     "the elected node {node} does not report that it announces it",
     (Run(), "if this lasts, read the log of the speaker on {node}"),
-    meaning="A node should announce the address, and does not report it.",
+    meaning="The expected node has not reported announcing the address.",
     remedy="If this lasts, read the speaker's log.",
     wants_logs=True,
 )
@@ -160,7 +160,7 @@ CONNECTIONS_NOT_KEPT = Entry(
     (Kind.NODE,),
     "open connections break when addresses move: {obstacle}",
     ("remove the obstacle, or do without --keep-connections",),
-    meaning="A speaker has `--keep-connections`, and cannot keep them in some moves.",
+    meaning="Some moves would break connections despite `--keep-connections`.",
     remedy="See [where it does not work](connections.md#where-it-does-not-work).",
 )
 
@@ -174,8 +174,7 @@ SPEAKER_LACKS_API = Entry(
         "do not restart it while that way is broken: it needs the API server to start",
     ),
     meaning=(
-        "A speaker has told the others that it cannot reach the API server. "
-        "For `status` and `preflight` this is an error."
+        "A speaker cannot reach the API server. For `status` and `preflight` this is an error."
     ),
     remedy="Check its credentials, and the node's connection to the API server.",
 )

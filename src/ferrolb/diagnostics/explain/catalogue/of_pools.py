@@ -55,7 +55,7 @@ POOL_FULL = Entry(
     (Kind.POOL,),
     "pool {pool:q} is full: {usage}",
     (ByHand("add addresses"),),
-    meaning="A pool of several addresses has no free one.",
+    meaning="A pool with several addresses is full.",
     remedy="Add addresses.",
 )
 
@@ -65,7 +65,7 @@ POOL_NEARLY_FULL = Entry(
     (Kind.POOL,),
     "pool {pool:q} is nearly full: {usage}",
     (ByHand("add addresses"),),
-    meaning="85 % of a pool are assigned.",
+    meaning="A pool is 85 % full.",
     remedy="Add addresses.",
 )
 
@@ -134,8 +134,8 @@ NAMESPACE_LIMIT = Entry(
     (Kind.POOL,),
     "{why}",
     _BY_RULE,
-    meaning="The namespace has as many addresses as `ferrolb.io/max-per-namespace` allows.",
-    remedy="Free or share one, use another pool, or raise the limit.",
+    meaning="The namespace has reached `ferrolb.io/max-per-namespace`.",
+    remedy="Free or share an address, use another pool, or raise the limit.",
 )
 
 CLASS_NOT_ADMITTED = Entry(
@@ -154,7 +154,7 @@ RULE_UNREADABLE = Entry(
     (Kind.POOL,),
     "{why}",
     (ByHand("correct the annotation"),),
-    meaning="An annotation of the pool cannot be read, so it assigns nothing new.",
+    meaning="The pool assigns nothing new, because an annotation is invalid.",
     remedy="Correct it.",
 )
 
@@ -164,7 +164,7 @@ NOTHING_TO_ASSIGN = Entry(
     (Kind.POOL,),
     "ferrolb.io/exclude covers all IPv{version} addresses of pool {pool:q}",
     (ByHand("correct the annotation; ferrolb.io/retired closes a pool on purpose"),),
-    meaning="`ferrolb.io/exclude` leaves the pool no address of an IP family.",
+    meaning="`ferrolb.io/exclude` covers all the pool's IPv4 or IPv6 addresses.",
     remedy="Correct it: `192.0.2.1/24` means the whole subnet.",
 )
 
@@ -173,7 +173,7 @@ RULE_BROKEN = Entry(
     Severity.OK,
     (Kind.POOL, Kind.SERVICE),
     "by {rule} of pool {pool:q}, {text}",
-    meaning="A Service keeps an address that a rule of its pool would not give it today.",
+    meaning="A Service has an address that the pool's current rules forbid.",
     remedy="Move it to another address, or change the rule.",
 )
 
@@ -216,7 +216,7 @@ API_SERVER_IN_POOL = Entry(
     (Kind.POOL,),
     "pool {pool:q} contains the API server's address {ip}",
     (ByHand("take it out of the pool, or list it in ferrolb.io/exclude"),),
-    meaning="A Service could get the API server's IP address, as your kubeconfig has it.",
+    meaning="A pool contains the API server's IP from your kubeconfig.",
     remedy="Take it out of the pool, or list it in `ferrolb.io/exclude`.",
 )
 
@@ -250,8 +250,8 @@ EARLIER_NOT_SAVED = Entry(
     ),
     (ByHand("correct {path} before any speaker restarts"),),
     meaning=(
-        "The last valid version of an invalid object is in force, but only in a speaker's memory: "
-        "the Secret `ferrolb-last-valid` lacks it, or its password is gone."
+        "An object is invalid, and its last valid version exists [only in a speaker's "
+        "memory](bgp.md#when-a-restart-would-end-the-routes)."
     ),
     remedy="Correct the object before any speaker restarts.",
     impairs=True,
@@ -332,8 +332,7 @@ NOT_ON_LAYER2 = Entry(
     ),
     (Run(),),
     meaning=(
-        "The pool lies in the nodes' subnet and has only BGP, so hosts of that subnet get no "
-        "answer."
+        "The pool is in the nodes' subnet, but uses only BGP. Hosts in that subnet cannot reach it."
     ),
     remedy="Add an L2Advertisement.",
 )

@@ -31,7 +31,7 @@ CONTROLLER_STOPPED = Entry(
     "the controller is not running ({why})",
     (Run(),),
     meaning="No controller is ready. Addresses stay, and new Services get none.",
-    remedy="Remove the cause that the kubelet, an event or the log names.",
+    remedy="Check the Pod's status, events and log.",
     wants_logs=True,
 )
 CONTROLLER_NOT_READY = CONTROLLER_STOPPED.variant("the controller is not ready", Run())
@@ -57,7 +57,8 @@ NO_LEADER = Entry(
     (Kind.CONTROLLER,),
     "no controller holds the Lease; if this lasts, new Services get no address",
     (Run(),),
-    meaning="No controller holds the Lease. It may be left from a time with leader election.",
+    meaning="No controller holds the Lease. The Lease may be obsolete if you disabled leader "
+    "election.",
     remedy="If this lasts, read the controllers' logs.",
 )
 
@@ -68,7 +69,7 @@ SPEAKER_STOPPED = Entry(
     "the speaker is not running ({why})",
     (Run(),),
     meaning="The node has no ready speaker.",
-    remedy="Remove the cause that the kubelet, an event or the log names.",
+    remedy="Check the Pod's status, events and log.",
     wants_logs=True,
 )
 SPEAKER_SILENT = SPEAKER_STOPPED.variant(
@@ -114,7 +115,7 @@ SPEAKER_REMARK = Entry(
     Severity.OK,
     (Kind.NODE,),
     "the speaker reports: {message}",
-    meaning=("A condition of a program's ConfigurationState is false, and has no code of its own."),
+    meaning=("A ConfigurationState reports a problem that no other code covers."),
     remedy="Follow its message.",
 )
 BGP_REMARK = SPEAKER_REMARK.variant(SPEAKER_REMARK.text, concerns=(Kind.NODE, Kind.PEER))

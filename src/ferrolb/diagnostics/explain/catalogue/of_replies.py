@@ -18,7 +18,7 @@ ASYMMETRIC = Entry(
         "ferrolb.io/reply-via=ROUTER/LENGTH, and set the chart's speaker.netAdmin",
     ),
     meaning=(
-        "An address is announced on another interface than that of the default route. That is "
+        "An address is announced on an interface without the default route. That is "
         "harmless if all clients are in that interface's subnet."
     ),
     remedy="Set [`ferrolb.io/reply-via`](recipes/second-network.md).",

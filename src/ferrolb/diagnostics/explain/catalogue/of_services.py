@@ -27,8 +27,8 @@ OTHER_CLASS = Entry(
     (Kind.SERVICE,),
     "it has {has}, and the controller in {namespace:q} serves only {served}",
     (Run("this takes it from any other load balancer. The class changes only with the type"),),
-    meaning="The Service's `loadBalancerClass` is not the controller's.",
-    remedy="Give it the class of `--lb-class`.",
+    meaning="The Service's `loadBalancerClass` does not match `--lb-class`.",
+    remedy="Make them match.",
 )
 SERVED_BY_OTHER = OTHER_CLASS.variant(
     "it has {has}, so another load balancer serves it", severity=Severity.UNKNOWN
@@ -62,7 +62,7 @@ NO_CLUSTER_IP = Entry(
     "it has no cluster IP",
     ("create the Service again without clusterIP: None",),
     meaning="The Service is headless.",
-    remedy="Create it again without `clusterIP: None`.",
+    remedy="Recreate it without `clusterIP: None`.",
 )
 PREFER_DUAL: Final = (
     "provide both IP families",
@@ -75,7 +75,7 @@ ONE_CLUSTER_IP = Entry(
     (Kind.SERVICE,),
     "it requires dual stack and has only one cluster IP",
     PREFER_DUAL,
-    meaning="The Service requires dual stack, and the cluster has one IP family.",
+    meaning="The Service requires dual stack, but the cluster has one IP family.",
     remedy="Provide both families, or use `PreferDualStack`.",
 )
 
@@ -87,7 +87,7 @@ BAD_REQUEST = Entry(
     (Kind.SERVICE,),
     "{why}",
     _OTHER_ADDRESS,
-    meaning="The requested address cannot be read, or is requested twice.",
+    meaning="The requested address is malformed, or is set in two places.",
     remedy="Write plain addresses in `metallb.io/loadBalancerIPs` only.",
 )
 
@@ -119,7 +119,7 @@ NO_SUITABLE_POOL = Entry(
     (Kind.SERVICE,),
     "{why}",
     _OTHER_ADDRESS,
-    meaning="No pool is for this Service.",
+    meaning="No pool accepts this Service.",
     remedy="Add a pool, or request one by name.",
 )
 
@@ -189,7 +189,7 @@ OLDER_SPEAKERS = Entry(
     (Kind.SERVICE,),
     "{why}",
     ("finish the upgrade of the speakers",),
-    meaning="MetalLB's and outdated speakers do not support several addresses of a family.",
+    meaning="MetalLB and older FerroLB speakers support only one address per family.",
     remedy="Finish the upgrade.",
 )
 
@@ -222,8 +222,8 @@ NO_COMMON_NODE = Entry(
     (Kind.SERVICE,),
     "the shared address follows the older {other} to nodes where this Service has no endpoint",
     ("run the Pods of both on the same nodes, or request another address",),
-    meaning="No node has endpoints of all `Local` Services that share an address.",
-    remedy="Run their Pods on the same nodes, or give one another address.",
+    meaning="`Local` Services share an address, but no node runs Pods of them all.",
+    remedy="Run their Pods on the same nodes, or use separate addresses.",
 )
 
 NOT_SHARING = Entry(
@@ -273,7 +273,7 @@ NOT_ASSIGNED_YET = Entry(
     (Kind.CONTROLLER,),
     ("pool {pool:q} has one for it; if this lasts, the controller is not running or may not write"),
     (Run(), "read the log of the controller"),
-    meaning="The Service should get an address, and the controller has not written it.",
+    meaning="The controller has not assigned the expected address yet.",
     remedy="If this lasts, read the controller's log.",
     wants_logs=True,
 )
@@ -331,7 +331,7 @@ EXTERNAL_IP = Entry(
             "replaces its present address"
         ),
     ),
-    meaning="The address is only in `externalIPs`, which request nothing.",
+    meaning="Listing an address in `externalIPs` does not request it.",
     remedy="Use `metallb.io/loadBalancerIPs`, or `ferrolb.io/external-ips` on its pool.",
 )
 EXTERNAL_IP_OUTSIDE_POOLS = EXTERNAL_IP.variant(
@@ -389,7 +389,7 @@ NO_TARGET_PORT = Entry(
     (Kind.SERVICE,),
     "{port} leads nowhere: no Pod has a port named {target:q}; they declare {declared:some}",
     (_CORRECT_TARGET,),
-    meaning="`targetPort` is a name that none of the Service's Pods has.",
+    meaning="The Pods lack the port named in `targetPort`.",
     remedy="Use the name or the number of a `containerPort`.",
 )
 
@@ -417,10 +417,11 @@ NETWORK_POLICY = Entry(
         "addresses of the nodes instead",
     ),
     meaning=(
-        "A NetworkPolicy isolates the Service's Pods, and none opens their port to all addresses. "
+        "NetworkPolicies restrict which source IPs can reach the Service's Pods. "
         "It is a warning if `--connect` fails."
     ),
-    remedy="Admit the clients, or with the policy `Cluster` the nodes, by an `ipBlock`.",
+    remedy="Allow the clients in an `ipBlock`. With `externalTrafficPolicy: Cluster`, allow the "
+    "nodes instead.",
     is_suspect=True,
 )
 

@@ -148,8 +148,8 @@ SECTIONS: Final = {
                 "time to announce everything after a start",
                 "s",
                 max_ratio=1.3,
-                reason="Most CPU time goes to exchanging ownership records, processing Services, "
-                "and loading Python code.",
+                reason="No single step dominates. Processing Services takes a quarter of the CPU "
+                "time, loading Python code a fifth, and gossip a tenth.",
             ),
             Row("start_cpu_s", "CPU for that", "s"),
             Row("start_writes", "writes for that"),

@@ -38,7 +38,7 @@ def test_a_missing_right_is_said_once_with_what_to_add_until_it_is_granted():
         rights.on_granted("GET", LIST)
         rights.on_granted("GET", LIST)
     add = '- {apiGroups: [""], resources: ["services"], verbs: ["list"]}'
-    assert line.startswith(f"ClusterRole (cluster) lacks: {add} # the program waits")
+    assert line.startswith(f"ClusterRole (cluster) lacks: {add} # the program stays unready")
     assert [(log["event"], log["log_level"]) for log in logs] == [
         ("a right is missing", "error"),
         ("a right is there again", "info"),

@@ -62,10 +62,10 @@ SECTIONS: Final = {
     "replies": Section(
         "[Replies](#replies): the cost of `reply-via`",
         [
-            Row("upload_loss_share", "upload throughput lost", "%", max_value=3),
+            Row("upload_loss_share", "upload slowdown", "%", max_value=3),
             Row(
                 "download_loss_share",
-                "download throughput lost",
+                "download slowdown",
                 "%",
                 max_value=3,
                 reason="Each packet passes one more nftables chain. This has not been profiled.",
@@ -99,12 +99,12 @@ SECTIONS: Final = {
         [
             Row(
                 "time_ratio",
-                "time to assign, relative to no reservations",
+                "assignment time with reservations, as a ratio",
                 max_value=1.1,
                 reason="Reading the reservations takes 2 % of the controller's time, which is less "
                 "than the variation between runs.",
             ),
-            Row("cpu_ratio", "CPU time, likewise"),
+            Row("cpu_ratio", "CPU time, as a ratio"),
         ],
     ),
     "takeover": Section(
@@ -129,8 +129,8 @@ SECTIONS: Final = {
                 "slowest ARP reply while Services are created",
                 "ms",
                 max_ratio=0.8,
-                reason="A reply waits for the speaker's current task or a garbage collection, and "
-                "above all for a free core.",
+                reason="Replies mostly wait for a free CPU core. They also wait for the speaker "
+                "to finish its current task or garbage collection.",
             ),
             Row("control_ms", "control: longest delay of an idle process", "ms", is_control=True),
             Row("rss_mb", "memory", "MB"),

@@ -285,8 +285,8 @@ def _parted_move(scene: Scene) -> None:
 
 @_row(
     "the node is silent for 2 s",
-    cause="By design: a silence longer than the [failover time](failover.md#when-a-node-dies) "
-    "moves the address. MetalLB waits about 5 s.",
+    cause="By design, an address moves once its node has been unreachable for the [failover "
+    "time](failover.md#when-a-node-dies). MetalLB waits about 5 s.",
 )
 def _silence(scene: Scene) -> None:
     _nothing(scene)
@@ -296,7 +296,7 @@ def _silence(scene: Scene) -> None:
 @_row(
     "the node dies, with `--failover-time=10s`",
     flags=("--failover-time=10s",),
-    cause="By design: the next node waits for the whole failover time. MetalLB has its defaults.",
+    cause="This row tells FerroLB to wait 10 s, while MetalLB keeps its default timing.",
 )
 def _raised_time(scene: Scene) -> None:
     _death(scene)
@@ -305,9 +305,9 @@ def _raised_time(scene: Scene) -> None:
 @_row(
     "`k3s-killall.sh` runs, and port 10250 is filtered",
     watch_s=70,
-    cause="By design: the others cannot see that the kubelet has stopped, so the node keeps the "
-    "address for the [restart grace](failover.md#when-only-the-speaker-is-absent), or until its "
-    "Node is not ready.",
+    cause="The firewall hides the stopped kubelet from the other speakers. The address stays "
+    "until the [restart grace](failover.md#when-only-the-speaker-is-absent) ends or the Node "
+    "becomes `NotReady`.",
 )
 def _filtered_killall(scene: Scene) -> None:
     scene.drop("tcp dport 10250", *ALL)

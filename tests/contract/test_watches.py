@@ -324,7 +324,7 @@ def test_watch_from_a_compacted_resource_version_ends_with_410(maps):
     assert event["object"]["message"].startswith(f"too old resource version: {version} (")
 
 
-@pytest.mark.only_on("real", "accepts a watch that predates the CRD")
+@pytest.mark.only_on("real", "`resourceVersion` that predates the CRD")
 def test_watch_from_before_a_resource_was_served_is_too_old(api, namespace):
     group = f"{namespace}.old.example.com"
     serve_definition(api, definition(group))

@@ -150,8 +150,9 @@ RULES: Final = (
         Program.CONTROLLER,
         "nodes",
         *_FOLLOW,
-        use="to avoid node IPs, and detect unannounced addresses",
-        without="node IPs are not avoided, and `notAnnounced` is not reported (without `watch`: "
+        use="to assign node IPs last, and detect unannounced addresses",
+        without="node IPs are assigned freely, and `notAnnounced` is not reported (without "
+        "`watch`: "
         "Node changes arrive a minute late)",
     ),
     _everywhere(

@@ -173,7 +173,7 @@ RULE_BROKEN = Entry(
     Severity.OK,
     (Kind.POOL, Kind.SERVICE),
     "by {rule} of pool {pool:q}, {text}",
-    meaning="A Service has an address that the pool's current rules forbid.",
+    meaning="A Service keeps an address that the pool's current rules forbid.",
     remedy="Move it to another address, or change the rule.",
 )
 

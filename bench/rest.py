@@ -8,7 +8,7 @@ from bench.labs import lab_of
 from bench.trial import Trial
 from bench.usage import Usage, usage_of
 from ferrolb.model import NodeName
-from ferrolb.sandbox.lab import LabOptions, ProxyKind, Stage
+from ferrolb.sandbox.lab import LabOptions, Stage
 from ferrolb.sandbox.lab.measuring.resting import resting
 
 _SETTLE_S: Final = 5.0
@@ -18,7 +18,7 @@ _SETTLE_PER_NODE_S: Final = 0.3
 
 def measure(trial: Trial) -> None:
     nodes = trial.sizes.rest_nodes
-    options = LabOptions(name="rest", root=trial.folder, nodes=nodes, kube_proxy=ProxyKind.NONE)
+    options = LabOptions(name="rest", root=trial.folder, nodes=nodes)
     with lab_of(options, is_metallb=trial.is_metallb) as lab:
         stage = Stage.of(lab)
         stage.witness.probe(())  # each question would wake every speaker

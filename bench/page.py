@@ -63,7 +63,9 @@ def to_table(done: Mapping[Step, Done], sizes: Sizes) -> str:
 def to_page(done: Mapping[Step, Done], missing: Sequence[Step], sizes: Sizes) -> str:
     """Return the whole page; at least one step must be done."""
     missed = [line.row for case in SECTIONS for line in _lines(done, case) if line.is_met is False]
-    reasons = "\n".join(f"- The goal for **{row.label}** is missed. {row.reason}" for row in missed)
+    reasons = "\n".join(
+        f"- The row **{row.label}** misses its goal. {row.reason}" for row in missed
+    )
     lacking = f"Not measured: {', '.join(map(str, missing))}." if missing else ""
     results = done.values()
     took_s = sum(result.took_s for result in results)

@@ -28,6 +28,7 @@ class Section(NamedTuple):
     rows: list[Row]
 
 
+_CHAIN: Final = "`reply-via` sends each packet through an extra nftables chain (not profiled)."
 _BREACHES: Final = Row("breaches", "breaches of [the invariants](lab.md#measuring)")
 
 SECTIONS: Final = {
@@ -62,13 +63,13 @@ SECTIONS: Final = {
     "replies": Section(
         "[Replies](#replies): the cost of `reply-via`",
         [
-            Row("upload_loss_share", "upload slowdown", "%", max_value=3),
+            Row("upload_loss_share", "overhead for uploads", "%", max_value=3, reason=_CHAIN),
             Row(
                 "download_loss_share",
-                "download slowdown",
+                "overhead for downloads",
                 "%",
                 max_value=3,
-                reason="Each packet passes one more nftables chain. This has not been profiled.",
+                reason=_CHAIN,
             ),
             Row(
                 "connect_share",
@@ -115,8 +116,8 @@ SECTIONS: Final = {
                 "a standby's takeover",
                 "s",
                 max_value=1,
-                reason="The successor must list all Services again, because its watch may be behind"
-                " the last leader's writes.",
+                reason="The new leader must list all Services again, in case its cache lacks the "
+                "old leader's last writes.",
             ),
             Row("cpu_s", "CPU for that", "s"),
         ],
@@ -179,7 +180,7 @@ SECTIONS: Final = {
                 "CPU for 8 sessions",
                 "%",
                 max_value=1.5,
-                reason="The sessions share their wake-ups, but each packet costs a system call.",
+                reason="Each BFD packet costs a system call.",
             ),
             Row("private_mb", "private memory of the BFD process", "MB"),
             Row("frr_ms", "a node dies, until FRR uses the others", "ms"),

@@ -39,7 +39,7 @@ rules:
   - apiGroups: [""]
     resources: ["namespaces"]
     verbs: ["list", "watch"]
-  # to avoid node IPs, and detect unannounced addresses
+  # to assign node IPs last, and detect unannounced addresses
   - apiGroups: [""]
     resources: ["nodes"]
     verbs: ["list", "watch"]
@@ -1040,7 +1040,7 @@ spec:
                     example, 90s.
                   type: string
                 keepaliveTime:
-                  description: Time between two keepalive messages. For example, 90s.
+                  description: Time between two keepalive messages. For example, 30s.
                   type: string
                 routerID:
                   description: The node's BGP identifier, an IPv4 address.
@@ -1176,7 +1176,7 @@ spec:
                     example, 90s.
                   type: string
                 keepaliveTime:
-                  description: Time between two keepalive messages. For example, 90s.
+                  description: Time between two keepalive messages. For example, 30s.
                   type: string
                 connectTime:
                   description: Time between connection attempts, in whole seconds. For example, 90s.
@@ -1486,7 +1486,7 @@ spec:
                   items:
                     type: string
                 autoAssign:
-                  description: If false, a Service must request this pool or one of its addresses.
+                  description: If false, addresses are assigned only by request or reservation.
                   type: boolean
                   default: true
                 avoidBuggyIPs:

@@ -26,7 +26,7 @@ rules:
   - apiGroups: [""]
     resources: ["namespaces"]
     verbs: ["list", "watch"]
-  # to avoid node IPs, and detect unannounced addresses
+  # to assign node IPs last, and detect unannounced addresses
   - apiGroups: [""]
     resources: ["nodes"]
     verbs: ["list", "watch"]

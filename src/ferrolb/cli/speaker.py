@@ -200,7 +200,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     callback=partial(_seconds, max_h=1),
     show_default=True,
     show_envvar=True,
-    help="How long addresses stay with a working node whose speaker is absent; 0 moves them.",
+    help="How long a node keeps its addresses while its speaker is down; 0 moves them at once.",
 )
 @click.option(
     "--reply-mark-mask",

@@ -55,9 +55,7 @@ def test_one_table_has_every_row_won_or_lost_and_a_missed_goal_has_its_reason(be
     assert "| the node dies | 1 ms | 4 ms | 0.25 |  |" in page
     assert "| CPU for moving addresses | 6 s (1 to 11) | 4 s | **1.5** | 0.8: **missed** |" in page
     assert "| a standby's takeover | 1 s |  |  | 1 s: met |" in page
-    assert (
-        len(re.findall(r"- The goal for .* is missed\. \w", page)) == page.count("**missed**") == 4
-    )
+    assert len(re.findall(r" misses its goal\. \w", page)) == page.count("**missed**") == 4
 
 
 def test_the_page_has_each_heading_that_the_manual_links_to(bench):

@@ -84,7 +84,7 @@ spec:
                     example, 90s.
                   type: string
                 keepaliveTime:
-                  description: Time between two keepalive messages. For example, 90s.
+                  description: Time between two keepalive messages. For example, 30s.
                   type: string
                 routerID:
                   description: The node's BGP identifier, an IPv4 address.
@@ -220,7 +220,7 @@ spec:
                     example, 90s.
                   type: string
                 keepaliveTime:
-                  description: Time between two keepalive messages. For example, 90s.
+                  description: Time between two keepalive messages. For example, 30s.
                   type: string
                 connectTime:
                   description: Time between connection attempts, in whole seconds. For example, 90s.

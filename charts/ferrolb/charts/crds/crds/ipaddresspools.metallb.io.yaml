@@ -53,7 +53,7 @@ spec:
                   items:
                     type: string
                 autoAssign:
-                  description: If false, a Service must request this pool or one of its addresses.
+                  description: If false, addresses are assigned only by request or reservation.
                   type: boolean
                   default: true
                 avoidBuggyIPs:

@@ -37,7 +37,7 @@ Examples:
 )
 @program_options
 @observe_options
-@click.option("--health-probe-host", default="", help="Address to serve probes on; empty: all.")
+@click.option("--health-probe-host", default="", help="Address for health probes. Default: all.")
 @click.option(
     "--ml-secret-name",
     envvar="METALLB_ML_SECRET_NAME",
@@ -50,14 +50,14 @@ Examples:
     envvar="METALLB_DEPLOYMENT",
     default="",
     show_envvar=True,
-    help="Deployment that owns that secret.",
+    help="Deployment that owns the memberlist Secret.",
 )
 @click.option(
     "--pod-name",
     envvar="METALLB_POD_NAME",
     default="",
     show_envvar=True,
-    help="This Pod; owns the ConfigurationState.",
+    help="This Pod's name, for owner references.",
 )
 @click.option(
     "--leader-elect",
@@ -68,7 +68,7 @@ Examples:
     default=True,
     show_default=True,
     show_envvar=True,
-    help="Elect one of several controllers; with false, run only one.",
+    help="Enable leader election. Without it, run only one replica.",
 )
 @click.option(
     "--leader-elect-lease-duration",

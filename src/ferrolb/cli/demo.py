@@ -29,9 +29,7 @@ Examples:
     show_default=True,
     help="How addresses are announced.",
 )
-@click.option(
-    "--short/--full", help="Show only each step's result, or by default also its manifests."
-)
+@click.option("--short/--full", help="Hide or show the manifests. Default: --full.")
 @api_option
 @keep_connections_option
 def command(*, keep: bool, short: bool, mode: str, api: str, keep_connections: bool) -> None:

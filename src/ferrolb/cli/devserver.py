@@ -49,11 +49,11 @@ Examples:
 @click.option(
     "--data",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Directory that keeps objects, certificates and token; in memory without it.",
+    help="Save objects and credentials in this directory, so they survive restarts.",
 )
 @click.option("--name", "names", multiple=True, help="Further name or address for the certificate.")
 @click.option("--rbac", is_flag=True, help="Enforce RBAC.")
-@click.option("--faults", is_flag=True, help="Let requests fail as /ferrolb/faults says.")
+@click.option("--faults", is_flag=True, help="Allow fault injection through /ferrolb/faults.")
 @click.option(
     "--pod-logs",
     type=click.Path(exists=True, file_okay=False, path_type=Path),

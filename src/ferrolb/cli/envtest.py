@@ -48,7 +48,7 @@ Examples:
 @click.option(
     "--data",
     type=click.Path(file_okay=False, path_type=Path),
-    help="Directory that keeps objects, certificates and token; gone at the end without it.",
+    help="Save objects and credentials in this directory, so they survive restarts.",
 )
 @click.option("--name", "names", multiple=True, help="Further name or address for the certificate.")
 @click.option(

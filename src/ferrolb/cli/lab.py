@@ -138,7 +138,9 @@ Examples:
     metavar="NETWORK",
     help="CIDR that client and router treat as on-link; repeatable.",
 )
-@click.option("--log-level", default="info", show_default=True, help="Of controller and speakers.")
+@click.option(
+    "--log-level", default="info", show_default=True, help="Log level of controller and speakers."
+)
 @click.option("--no-controller", is_flag=True, help="Start no controller.")
 @click.option("--no-speakers", is_flag=True, help="Start no speakers.")
 @click.option(
@@ -164,8 +166,8 @@ def up(ctx: click.Context, /, **_params: object) -> None:
     """Start a lab.
 
     A lab has an API server, a controller, and one speaker per node. The lab stops when this command
-    ends for any reason. With --detach, the lab runs until `ferrolb lab down`. `make envtest-build`
-    builds the real Kubernetes components.
+    ends for any reason. With --detach, the lab runs until `ferrolb lab down`. For `real`
+    components, run `make envtest-build` first.
     """
     from ferrolb.sandbox.lab import (
         DEFAULT_SERVICE_NETWORKS,

@@ -45,7 +45,7 @@ Exit status: 0 if ready, 1 if something must be done first, 2 if the result is u
     default=f"localhost/ferrolb:{ferrolb.__version__.replace('+', '-')}",
     show_default=True,
     callback=_image,
-    help="The printed commands use its variants ferrolb-controller and ferrolb-speaker.",
+    help="FerroLB's image. The printed commands append -controller and -speaker to its name.",
 )
 @click.option(
     "--back",

@@ -21,7 +21,7 @@ _OPTIONS: Final = (
     click.option(
         "--kubeconfig",
         type=click.Path(dir_okay=False, path_type=Path),
-        help="Cluster to use; else $KUBECONFIG, else the Pod's service account.",
+        help="Defaults to $KUBECONFIG, then to the Pod's service account.",
     ),
     click.option(
         "--namespace", default="", help="Where the custom resources are.  [$METALLB_NAMESPACE]"

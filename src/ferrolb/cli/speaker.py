@@ -75,14 +75,15 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     envvar="METALLB_NODE_NAME",
     default="",
     show_envvar=True,
-    help="Name of the Node that this speaker runs on; required. With --observe, empty: all.",
+    help="Name of the Node that this speaker runs on; required. With --observe, omit it to "
+    "observe all nodes.",
 )
 @click.option(
     "--pod-name",
     envvar="METALLB_POD_NAME",
     default="",
     show_envvar=True,
-    help="This Pod; owns what the speaker writes.",
+    help="This Pod's name, for owner references.",
 )
 @click.option(
     "--health-probe-host",
@@ -109,7 +110,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     envvar="METALLB_ML_BIND_ADDR",
     default="",
     show_envvar=True,
-    help="Address to gossip on, 0.0.0.0: every interface; empty: no gossip.",
+    help="Address to gossip on, or 0.0.0.0 for all. If empty, gossip is off.",
 )
 @click.option(
     "--ml-bindport",
@@ -123,14 +124,14 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     envvar="METALLB_ML_LABELS",
     default="",
     show_envvar=True,
-    help="Labels of the speakers' Pods; empty: no gossip.",
+    help="Label selector for finding the other speakers. If empty, gossip is off.",
 )
 @click.option(
     "--ml-secret-key-path",
     envvar="METALLB_ML_SECRET_KEY_PATH",
     default="",
     show_envvar=True,
-    help="Folder with the file `secretkey`; empty: gossip is not encrypted.",
+    help="Folder with the file `secretkey`. If empty, gossip is not encrypted.",
 )
 @click.option(
     "--ml-secret-key",
@@ -150,7 +151,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     envvar="FRRK8S_NAMESPACE",
     default="",
     show_envvar=True,
-    help="Where frr-k8s is, with METALLB_BGP_TYPE=frr-k8s; empty: this namespace.",
+    help="Namespace of frr-k8s, with METALLB_BGP_TYPE=frr-k8s. Default: the speaker's.",
 )
 @click.option(
     "--frrk8s-secret-passthrough",
@@ -227,7 +228,7 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
     callback=partial(_seconds, max_h=168),
     show_default=True,
     show_envvar=True,
-    help="How long a node carries the connections of an address that has left it.",
+    help="How long connections are kept after their address moves.",
 )
 @hidden_flags(*_RETIRED, *_NOT_YET)
 @hidden_flags(*_RETIRED_SWITCHES, is_switch=True)

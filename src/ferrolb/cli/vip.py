@@ -47,7 +47,10 @@ _FILE: Final = {"type": lambda text: Path(text).absolute(), "metavar": "FILE"}
 _TIME: Final = {"callback": parse_failover_time, "metavar": "TIME"}
 _ASN: Final = {"type": click.IntRange(1, 2**32 - 1), "metavar": "ASN"}
 _LISTEN: Final = _flag(
-    "--listen", "Where /readyz, /metrics and the status are.", type=LISTEN, default="127.0.0.1:7475"
+    "--listen",
+    "Address that serves /readyz, /metrics and /status.",
+    type=LISTEN,
+    default="127.0.0.1:7475",
 )
 _FLAGS: Final = (
     _flag("--address addresses", "The API's address; repeat it for the other family.", **_IPS),
@@ -60,10 +63,20 @@ _FLAGS: Final = (
     _LISTEN,
     _flag("--api-server", "This node's API server.", type=LISTEN, default="127.0.0.1:6443"),
     _flag("--api-timeout api_timeout_s", "Timeout of each /readyz request.", default="1s", **_TIME),
-    _flag("--ca-file", "Its CA certificate.", default="/etc/kubernetes/pki/ca.crt", **_FILE),
-    _flag("--client-cert", "For a server that refuses anonymous requests.", **_FILE),
-    _flag("--client-key", "The key of that certificate.", **_FILE),
-    _flag("--failover-time failover_s", "How long a node may be silent.", default="0.3s", **_TIME),
+    _flag(
+        "--ca-file",
+        "The API server's CA certificate.",
+        default="/etc/kubernetes/pki/ca.crt",
+        **_FILE,
+    ),
+    _flag("--client-cert", "Client certificate, if anonymous requests are refused.", **_FILE),
+    _flag("--client-key", "Private key for --client-cert.", **_FILE),
+    _flag(
+        "--failover-time failover_s",
+        "How long a node may be unreachable before failover.",
+        default="0.3s",
+        **_TIME,
+    ),
     _flag(
         "--restart-grace lifetime_s",
         "Seconds to keep the address after `vip` stops. Must match on all nodes.",
@@ -72,7 +85,7 @@ _FLAGS: Final = (
     ),
     _flag(
         "--wait-for-ports port_wait_s",
-        "Seconds to wait at the start while another `vip` on this node has the ports.",
+        "Seconds to wait for a previous `vip` to release the ports.",
         type=click.IntRange(0, 600),
         default=0,
     ),

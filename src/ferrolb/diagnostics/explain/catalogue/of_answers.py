@@ -76,5 +76,5 @@ NOT_EXAMINED = Entry(
     (),
     "the cause was not examined for {services}",
     meaning="`status` explains at most 300 Services.",
-    remedy="Repair the others first, or ask about one Service.",
+    remedy="Fix the reported Services first, or use `explain`.",
 )

@@ -114,7 +114,7 @@ RP_FILTER_WITHOUT_ADDRESS = Entry(
     ),
     meaning=(
         "On an interface without an IPv4 address, Linux treats a loose `rp_filter` as strict. "
-        "If clients could use another interface, the warning needs a failed `--connect`."
+        "If clients could use another interface, you are warned only when `--connect` fails."
     ),
     remedy="Give the interface an address, or set `rp_filter` to 0 for it and for `all`.",
     impairs=True,
@@ -191,7 +191,7 @@ CLAIMED = Entry(
     "another host, {mac}, has {ip} too, so clients reach either",
     _FIND_HOST,
     meaning="Another host answers for the address, or a node has it on an interface.",
-    remedy="Remove it there, or take it out of the pool.",
+    remedy="Remove the address from that machine, or from the pool.",
 )
 OCCUPIED = CLAIMED.variant("another host, {mac}, has {ip} too, so it is not announced", *_FIND_HOST)
 KEPT_BY_NODE = CLAIMED.variant(

@@ -52,7 +52,7 @@ CLASS_NOT_ANNOUNCED = Entry(
     "no node announces it: {why}",
     ("change that, or give the Gateway another address",),
     meaning="`ferrolb.io/announce-classes` lists the Service's class, but its address is refused.",
-    remedy="Meet [the conditions](gateways.md#addresses-that-another-controller-writes).",
+    remedy="Check [the requirements](gateways.md#addresses-that-another-controller-writes).",
 )
 
 NO_CLUSTER_IP = Entry(
@@ -232,7 +232,7 @@ NOT_SHARING = Entry(
     (Kind.SERVICE,),
     "{other} has the same sharing key, but {ips:some}: {why}",
     meaning="Two Services with one sharing key have different addresses.",
-    remedy="If they are meant to share, request one address on both.",
+    remedy="If they are meant to share, request the same address on both.",
 )
 
 PORT_IN_USE = Entry(

@@ -45,7 +45,9 @@ Examples:
 """,
 )
 @click.argument("what", type=click.Choice(_MEASURED), metavar="WHAT")
-@click.option("--nodes", type=click.IntRange(1, 50), help="Default 1 for answers, 3 for failovers.")
+@click.option(
+    "--nodes", type=click.IntRange(1, 50), help="Default 1 for reply times, 3 for failovers."
+)
 @click.option(
     "--samples",
     type=click.IntRange(1, 100_000),

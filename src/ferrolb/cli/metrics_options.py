@@ -31,7 +31,7 @@ _OPTIONS: Final = (
         type=click.IntRange(0, 65535),
         default=9120,
         show_default=True,
-        help="Metrics port, 0 = off. Pods use HTTPS, except on port 7472.",
+        help="Metrics port, 0 = off. In a Pod, every port except 7472 serves HTTPS.",
     ),
     click.option(
         "--metrics-host",

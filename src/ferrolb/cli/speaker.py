@@ -162,8 +162,8 @@ Needs CAP_NET_RAW, and nothing else unless a flag says so.
 @click.option(
     "--ml-peers-prefer",
     is_flag=True,
-    help="Assume that all speakers support preferredNodeSelectors. Use beside MetalLB after "
-    "0.16.1, or FerroLB's first release.",
+    help="Assume that all speakers support preferredNodeSelectors. Needed beside FerroLB's first "
+    "release, or a MetalLB newer than 0.16.1.",
 )
 @click.option(
     "--failover-profile",

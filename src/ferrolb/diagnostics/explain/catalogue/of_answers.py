@@ -49,7 +49,7 @@ NOT_READABLE = Entry(
     Severity.UNKNOWN,
     (),
     "the answer is not known: {why}",
-    meaning="A required object is hidden by RBAC, or not published.",
+    meaning="A required object is hidden by RBAC, or was never written.",
     remedy="Ask for [the troubleshooting roles](rbac.md#people).",
 )
 CAUSE_UNKNOWN = NOT_READABLE.variant("the cause is not known")

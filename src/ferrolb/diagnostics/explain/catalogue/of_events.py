@@ -29,7 +29,7 @@ ALLOCATION_FAILED = Entry(
     (Kind.SERVICE,),
     _DATED,
     _DESCRIBE,
-    meaning="The controller refused the Service, for a reason that could not be reproduced.",
+    meaning="The controller refused the Service, but `explain` cannot reproduce the refusal.",
     remedy="Follow the message.",
 )
 

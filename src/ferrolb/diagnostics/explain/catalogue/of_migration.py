@@ -231,8 +231,8 @@ OUTDATED_FRR_ROUTES = Entry(
     (Kind.OBJECT,),
     _SAME + "the speaker would leave that router to frr-k8s, with outdated routes",
     (Run(),),
-    meaning="An FRRConfiguration configures the router of a BGPPeer.",
-    remedy="Remove that neighbor, or repeat the BGPPeer's settings.",
+    meaning="An FRRConfiguration and a BGPPeer define the same neighbor.",
+    remedy="Remove it from the FRRConfiguration, or make the settings match.",
 )
 FRR_SETTINGS_MAY_DIFFER = OUTDATED_FRR_ROUTES.variant(
     _SAME + "frr-k8s rejects the speaker's routes if their session settings differ",

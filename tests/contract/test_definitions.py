@@ -195,7 +195,7 @@ def test_re2_patterns_are_accepted(definitions: Objects, pattern: str) -> None:
     assert pattern_answer(definitions, pattern).status_code == 201
 
 
-@pytest.mark.only_on("real", "nor is the cost of rules estimated")
+@pytest.mark.only_on("real", "no cost estimate")
 def test_cel_rule_over_the_cost_budget_is_refused(definitions: Objects) -> None:
     texts = {"type": "array", "items": {"type": "string"}}
     rule = "self.all(x, self.all(y, self.all(z, x != y || y != z)))"

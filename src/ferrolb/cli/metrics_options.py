@@ -1,17 +1,20 @@
 """The command-line flags for serving metrics.
 
-If the flags are those of a manifest of MetalLB 0.15 or older, metrics are served by plain HTTP, as
-that manifest expects. Otherwise a Pod serves them by HTTPS (C-26).
+Under a manifest of MetalLB 0.15 or older, metrics are served by plain HTTP, as that manifest
+expects. Otherwise a Pod serves them by HTTPS (C-26).
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
+from enum import Enum, auto
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import click
 
 from ferrolb.cli.tls_options import tls_of, tls_options
+from ferrolb.model import HTTPS_METRICS_PORT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -25,13 +28,27 @@ _EVERYWHERE: Final = ""
 _OLDER_PORT: Final = 7472
 """The metrics port of MetalLB up to 0.15. It serves plain HTTP, which those manifests probe."""
 
+_OPENSHIFT_PORT: Final = 29150
+"""The metrics port under OpenShift's operator."""
+
+
+class _Manifest(Enum):
+    """What the flags reveal about the manifest that starts the program."""
+
+    OLDER = auto()
+    """MetalLB up to 0.15, or OpenShift up to 4.22."""
+    NEWER = auto()
+    UNKNOWN = auto()
+
+
 _OPTIONS: Final = (
     click.option(
         "--port",
         type=click.IntRange(0, 65535),
-        default=9120,
+        default=HTTPS_METRICS_PORT,
         show_default=True,
-        help="Metrics port, 0 = off. In a Pod, every port except 7472 serves HTTPS.",
+        help="Metrics port, 0 = off. A Pod serves HTTPS, except under manifests of MetalLB up to "
+        "0.15 and OpenShift up to 4.22.",
     ),
     click.option(
         "--metrics-host",
@@ -62,17 +79,28 @@ def metrics_of(
     Raises:
         click.ClickException: a value is not known; ends the command with 1.
     """
-    from ferrolb.platform.runtime import MetricsTls
+    from ferrolb.platform.runtime import MetricsTls, PlainMetrics, own_namespace
 
     tls = MetricsTls(folder=flags.metrics_cert_dir, options=tls_of(flags))
-    is_in_pod = _is_in_pod(flags, environment)
-    is_older = _is_older_manifest(flags)
-    default = _EVERYWHERE if is_in_pod else _LOOPBACK
-    if is_in_pod and is_older:
-        default = flags.host or _EVERYWHERE
-    host = default if flags.metrics_host is None else flags.metrics_host
-    is_plain = is_older or not (is_in_pod or tls.folder)
-    return host, None if is_plain else tls
+    if not _is_in_pod(flags, environment):
+        return _host(flags, _LOOPBACK), tls if tls.folder else None
+    plain_host = _host(flags, flags.host or _EVERYWHERE)
+    manifest = _manifest_of(flags)
+    if manifest is _Manifest.OLDER:
+        return plain_host, None
+    if manifest is _Manifest.UNKNOWN:
+        plain = PlainMetrics(
+            host=plain_host,
+            namespace=own_namespace(flags.namespace, environment),
+            pod_name=flags.pod_name,
+            is_likely=flags.port == _OPENSHIFT_PORT,
+        )
+        tls = replace(tls, unless=plain)
+    return _host(flags, _EVERYWHERE), tls
+
+
+def _host(flags: ProgramFlags, default: str) -> str:
+    return default if flags.metrics_host is None else flags.metrics_host
 
 
 def _is_in_pod(flags: ProgramFlags, environment: Mapping[str, str]) -> bool:
@@ -81,7 +109,12 @@ def _is_in_pod(flags: ProgramFlags, environment: Mapping[str, str]) -> bool:
     return "KUBERNETES_SERVICE_HOST" in environment and not has_kubeconfig
 
 
-def _is_older_manifest(flags: ProgramFlags) -> bool:
-    """Return whether the flags are those of a manifest of MetalLB 0.15 or older."""
-    is_newer = flags.health_probe_port is not None or flags.metrics_cert_dir is not None
-    return flags.port == _OLDER_PORT and not is_newer
+def _manifest_of(flags: ProgramFlags) -> _Manifest:
+    has_newer_flag = flags.health_probe_port is not None or flags.metrics_cert_dir is not None
+    if has_newer_flag or flags.port == HTTPS_METRICS_PORT:
+        return _Manifest.NEWER
+    is_behind_proxy = flags.host == "localhost"
+    # every newer manifest tells both programs their Pod's name
+    if flags.port == _OLDER_PORT or is_behind_proxy or not flags.pod_name:
+        return _Manifest.OLDER
+    return _Manifest.UNKNOWN

@@ -62,6 +62,7 @@ from ferrolb.model.lifecycle import (
     TAKEAWAY_DELAY_S,
     TOGETHER_S,
 )
+from ferrolb.model.metrics_port import HTTPS_METRICS_PORT, expects_plain_metrics
 from ferrolb.model.names import Namespace, NodeName, ObjectRef, PoolName, ServiceKey
 from ferrolb.model.other_products import (
     OTHER_ANNOTATIONS,
@@ -120,6 +121,7 @@ __all__ = [
     "CONTROL_PLANE_TAINT",
     "EXCLUDE_LABEL",
     "HOLD_S",
+    "HTTPS_METRICS_PORT",
     "LAST_DELETION_S",
     "MAINTENANCE_ANNOTATION",
     "MAX_ADDRESS_COUNT",
@@ -200,6 +202,7 @@ __all__ = [
     "clip",
     "cut_message",
     "describe_classes",
+    "expects_plain_metrics",
     "families_of",
     "family_of",
     "hanging_lines",

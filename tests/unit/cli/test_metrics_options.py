@@ -1,3 +1,4 @@
+import asyncio
 import ssl
 from pathlib import Path
 
@@ -8,6 +9,7 @@ from ferrolb.cli.controller import command as controller
 from ferrolb.cli.flags import ControllerFlags, SpeakerFlags
 from ferrolb.cli.metrics_options import metrics_of
 from ferrolb.cli.speaker import command as speaker
+from ferrolb.platform.kube import ForbiddenError
 from ferrolb.platform.runtime import TlsOptions
 
 POD = {"KUBERNETES_SERVICE_HOST": "10.96.0.1"}
@@ -18,7 +20,7 @@ HTTP, HTTPS = False, True
 @pytest.fixture
 def read(monkeypatch):
     def read(command, arguments, environment=POD):
-        for name in ("KUBERNETES_SERVICE_HOST", "KUBECONFIG", "METALLB_HOST"):
+        for name in ("KUBERNETES_SERVICE_HOST", "KUBECONFIG", "METALLB_HOST", "METALLB_POD_NAME"):
             monkeypatch.delenv(name, raising=False)
         for name, value in environment.items():
             monkeypatch.setenv(name, value)
@@ -36,11 +38,15 @@ def read(monkeypatch):
         (controller, ["--port=7472"], POD, "", HTTP),
         (speaker, ["--port=7472"], POD_OF_A_NODE, "192.0.2.7", HTTP),
         (speaker, ["--port=7472", "--host=localhost"], POD_OF_A_NODE, "localhost", HTTP),
+        (controller, ["--port=29150"], POD, "", HTTP),
+        (speaker, ["--port=7475"], POD_OF_A_NODE, "192.0.2.7", HTTP),
+        (speaker, ["--port=7475", "--pod-name=a", "--host=localhost"], POD, "localhost", HTTP),
         # manifests since 0.16, also with the port of old
         (controller, ["--port=9120"], POD, "", HTTPS),
         (speaker, [], POD_OF_A_NODE, "", HTTPS),
         (speaker, ["--port=7472", "--health-probe-port=17472"], POD_OF_A_NODE, "", HTTPS),
         (controller, ["--port=7472", "--metrics-cert-dir=/etc/metrics"], POD, "", HTTPS),
+        (speaker, ["--port=29150", "--health-probe-port=7472"], POD_OF_A_NODE, "", HTTPS),
         # by hand
         (controller, [], {}, "127.0.0.1", HTTP),
         (controller, ["--port=7472"], {}, "127.0.0.1", HTTP),
@@ -60,6 +66,16 @@ def test_metrics_are_where_the_manifest_looks_for_them(
 ):
     found, tls = read(command, arguments, environment)
     assert (found, tls is not None) == (host, is_https)
+
+
+@pytest.mark.parametrize(("port", "is_plain"), [(29150, True), (7475, False)])
+def test_unreadable_pod_keeps_authentication_except_on_openshifts_port(port, is_plain, read):
+    class Refusing:
+        async def get(self, path):
+            raise ForbiddenError(f"{path} is forbidden", code=403)
+
+    _, tls = read(speaker, [f"--port={port}", "--pod-name=a", "--namespace=lb"])
+    assert asyncio.run(tls.unless.is_expected(Refusing(), port)) is is_plain
 
 
 OPERATORS = (

@@ -21,6 +21,7 @@ from ferrolb.platform.runtime.namespace import DEFAULT_NAMESPACE, own_namespace
 from ferrolb.platform.runtime.object_events import ObjectEvents
 from ferrolb.platform.runtime.pages import Page, Pages
 from ferrolb.platform.runtime.pieces import in_pieces
+from ferrolb.platform.runtime.plain_metrics import PlainMetrics
 from ferrolb.platform.runtime.program import StartupError, run_program
 from ferrolb.platform.runtime.signals import STOP_SIGNALS, on_stop_signal
 from ferrolb.platform.runtime.tls import (
@@ -43,6 +44,7 @@ __all__ = [
     "ObjectEvents",
     "Page",
     "Pages",
+    "PlainMetrics",
     "StartupError",
     "TlsOptions",
     "UnannouncedWarner",

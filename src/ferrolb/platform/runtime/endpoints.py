@@ -149,7 +149,7 @@ def serve_endpoints(
     `client` is used to ask the API server whether a scraper may read the metrics.
 
     Raises:
-        StartupError: an address cannot be bound.
+        StartupError: an address cannot be bound. For metrics, the task raises it.
     """
     for step in steps:
         health.wait_for(step)
@@ -158,15 +158,20 @@ def serve_endpoints(
         listener = bind_socket(options.health_probe_host, options.health_probe_port)
         group.create_task(serve_http(health_app(health), listener), name="health")
     if options.port:
+        group.create_task(_serve_metrics(metrics_app(registry), options, client), name="metrics")
+
+
+async def _serve_metrics(app: Pages, options: EndpointOptions, client: ApiClient | None) -> None:
+    tls = options.metrics_tls
+    if tls is None:
+        await serve_http(app, bind_socket(options.metrics_host, options.port))
+    elif client is None:
+        raise ValueError("an API client is needed to authorize metrics readers")
+    elif tls.unless and await tls.unless.is_expected(client, options.port):
+        await serve_http(app, bind_socket(tls.unless.host, options.port))
+    else:
         listener = bind_socket(options.metrics_host, options.port)
-        app = metrics_app(registry)
-        if options.metrics_tls is None:
-            serving = serve_http(app, listener)
-        elif client is None:
-            raise ValueError("an API client is needed to authorize metrics readers")
-        else:
-            serving = serve_https(ScrapersOnly(app, client), listener, options.metrics_tls)
-        group.create_task(serving, name="metrics")
+        await serve_https(ScrapersOnly(app, client), listener, tls)
 
 
 def bind_socket(host: str, port: int) -> socket.socket:

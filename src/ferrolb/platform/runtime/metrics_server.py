@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 
     from starlette.types import ASGIApp
 
+    from ferrolb.platform.runtime.plain_metrics import PlainMetrics
+
 _MAKER: Final = "ferrolb.platform.pki.self_signed"
 """The module that makes a self-signed certificate. It runs as a child process, because only an
 exit frees the 5 to 12 MB that this takes."""
@@ -46,6 +48,8 @@ class MetricsTls:
     A self-signed certificate is used if this is None, or until the files exist.
     """
     options: TlsOptions = field(default_factory=TlsOptions)
+    unless: PlainMetrics | None = None
+    """Set if the flags leave open whether the manifest expects HTTPS."""
 
 
 async def serve_https(app: ASGIApp, listener: socket.socket, tls: MetricsTls) -> None:

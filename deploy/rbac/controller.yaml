@@ -34,7 +34,7 @@ rules:
   - apiGroups: [""]
     resources: ["events"]
     verbs: ["create", "patch"]
-  # to detect that the CRD was recreated
+  # to detect that the CRD was recreated, or has no counters
   - apiGroups: ["apiextensions.k8s.io"]
     resources: ["customresourcedefinitions"]
     resourceNames: ["ipaddresspools.metallb.io"]

@@ -18,6 +18,12 @@ controller with a loadBalancerClass appends a hash of the class.
 """
 LAST_VALID_NAME: Final = "ferrolb-last-valid"
 """The name of the Secret in which the controller saves the last valid configuration."""
+STATUS_RESOURCES: Final = {
+    "configurationstates": "ConfigurationState",
+    "servicebgpstatuses": "ServiceBGPStatus",
+    "servicel2statuses": "ServiceL2Status",
+}
+"""The resources in which the programs report, with their kinds. Older installations lack them."""
 _COORDINATION: Final = "coordination.k8s.io"
 _FOLLOW: Final = ("list", "watch")
 _ELECT: Final = ("create", "get", *_FOLLOW, "update")
@@ -224,7 +230,7 @@ RULES: Final = (
         names=("ipaddresspools.metallb.io",),
         verbs=("get",),
         is_namespaced=False,
-        use="to detect that the CRD was recreated",
+        use="to detect that the CRD was recreated, or has no counters",
         without="a starting controller removes all addresses if the CRD is restored but the pools "
         "are not",
     ),

@@ -64,6 +64,7 @@ def test_missing_patch_and_update_are_reported_as_patch():
     with capture_logs():
         rights = Rights(Program.CONTROLLER)
         rights.on_refused(Right(resource="services/status", verb="update", namespace="a", name="b"))
+        rights.on_granted("GET", "https://h:1/api/v1/namespaces/a/services/b")
         assert rights.missing == (Right(resource="services/status", verb="patch"),)
         rights.on_granted("PATCH", "https://h:1/api/v1/namespaces/other/services/x/status")
     assert not rights.missing

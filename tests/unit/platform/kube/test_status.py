@@ -165,7 +165,7 @@ async def test_a_deleted_service_is_not_found() -> None:
         obj = decode_service(encode(service()))
         with pytest.raises(NotFoundError):
             await cluster.writer.write_service(obj, (), None)
-        assert cluster.writes("services", "error") == 1
+        assert cluster.writes("services", "gone") == 1
 
 
 async def test_an_answer_that_is_no_service_is_told_as_such() -> None:

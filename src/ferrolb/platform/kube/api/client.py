@@ -27,7 +27,8 @@ from ferrolb.platform import clock
 from ferrolb.platform.kube.api.connections import address_request, connect_http2, new_lane
 from ferrolb.platform.kube.api.lanes import Lanes
 from ferrolb.platform.kube.api.multiplexer import Multiplexer
-from ferrolb.platform.kube.api.rights import Rights, refused_right
+from ferrolb.platform.kube.api.older_crds import OlderCrds
+from ferrolb.platform.kube.api.rights import Rights, needed_right, refused_right
 from ferrolb.platform.kube.errors import (
     ApiError,
     BadAnswerError,
@@ -190,7 +191,8 @@ class WatchOptions:
 class ApiClient:
     """A connection pool to one API server. Use `async with`, or end it with `aclose`.
 
-    `rights`, if given, is told which requests RBAC refuses, and when they succeed again.
+    `rights`, if given, is told which requests RBAC refuses, and when they succeed again. A
+    refused status resource that the cluster's CRDs lack then raises `NotFoundError` instead.
     """
 
     def __init__(
@@ -202,6 +204,7 @@ class ApiClient:
     ) -> None:
         self._settings = settings or ClientSettings()
         self._rights = rights
+        self._older_crds = OlderCrds(self._get_object)
         self._access = access
         self._headers = (*_HEADERS, *access.headers)
         self._way = f" (by proxy {httpx2.URL(access.proxy).host})" if access.proxy else ""
@@ -377,7 +380,7 @@ class ApiClient:
         async with self._exchange(request, self._settings.request_timeout_s):
             response = await self._open(request)
             if response.status_code >= 300:
-                raise self._error(response, await _body(response, MAX_OBJECT_BYTES))
+                raise await self._error(response, await _body(response, MAX_OBJECT_BYTES))
         self._granted(request)
         return response
 
@@ -428,11 +431,13 @@ class ApiClient:
     async def _send(
         self, request: httpx2.Request, *, timeout_s: float = 0.0, max_bytes: int = MAX_OBJECT_BYTES
     ) -> bytes:
+        if self._older_crds.lacking:
+            self._older_crds.check_known(needed_right(request.method, self._api_path(request)))
         async with self._exchange(request, timeout_s or self._settings.request_timeout_s):
             response = await self._open(request)
             content = await _body(response, max_bytes)
         if response.status_code >= 300:
-            raise self._error(response, content)
+            raise await self._error(response, content)
         self._granted(request)
         return content
 
@@ -449,12 +454,16 @@ class ApiClient:
             text = f"{type(error).__name__} {error}".strip()
             raise UnreachableError(_describe(request, text + self._way)) from error
 
-    def _error(self, response: httpx2.Response, content: bytes) -> ApiError:
+    async def _get_object(self, path: ApiPath) -> JsonObject:
+        return parse_object(await self.get(path))
+
+    async def _error(self, response: httpx2.Response, content: bytes) -> ApiError:
         error = error_from_answer(response.status_code, content, response.headers)
         if isinstance(error, ForbiddenError):
             request = response.request
             error.right = refused_right(request.method, self._api_path(request), error)
             if error.right is not None and self._rights is not None:
+                await self._older_crds.check_refused(error.right)
                 self._rights.on_refused(error.right)
         return error
 

@@ -39,10 +39,11 @@ def refused_right(method: str, url: str, error: ApiError) -> Right | None:
         return None
     if _CANNOT_IMPERSONATE in error.message:
         return None
-    return _right(method, url)
+    return needed_right(method, url)
 
 
-def _right(method: str, url: str) -> Right | None:
+def needed_right(method: str, url: str) -> Right | None:
+    """Return the RBAC right that a request needs; None for a non-resource URL."""
     parts = urlsplit(url)
     return right_of(method, parts.path, dict(parse_qsl(parts.query)))
 
@@ -111,11 +112,13 @@ class Rights:
         """Note a successful request: its right is no longer missing."""
         if not self._missing:
             return
-        right = _right(method, url)
+        right = needed_right(method, url)
         if right is None:
             return
         wanted = stands_for(self._program, right)
-        if wanted in self._missing:
+        # the GET before a status is replaced does not show that it may be written
+        only_prepares = right.verb == "get" and wanted.verb != "get"
+        if wanted in self._missing and not only_prepares:
             del self._missing[wanted]
             self._log.info(
                 "a right is there again",

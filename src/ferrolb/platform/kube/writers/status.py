@@ -158,6 +158,9 @@ class StatusWriter:
         except ConflictError:
             outcome = "conflict"
             raise
+        except NotFoundError:
+            outcome = "gone"
+            raise
         finally:
             self._metrics.writes.labels(resource=resource.plural, outcome=outcome).inc()
         return answer

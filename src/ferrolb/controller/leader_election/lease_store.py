@@ -1,12 +1,13 @@
 """Reads and writes the object that controllers elect their leader by.
 
-It is a Lease, or an empty Secret: the only kind that every release of MetalLB lets its controller
+It is a Lease, or an empty Secret: the only kind that MetalLB's manifests let its controller
 create, read and update. An annotation holds the whole record. A Lease also has the usual `spec`,
 which other programs read and may change.
 """
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
@@ -18,6 +19,7 @@ from ferrolb.model import object_at
 from ferrolb.platform.kube import (
     LEASES,
     Cache,
+    ConflictError,
     NotFoundError,
     RawObject,
     Reflector,
@@ -84,10 +86,21 @@ class LeaseStore:
         """Write the election record, unless the Lease or Secret changed since we last saw it."""
         body = self._encode(record)
         if self._last is None:
+            if self.resource is not LEASES:
+                await self._require_update(body)
             request = self._client.create(self.resource.path(self._namespace), body)
         else:
             request = self._client.update(self.resource.path(self._namespace, self._name), body)
         return self._decode(await request)
+
+    async def _require_update(self, body: JsonObject) -> None:
+        """Raise `ForbiddenError` if the Secret could never be renewed, as on OpenShift 4.12.
+
+        RBAC is checked first, and the outdated resourceVersion keeps the request from any effect.
+        """
+        outdated = body | {"metadata": {"name": self._name, "resourceVersion": "1"}}
+        with suppress(ConflictError, NotFoundError):
+            await self._client.update(self.resource.path(self._namespace, self._name), outdated)
 
     def _encode(self, record: LeaseRecord) -> JsonObject:
         before = {} if self._last is None else self._last.content

@@ -47,7 +47,7 @@ async def test_a_leader_answers_each_challenge_and_keeps_its_term():
     await asyncio.sleep(41)
     assert (leader.term, standby.term) == (term, None)
     assert len(standby.link.sent("update", to="secrets")) == 20
-    assert len(leader.link.sent("update", to="secrets")) == 20
+    assert len(leader.link.sent("update", to="secrets")) == 1 + 20  # one tries the right
     assert not api.record("secrets")["is_challenged"]
 
 

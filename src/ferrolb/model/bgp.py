@@ -84,7 +84,11 @@ class BgpPeer:
     is_dual_stack: bool = False
     """Whether one BGP session carries both IPv4 and IPv6 routes."""
     is_mp_disabled: bool = False
-    """`disableMP`, which frr-k8s obeyed up to v0.0.18; our own BGP has no use for it."""
+    """`disableMP`, which overrides `is_dual_stack_by_default`."""
+    has_older_crd: bool = field(default=False, compare=False)
+    """Whether the CRD lacks `dualStackAddressFamily`: up to MetalLB 0.14 and OpenShift 4.19."""
+    is_dual_stack_by_default: bool = False
+    """Whether the session carries both families unasked, as in the FRR modes of those releases."""
 
     @property
     def endpoint(self) -> tuple[str, int, str]:
@@ -107,6 +111,8 @@ class BgpPeer:
 
     def carries(self, version: int) -> bool:
         """Return whether the router is sent prefixes of this IP version."""
+        if self.is_dual_stack_by_default and not self.is_mp_disabled:
+            return True
         return self.is_dual_stack or self.address is None or self.address.version == version
 
     def is_at(self, labels: Mapping[str, str]) -> bool:

@@ -153,6 +153,11 @@ class SpeakerOptions:
         return self.bgp_type == FRR_K8S
 
     @property
+    def replaces_frr(self) -> bool:
+        """Whether the mode is `frr`, in which the speaker does the work of FRR's containers."""
+        return self.bgp_type == "frr"
+
+    @property
     def reads_passwords(self) -> bool:
         """Whether the speaker reads BGP passwords from Secrets, or leaves that to frr-k8s."""
         return not (self.is_frr_k8s and self.passes_secrets)

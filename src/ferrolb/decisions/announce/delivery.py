@@ -56,7 +56,9 @@ def deliver(
     for name, routes in decision.routes.items():
         for route in routes if name in peers else ():
             peer, version = peers[name], route.prefix.version
-            obstacle = obstacle_of(peer, route) if peer.carries(version) else _no_family(version)
+            obstacle = (
+                obstacle_of(peer, route) if peer.carries(version) else _no_family(peer, version)
+            )
             if obstacle is None or obstacle.is_pending:
                 listed.add(name)
                 listed_versions.add(version)
@@ -137,9 +139,13 @@ def _is_served(address: IPAddress, others: OtherNodes, *, is_family: bool) -> bo
     return view.members is not None and others.announces(address.version)
 
 
-def _no_family(version: int) -> Obstacle:
+def _no_family(peer: BgpPeer, version: int) -> Obstacle:
+    remedy = f"add a BGPPeer with an IPv{version} address"
+    if peer.is_dual_stack_by_default:
+        remedy += ", or remove disableMP"
+    elif not peer.has_older_crd:
+        remedy += ", or set dualStackAddressFamily"
     return Obstacle(
-        f"the session does not carry the address family IPv{version} (add a BGPPeer with an "
-        f"IPv{version} address, or set dualStackAddressFamily)",
+        f"the session does not carry the address family IPv{version} ({remedy})",
         is_family=True,
     )

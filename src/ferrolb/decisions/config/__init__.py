@@ -93,7 +93,14 @@ from ferrolb.decisions.config.path_annotations import (
     own_annotations,
     read_path_annotations,
 )
-from ferrolb.decisions.config.peers import PEER_KIND, conflicting_peer, read_peer, twin_remark
+from ferrolb.decisions.config.peers import (
+    DUAL_STACK_FIELD,
+    PEER_KIND,
+    conflicting_peer,
+    has_older_crd,
+    read_peer,
+    twin_remark,
+)
 from ferrolb.decisions.config.peers_in_force import Passwords
 from ferrolb.decisions.config.placement import NODES, PLACEMENT, read_placement
 from ferrolb.decisions.config.pool_rules import read_pool_rules, rule_path
@@ -152,6 +159,7 @@ __all__ = [
     "BGP_CONDITION",
     "COMMUNITY_KIND",
     "CONFIG_MAP_NAME",
+    "DUAL_STACK_FIELD",
     "EXTRAS_NAME",
     "FAILBACK",
     "FIELD_CONDITION",
@@ -235,6 +243,7 @@ __all__ = [
     "frr_k8s_condition",
     "frr_prefixes",
     "gossip_gaps",
+    "has_older_crd",
     "intended_prefixes",
     "is_former_configuration",
     "label_map",

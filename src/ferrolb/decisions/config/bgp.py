@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import chain
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config.bgp_advertisements import legacy_advertisements
 from ferrolb.decisions.config.bgp_objects import AcceptedBgp, BgpObjects
-from ferrolb.decisions.config.peers import read_peer
+from ferrolb.decisions.config.peers import has_older_crd, read_peer
 from ferrolb.decisions.config.peers_in_force import peers_in_force
 from ferrolb.decisions.config.pool_selection import PoolSelection
 from ferrolb.decisions.config.reading import object_name
@@ -83,6 +83,7 @@ def parse_bgp(objects: BgpObjects, *, accepted: AcceptedBgp) -> BgpConfig:
     peers = peers_in_force(objects, accepted)
     routes = routes_in_force(objects, accepted, peers.twins)
     sessions = [peer for peer in peers.peers.values() if peer.name not in peers.twins]
+    sessions = _with_older_defaults(sessions, objects)
     advertisements = [for_sessions(one, peers.twins) for one in routes.advertisements.values()]
     here = [one for one in advertisements if one.is_at(labels)]
     elsewhere = [one for one in advertisements if not one.is_at(labels)]
@@ -104,6 +105,18 @@ def parse_bgp(objects: BgpObjects, *, accepted: AcceptedBgp) -> BgpConfig:
             served_pools=routes.served_pools,
         ),
     )
+
+
+def _with_older_defaults(peers: Sequence[BgpPeer], objects: BgpObjects) -> list[BgpPeer]:
+    """Give the peers of an older CRD the address families that MetalLB gave them."""
+    older = {object_name(raw)[1] for raw in objects.peers if has_older_crd(raw)}
+    is_frr_mode = objects.is_frr or objects.replaces_frr
+    return [
+        replace(peer, has_older_crd=True, is_dual_stack_by_default=is_frr_mode)
+        if peer.name in older
+        else peer
+        for peer in peers
+    ]
 
 
 def _without_password(

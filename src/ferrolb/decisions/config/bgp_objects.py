@@ -47,6 +47,8 @@ class BgpObjects:
     """This node's labels. Errors in objects that select only other nodes are not reported."""
     is_frr: bool = False
     """FRR runs the sessions. It rejects the whole configuration if peers contradict each other."""
+    replaces_frr: bool = False
+    """The mode is `frr`: the speaker runs the sessions that MetalLB would leave to FRR."""
     all_nodes: Mapping[NodeName, Mapping[str, str]] | None = None
     """The labels of every node, to judge conflicts on all of them instead of on this node."""
 

@@ -115,13 +115,14 @@ class ConfigurationObjects:
         )
         return parse_advertisements(objects, accepted=accepted or AcceptedAdvertisements())
 
-    def load_bgp(
+    def load_bgp(  # noqa: PLR0913 - four have a default
         self,
         accepted: AcceptedBgp | None = None,
         *,
         pools: PoolConfig,
         node_labels: Mapping[str, str],
         is_frr: bool,
+        replaces_frr: bool = False,
         secrets: Sequence[Json] | None = None,
         names_secrets: bool = False,
     ) -> BgpConfig:
@@ -132,6 +133,7 @@ class ConfigurationObjects:
             names_secrets=names_secrets,
             node_labels=node_labels,
             is_frr=is_frr,
+            replaces_frr=replaces_frr,
         )
         return parse_bgp(objects, accepted=accepted or AcceptedBgp())
 

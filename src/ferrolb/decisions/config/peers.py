@@ -22,6 +22,7 @@ from ferrolb.model import (
     Json,
     JsonObject,
     LabelSelector,
+    object_at,
     parse_address,
     quote,
 )
@@ -30,6 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
 
 PEER_KIND: Final = "BGPPeer"
+DUAL_STACK_FIELD: Final = "dualStackAddressFamily"
 
 _MAX_ASN: Final = 2**32 - 1
 _MAX_PORT: Final = 2**16 - 1
@@ -79,11 +81,21 @@ def read_peer(raw: Json) -> tuple[BgpPeer, list[Issue]]:
         vrf=reader.text(spec.get("vrf"), "spec.vrf"),
         is_graceful_restart=reader.switch(spec, "enableGracefulRestart"),
         is_ebgp_multihop=reader.switch(spec, "ebgpMultiHop"),
-        is_dual_stack=reader.switch(spec, "dualStackAddressFamily"),
+        is_dual_stack=reader.switch(spec, DUAL_STACK_FIELD),
         is_mp_disabled=reader.switch(spec, "disableMP"),
     )
     prefix = f"parsing peer {name} "
     return peer, [replace(issue, message=prefix + issue.message) for issue in reader.issues]
+
+
+def has_older_crd(stored: Json) -> bool:
+    """Return whether a BGPPeer from the API server shows that its CRD is from before MetalLB 0.15.
+
+    Speakers may not read CRDs. But every later CRD has a default for `dualStackAddressFamily`,
+    which the server fills in.
+    """
+    spec = object_at(stored, "spec")
+    return bool(spec) and DUAL_STACK_FIELD not in spec
 
 
 def missing_profile(peer: BgpPeer, profiles: Collection[str]) -> list[Issue]:

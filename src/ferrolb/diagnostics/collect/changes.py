@@ -11,7 +11,14 @@ from typing import TYPE_CHECKING, Final
 
 import msgspec
 
-from ferrolb.decisions.config import PLACEMENT, own_annotations, read_failback
+from ferrolb.decisions.config import (
+    DUAL_STACK_FIELD,
+    PEER_KIND,
+    PLACEMENT,
+    has_older_crd,
+    own_annotations,
+    read_failback,
+)
 from ferrolb.diagnostics import plan
 from ferrolb.diagnostics.collect import resources
 from ferrolb.diagnostics.collect.documents import parse_documents
@@ -253,6 +260,8 @@ class _Draft:
         else:
             plan.check_fields(written)
         content = plan.apply_object(live, written)
+        if resource is kube.BGP_PEERS:
+            content = self._with_family_default(content)
         if resource is kube.SERVICES:
             content = plan.complete_service(
                 live, content, families=self._families, serial=len(self._steps)
@@ -267,6 +276,12 @@ class _Draft:
         check = kube.decode_endpoint_slice if resource is kube.ENDPOINT_SLICES else kube.decode_raw
         check(_encoded(content))
         return Step(target, content)
+
+    def _with_family_default(self, peer: JsonObject) -> JsonObject:
+        """Fill in `dualStackAddressFamily` as the API server would, unless its CRD is older."""
+        if any(map(has_older_crd, self._snapshot.own(PEER_KIND))):
+            return peer
+        return peer | {"spec": {DUAL_STACK_FIELD: False, **object_at(peer, "spec")}}
 
     def _admit(self, step: Step) -> None:
         plan.check_webhooks(

@@ -203,10 +203,7 @@ class Routes:
             return Rule.SHARED_PREFIX if own < theirs and is_shared else None
         versions = {ip.version for ip in addresses_of(service)}
         omitted = (self._peers[node][name] for name in theirs - ours)
-        if all(
-            peer.address and peer.address.version not in versions and not peer.is_dual_stack
-            for peer in omitted
-        ):
+        if not any(peer.carries(version) for peer in omitted for version in versions):
             return Rule.PEER_FAMILY
         if self._view.nodes[node].is_in_maintenance:
             return Rule.HINDERED_NODE

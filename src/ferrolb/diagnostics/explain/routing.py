@@ -174,14 +174,20 @@ class Routing:
                 router = peer.address or peer.interface
                 finding = of_bgp.FAMILY_NOT_NEGOTIATED(node=node, peer=name, ip=ip, router=router)
             else:
-                fix = kubectl.patch_spec(
-                    self._ref(PEER_KIND, name), {"dualStackAddressFamily": True}
-                )
                 finding = of_bgp.FAMILY_NOT_CONFIGURED(
-                    node=node, peer=name, why=obstacle.reason, fix=fix
+                    node=node, peer=name, why=obstacle.reason, fix=self._to_both_families(peer)
                 )
             found.append(finding.rated(Severity.UNKNOWN) if on_layer2 else finding)
         return found
+
+    def _to_both_families(self, peer: BgpPeer) -> str:
+        """Return the command that makes a session carry both families; "" if no field does."""
+        ref = self._ref(PEER_KIND, peer.name)
+        if peer.is_dual_stack_by_default:
+            return kubectl.patch_spec(ref, {"disableMP": False})
+        if peer.has_older_crd:
+            return ""
+        return kubectl.patch_spec(ref, {"dualStackAddressFamily": True})
 
     def _excluded(self, node: NodeName, reason: WithholdReason) -> Finding:
         decisions, kind = self._decisions, BGP_ADVERTISEMENT_KIND

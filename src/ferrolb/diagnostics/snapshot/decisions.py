@@ -362,6 +362,7 @@ class Decisions:
                 pools=self.pools,
                 node_labels=self.snapshot.nodes[node].labels,
                 is_frr=self.snapshot.installation.bgp_type == "frr-k8s",
+                replaces_frr=self.snapshot.installation.bgp_type == "frr",
             )
         return self._bgp[node]
 

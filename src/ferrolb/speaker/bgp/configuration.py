@@ -71,6 +71,7 @@ class BgpConfiguration:
             pools=pools,
             node_labels=self._labels,
             is_frr=self._options.is_frr_k8s,
+            replaces_frr=self._options.replaces_frr,
             secrets=self._secrets(),
             names_secrets=self._options.names_secrets,
         )
@@ -100,7 +101,7 @@ class BgpConfiguration:
 
         Also update `remark`, and log the condition's message if it names a new problem.
         """
-        peers, left = self._peers, self._watches.frr_configurations
+        peers = self._peers
         extras = contents(self._watches.bgp_extras)
         advertisements = [
             version
@@ -110,7 +111,7 @@ class BgpConfiguration:
         if self._options.is_frr_k8s:
             condition = frr_k8s_condition(
                 peers,
-                is_installed=not left.is_absent,
+                is_installed=not self._watches.frr_configurations.is_absent,
                 extras=extras,
                 faults=self._faults(),
                 knows_state=not self._watches.frr_node_states.is_absent,
@@ -119,7 +120,7 @@ class BgpConfiguration:
         else:
             condition = native_condition(
                 peers,
-                left=contents(left),
+                left=self._left_to_frr_k8s(),
                 extras=extras,
                 advertisements=advertisements,
                 bfd_faults=self._bfd_faults,
@@ -160,8 +161,15 @@ class BgpConfiguration:
 
     def _own_peers(self, peers: Iterable[BgpPeer]) -> tuple[BgpPeer, ...]:
         """Return the peers that the speaker connects to: those that no FRRConfiguration covers."""
-        served = frr_endpoints(contents(self._watches.frr_configurations))
+        served = frr_endpoints(self._left_to_frr_k8s())
         return tuple(peer for peer in peers if peer.endpoint not in served)
+
+    def _left_to_frr_k8s(self) -> list[Json]:
+        """Return the FRRConfigurations of earlier speakers, if frr-k8s may still obey them.
+
+        MetalLB's operator and chart remove frr-k8s for the mode `frr`, but not these objects.
+        """
+        return [] if self._options.replaces_frr else contents(self._watches.frr_configurations)
 
     def _node_labels(self) -> Mapping[str, str]:
         node = self._watches.nodes.get(("", self._options.node_name))

@@ -170,7 +170,12 @@ FAMILY_NOT_CONFIGURED = Entry(
     Severity.ERROR,
     _SESSION,
     "{why}",
-    (Run("this restarts the sessions with that router, which loses their routes meanwhile"),),
+    (
+        Run(
+            "this restarts the sessions with that router, which loses their routes meanwhile",
+            otherwise="add a BGPPeer with the router's address of that family",
+        ),
+    ),
     meaning=(
         "[The route of one IP family is withheld](bgp.md#find-a-missing-route). That family is "
         "disabled, or has no next hop."

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
+import sys
 from typing import TYPE_CHECKING
 
 import click
+import yaml
 
 import ferrolb
-from ferrolb.cli.asking import Asking, asking_options, pipeline_options, respond
+from ferrolb.cli.asking import Asking, asking_options, live_options, pipeline_options, respond
 from ferrolb.cli.migrate_flags import try_flags
-from ferrolb.diagnostics.collect import read_migration
-from ferrolb.diagnostics.explain import Migration, check_migration, check_way_back
+from ferrolb.diagnostics.collect import SurveyError, read_migration, read_status_kinds
+from ferrolb.diagnostics.explain import Migration, additions, check_migration, check_way_back
+from ferrolb.diagnostics.report import escape
+from ferrolb.model.crds import load_crds
 
 if TYPE_CHECKING:
     from ferrolb.diagnostics.collect import Survey
@@ -74,3 +79,35 @@ def check(
         return check_migration(migration, ignore=ignore, is_live=asking.saved is None)
 
     respond(asking, ask, fail_on=fail_on)
+
+
+@command.command(
+    "additions",
+    epilog="""\b
+Example:
+  ferrolb migrate additions | kubectl apply -f -
+""",
+)
+@live_options
+def print_additions(*, asking: Asking) -> None:
+    """Print the CRDs and roles that an older installation of MetalLB lacks.
+
+    With them, FerroLB's programs can report what they see to `ferrolb status` and `explain`. The
+    output replaces none of MetalLB's objects. The command changes nothing.
+    """
+    try:
+        migration = asyncio.run(_read_installation(asking.about_installation()))
+    except SurveyError as error:
+        click.echo(escape(str(error)), err=True)
+        sys.exit(2)
+    click.echo(yaml.safe_dump_all(additions(migration, load_crds()), sort_keys=False), nl=False)
+
+
+async def _read_installation(asking: Asking) -> Migration:
+    async with asking.open() as survey:
+        snapshot = await read_status_kinds(survey, namespace=asking.lb_namespace)
+    migration = Migration(snapshot, image="", parse=try_flags)
+    if not (migration.workloads or migration.has_operator):
+        namespace = migration.snapshot.installation.namespace
+        raise SurveyError("notFound", f"There is no installation in {namespace}; choose one by -n.")
+    return migration

@@ -19,7 +19,7 @@ from ferrolb.diagnostics.collect.intent import (
     read_applied,
 )
 from ferrolb.diagnostics.collect.live import LiveSource
-from ferrolb.diagnostics.collect.migrating import read_migration
+from ferrolb.diagnostics.collect.migrating import read_migration, read_status_kinds
 from ferrolb.diagnostics.collect.move_feed import MoveFeed
 from ferrolb.diagnostics.collect.pod_logs import read_pod_logs
 from ferrolb.diagnostics.collect.reading import Survey
@@ -57,4 +57,5 @@ __all__ = [
     "read_pod_logs",
     "read_saved_logs",
     "read_saved_moves",
+    "read_status_kinds",
 ]

@@ -235,7 +235,12 @@ def of_program(container: str) -> Filter:
         return only("name restartCount", state=states, lastState=states)
 
     containers = by_name(_OWN_CONTAINER, only("name image"))
-    pod = only("nodeName serviceAccountName", containers=containers, initContainers=containers)
+    pod = only(
+        "nodeName serviceAccountName",
+        nodeSelector=only("ferrolb.io/switching"),
+        containers=containers,
+        initContainers=containers,
+    )
     template = only(metadata=only("labels"), spec=pod)
     return only(
         "revision",
@@ -318,10 +323,14 @@ def _own_words(command_line: Json) -> Json:
     return kept
 
 
+_PROBE: Final = only(httpGet=only("port scheme"))
 _OWN_CONTAINER: Final = only(
     "name image",
     command=_own_words,
     args=_own_words,
     env=_items(bool, _own_variable),
     resources=only(limits=only("memory")),
+    ports=only("name containerPort"),
+    livenessProbe=_PROBE,
+    readinessProbe=_PROBE,
 )

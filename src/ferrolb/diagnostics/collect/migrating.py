@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ferrolb.diagnostics.collect import resources
 from ferrolb.diagnostics.collect.source import Query
 from ferrolb.diagnostics.explain import has_newer_selectors
+from ferrolb.model.rbac import STATUS_RESOURCES
 from ferrolb.platform import kube
 
 if TYPE_CHECKING:
@@ -17,12 +18,9 @@ if TYPE_CHECKING:
 
 async def read_migration(survey: Survey, *, namespace: str, is_back: bool) -> Snapshot:
     """Read the objects that may hinder a switch from MetalLB, or with `is_back` a return to it."""
-    await survey.read_configuration()
-    found = survey.snapshot().installation
-    own = Query(namespace=found.namespace if found.is_found else namespace)
-    kinds = [kube.DEPLOYMENTS, resources.DAEMON_SETS, *(resources.REVISIONS if is_back else ())]
-    await asyncio.gather(*(survey.read_objects(resource, own) for resource in kinds))
+    own = await _read_workloads(survey, namespace)
     if is_back:
+        await asyncio.gather(*(survey.read_objects(kind, own) for kind in resources.REVISIONS))
         await survey.read_services()
         return survey.snapshot()
     wanted = {
@@ -42,3 +40,21 @@ async def read_migration(survey: Survey, *, namespace: str, is_back: bool) -> Sn
     if has_newer_selectors(survey.snapshot()):
         await survey.read_endpoints()
     return survey.snapshot()
+
+
+async def read_status_kinds(survey: Survey, *, namespace: str) -> Snapshot:
+    """Read the workloads, and which status kinds exist; raise `SurveyError` if that is unknown."""
+    await _read_workloads(survey, namespace)
+    await survey.read_announcements()
+    survey.require("Deployment", "DaemonSet", *STATUS_RESOURCES.values())
+    return survey.snapshot()
+
+
+async def _read_workloads(survey: Survey, namespace: str) -> Query:
+    """Read configuration, Deployments and DaemonSets; return the query for their namespace."""
+    await survey.read_configuration()
+    found = survey.snapshot().installation
+    own = Query(namespace=found.namespace if found.is_found else namespace)
+    kinds = (kube.DEPLOYMENTS, resources.DAEMON_SETS)
+    await asyncio.gather(*(survey.read_objects(kind, own) for kind in kinds))
+    return own

@@ -15,6 +15,7 @@ from ferrolb.diagnostics.explain.checks.replies import ineffective_annotations
 from ferrolb.diagnostics.explain.clients import Connection
 from ferrolb.diagnostics.explain.finding import as_sentence
 from ferrolb.diagnostics.explain.forwarding import readiness
+from ferrolb.diagnostics.explain.migration.additions import additions
 from ferrolb.diagnostics.explain.migration.installed import Migration
 from ferrolb.diagnostics.explain.migration.report import check_migration, check_way_back
 from ferrolb.diagnostics.explain.migration.services import has_newer_selectors
@@ -44,6 +45,7 @@ __all__ = [
     "Kind",
     "Migration",
     "State",
+    "additions",
     "as_sentence",
     "can_decide",
     "carried_by_node",

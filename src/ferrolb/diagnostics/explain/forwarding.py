@@ -90,6 +90,10 @@ def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:
 
 def _why_unprobed(decisions: Decisions, node: NodeName) -> str:
     facts = decisions.facts.get(node)
+    if "ConfigurationState" in decisions.snapshot.undefined:
+        return "no ConfigurationState CRD"
+    if facts is None and not decisions.snapshot.installation.is_metallb:
+        return "no report from a speaker"
     is_on = facts and facts.gossip and facts.gossip.forwarding_check != "off"
     return "not probed" if is_on else "no forwarding check"
 

@@ -212,7 +212,10 @@ class Layer2:
         if not nodes:
             yield self._silent(leader)
         if len(nodes) > 1:
-            yield of_layer2.SEVERAL_ANNOUNCERS(service=self._service.key, node=list(nodes))
+            port = self._snapshot.installation.gossip_port
+            yield of_layer2.SEVERAL_ANNOUNCERS(
+                service=self._service.key, node=list(nodes), port=port
+            )
         if facts and leader in nodes:
             yield from (self._unheard(facts, ip, decision.interfaces) for ip in self._ips)
         yield self._unfit(leader)

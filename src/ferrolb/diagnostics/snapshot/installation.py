@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 DEFAULT_NAMESPACE: Final = "metallb-system"
 
+_GOSSIP_PORT: Final = "7946"
 _OURS: Final = re.compile("metallb|ferrolb", re.IGNORECASE)
 _FLAGS: Final = ("lb-class", "ignore-exclude-lb", "ml-bindaddr", "ml-bindport", "webhook-mode")
 _VARIABLES: Final = {
@@ -76,6 +77,7 @@ class Installation:
     """The value of `--lb-class`, which may be a list."""
     ignores_exclude_label: bool = False
     has_gossip: bool = True
+    gossip_port: str = _GOSSIP_PORT
     bgp_type: str = ""
     controllers: tuple[ProgramPod, ...] = ()
     speakers: Mapping[NodeName, ProgramPod] = field(default_factory=dict)
@@ -234,6 +236,7 @@ def _installation(
         lb_class=of_controller.get("lb-class", ""),
         ignores_exclude_label=bool(read_boolean(flags.get("ignore-exclude-lb", "no") or "yes")),
         has_gossip=of_speaker is None or bool(flags.get("ml-bindaddr")),
+        gossip_port=flags.get("ml-bindport") or _GOSSIP_PORT,
         bgp_type=flags.get("bgp-type", ""),
         controllers=controllers,
         speakers=speakers,
@@ -285,6 +288,7 @@ def _reported_flags(states: Sequence[JsonObject]) -> dict[str, str] | None:
         "lb-class": facts.lb_class,
         "ignore-exclude-lb": str(facts.ignores_exclude_label),
         "ml-bindaddr": "set" if facts.gossip else "",
+        "ml-bindport": str(facts.gossip.port) if facts.gossip else "",
         "bgp-type": "frr-k8s" if facts.is_frr_k8s else "",
     }
 

@@ -224,14 +224,14 @@ SEVERAL_ANNOUNCERS = Entry(
     (Kind.SERVICE, Kind.NODE),
     (
         "{node:some} all announce it; if this lasts, their speakers do not reach each other "
-        "on port 7946"
+        "on port {port}"
     ),
     ("open the memberlist port for TCP and UDP between all nodes",),
     meaning=(
         "Several nodes report that they announce the address. For `status` this is an error "
         "once it has lasted for 5 s."
     ),
-    remedy="Open port 7946 for TCP and UDP between all nodes.",
+    remedy="Open the speakers' gossip port for TCP and UDP between all nodes.",
 )
 ANNOUNCED_TWICE = replace(
     SEVERAL_ANNOUNCERS,
@@ -280,7 +280,7 @@ GOSSIP_BLOCKED = Entry(
         "Speakers cannot reach each other over TCP, UDP or both. "
         "For `status` and `preflight` this is an error if you use layer 2."
     ),
-    remedy="Open port 7946 for TCP and UDP, and give all speakers one key.",
+    remedy="Open the named port for TCP and UDP, and give all speakers one key.",
 )
 GOSSIP_ONE_PROTOCOL = GOSSIP_BLOCKED.variant(
     "{port} is open for {working} and not for {blocked} {where}, so failover is slow or unreliable",

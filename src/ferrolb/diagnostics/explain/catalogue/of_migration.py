@@ -22,15 +22,27 @@ GOSSIP_KEY_DIFFERS = Entry(
     Severity.ERROR,
     (),
     (
-        "MetalLB 0.13 has another gossip key, so two nodes would answer for an address during "
+        "{release} has another gossip key, so two nodes would answer for an address during "
         "the rollout; replace all speakers at once, with a short outage"
     ),
     (Run(), "keep maxUnavailable at 100% only for the switch and for the way back"),
-    meaning="Speakers of MetalLB 0.13 and of FerroLB cannot gossip.",
+    meaning="FerroLB cannot gossip with MetalLB 0.13, or with that of OpenShift up to 4.15.",
     remedy="Replace all speakers at once.",
 )
 OPERATOR_GOSSIP_KEY_DIFFERS = GOSSIP_KEY_DIFFERS.variant(
-    GOSSIP_KEY_DIFFERS.text, "upgrade the operator first"
+    GOSSIP_KEY_DIFFERS.text,
+    "upgrade the operator first, to 0.14 or OpenShift 4.16",
+    Run("or stop all speakers, and repeat this check; nothing is announced until they start again"),
+)
+
+PLAIN_METRICS = Entry(
+    "plainMetrics",
+    Severity.ERROR,
+    (),
+    "the {program}'s port {port} would serve HTTPS, so probes and scrapes by plain HTTP would fail",
+    ("choose another metrics port first; with Helm, set prometheus.metricsPort",),
+    meaning="An older manifest expects plain HTTP on port 9120.",
+    remedy="Choose another metrics port.",
 )
 
 OTHER_COMMAND = Entry(
@@ -147,7 +159,10 @@ BGP_EXTRAS = Entry(
     Severity.ERROR,
     (),
     "the FRR configuration in the ConfigMap bgpextras would have no effect",
-    ("move MetalLB to frr-k8s first, with that text in an FRRConfiguration",),
+    (
+        "move MetalLB to frr-k8s first, with that text in an FRRConfiguration",
+        "frr-k8s needs MetalLB 0.14 or OpenShift 4.16; before those, upgrade or remove the text",
+    ),
     meaning="The ConfigMap `bgpextras` would have no effect.",
     remedy="Move MetalLB to frr-k8s first.",
 )
@@ -165,6 +180,11 @@ BFD_PORTS_TAKEN = OPERATOR_BFD_PORTS_TAKEN.variant(
     OPERATOR_BFD_PORTS_TAKEN.text
     + "; do this last, as it removes them and also switches the speakers",
     Run(),
+)
+BFD_PORTS_STAY_TAKEN = OPERATOR_BFD_PORTS_TAKEN.variant(
+    OPERATOR_BFD_PORTS_TAKEN.text,
+    "upgrade the operator first, to 0.14 or OpenShift 4.16, which can use frr-k8s",
+    "or remove bfdProfile from the BGPPeers, and shorten their holdTime",
 )
 
 FRR_UNUSED = Entry(
@@ -207,6 +227,47 @@ HOLD_TIME_ZERO = Entry(
         "if MetalLB's version is unknown."
     ),
     remedy="Write `holdTime: 90s`.",
+)
+
+HOLD_TIME_UNSET = Entry(
+    "holdTimeUnset",
+    Severity.ERROR,
+    (Kind.PEER,),
+    "BGPPeer {peer:short} has no holdTime, so its hold time would change from 90 s to {then} s",
+    (Run(),),
+    meaning="Before MetalLB 0.14.9 and OpenShift 4.17, a missing `holdTime` always meant 90 s.",
+    remedy="Write `holdTime: 90s`.",
+)
+
+FAMILY_ENDS = Entry(
+    "familyDefault",
+    Severity.ERROR,
+    (Kind.PEER,),
+    "BGPPeer {peer:short} would get no IPv{version} routes, because its CRD is newer than MetalLB",
+    (Run(),),
+    meaning=(
+        "A session carries [both IP families](migrating.md#both-families-on-one-session) only by "
+        "an older default. It is a warning while the older CRD keeps that default."
+    ),
+    remedy="Set `dualStackAddressFamily` as soon as the CRD has it.",
+)
+FAMILY_NEEDS_OLDER_CRD = FAMILY_ENDS.variant(
+    "BGPPeer {peer:short} keeps its IPv{version} routes only while MetalLB's older CRD stays",
+    "before you replace that CRD, set dualStackAddressFamily as docs/migrating.md shows",
+    severity=Severity.WARNING,
+)
+
+POOL_OPENS = Entry(
+    "poolOpens",
+    Severity.ERROR,
+    (Kind.POOL,),
+    (
+        "new Services would get addresses of the pool {pool:short} first; {release} uses it only "
+        "on request, because its serviceAllocation has no namespaces or selectors"
+    ),
+    (Run(),),
+    meaning="A `serviceAllocation` without namespaces and selectors would select every Service.",
+    remedy="Set `autoAssign: false`.",
 )
 
 BFD_MINIMUM_TTL = Entry(
@@ -297,9 +358,13 @@ CORDONED = Entry(
         "only MetalLB 0.14.9 excludes cordoned nodes ({node:some}): during the rollout an "
         "address could have two announcing nodes, or none"
     ),
-    ("when they are ready for work: {command}",),
+    ("when they are ready for work: {command}", "or give them the label {label}"),
     meaning="The two products would elect different nodes.",
     remedy="Uncordon the nodes, or set `--ml-peers-prefer`.",
+)
+CORDONED_GETS_ROUTES = CORDONED.variant(
+    "only MetalLB 0.14.9 excludes cordoned nodes ({node:some}): routers would send them traffic",
+    *CORDONED.do,
 )
 ADDRESSES_MOVE = CORDONED.variant(
     "{service:some} would move to another node than MetalLB 0.16.1 elects",

@@ -142,7 +142,9 @@ MAY_NOT_WRITE_STATUS = CONTROLLER_LACKS_RIGHT.variant(
     Run(otherwise="add that rule to the ClusterRole of the controller"),
 )
 WOULD_LACK_RIGHT = CONTROLLER_LACKS_RIGHT.variant(
-    "the {program} would never be ready: it may not watch {resource}", Run()
+    "the {program} would never be ready: it may not watch {resource}",
+    Run(),
+    "on OpenShift 4.12 and 4.13, apply the output of ferrolb migrate additions instead",
 )
 
 CLASS_DIFFERS = Entry(

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config import POOL_KIND
 from ferrolb.diagnostics.report import Cause, Severity, count_of, name_some
+from ferrolb.model.rbac import STATUS_RESOURCES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable
@@ -74,7 +75,7 @@ def unread(snapshot: Snapshot) -> str:
 def unknown(decisions: Decisions) -> tuple[str, ...]:
     """Return phrases for what could not be checked: unreadable objects, and missing node data."""
     snapshot, installation = decisions.snapshot, decisions.snapshot.installation
-    lines = sorted(set(snapshot.unread.values()))
+    lines = [*without_status_crds(snapshot), *sorted(set(snapshot.unread.values()))]
     about = "interfaces, gossip and BGP sessions"
     if decisions.only_assigns:
         lines.append("whether another program announces the addresses: no speakers are installed")
@@ -87,6 +88,14 @@ def unknown(decisions: Decisions) -> tuple[str, ...]:
     elif any(facts.is_frr_k8s for facts in decisions.facts.values()) and snapshot.own("BGPPeer"):
         lines.append("the BGP sessions of frr-k8s")
     return tuple(lines)
+
+
+def without_status_crds(snapshot: Snapshot) -> list[str]:
+    """Return a phrase with the remedy if FerroLB runs without CRDs in which it would report."""
+    missing = [kind for kind in STATUS_RESOURCES.values() if kind in snapshot.undefined]
+    if not missing or snapshot.installation.is_metallb or POOL_KIND in snapshot.undefined:
+        return []
+    return [f"{', '.join(missing)} (no CRD: apply the output of ferrolb migrate additions)"]
 
 
 def may_use_layer2(decisions: Decisions) -> bool:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from ferrolb.diagnostics.explain.migration.releases import Release, read_release, release_of_image
 from ferrolb.diagnostics.snapshot import Decisions, find_installation, is_ferrolb, read_program_pod
 from ferrolb.model import NodeName, ObjectRef, array_at, object_at, text_at
 
@@ -21,18 +21,13 @@ FlagParser: TypeAlias = Callable[[str, Sequence[str], Mapping[str, str]], tuple[
 It takes program, arguments and variables, and returns the error, if any, and the ignored flags.
 """
 
-_VERSION: Final = re.compile(r"v?0\.([1-9][0-9]?)\.([0-9]{1,3})\b")
+STOP_LABEL: Final = "ferrolb.io/switching"
+"""A label that no node has. In the speakers' `nodeSelector`, it stops them all."""
 
 
 def ref_to(kind: str, obj: Json) -> ObjectRef:
     """Return an object's kind, namespace and name; `kind` is given, as list items lack it."""
     return ObjectRef(kind, text_at(obj, "metadata", "namespace"), text_at(obj, "metadata", "name"))
-
-
-def version_of(image: str, *, label: str = "") -> tuple[int, int] | None:
-    """Return the release in the image's tag, or else in the label: (14, 9) for 0.14.9."""
-    found = _VERSION.match(image.rpartition("/")[2].partition(":")[2]) or _VERSION.match(label)
-    return (int(found[1]), int(found[2])) if found else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,13 +73,18 @@ class Workload:
         return text_at(strategy, "rollingUpdate", "maxUnavailable") == "100%"
 
     @property
+    def is_stopped(self) -> bool:
+        """Whether the DaemonSet has been taken off all nodes for the switch."""
+        return STOP_LABEL in object_at(self.content, "spec", "template", "spec", "nodeSelector")
+
+    @property
     def gossips_during_rollout(self) -> bool:
         """Whether a rollout runs old and new speakers together, with the gossip key from a file.
 
         MetalLB 0.13 then uses another key than FerroLB, so the two cannot gossip with each other.
         """
         has_key_file = bool(self.variables.get("METALLB_ML_SECRET_KEY_PATH"))
-        return has_key_file and not self.is_replaced_at_once
+        return has_key_file and not (self.is_replaced_at_once or self.is_stopped)
 
     @property
     def owner(self) -> ObjectRef | None:
@@ -131,15 +131,21 @@ class Migration:
         return f"{repository}-{program}:{tag}"
 
     @cached_property
-    def version(self) -> tuple[int, int] | None:
-        """The installed MetalLB release, such as (14, 9) for 0.14.9; None if it is unknown."""
+    def release(self) -> Release:
+        """The installed release of MetalLB. OpenShift's images show none, but its operator does."""
+        found = []
         for workload in (*self.speakers, *self.controllers):
-            found = version_of(
-                workload.pod.image, label=text_at(workload.marks, "app.kubernetes.io/version")
-            )
-            if found and not is_ferrolb(workload.pod.image):
-                return found
-        return None
+            if not is_ferrolb(workload.pod.image):
+                found.append(release_of_image(workload.pod.image))
+                found.append(read_release(text_at(workload.marks, "app.kubernetes.io/version")))
+        return next(filter(None, found), read_release(self.olm_owner.partition(".")[2]))
+
+    @property
+    def olm_owner(self) -> str:
+        """The operator's ClusterServiceVersion, such as `metallb-operator.v4.18.0`, or ""."""
+        if not self.has_operator:
+            return ""
+        return text_at(self.operator, "metadata", "labels", "olm.owner")
 
     @cached_property
     def operator(self) -> JsonObject | None:

@@ -8,10 +8,18 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND, PEER_KIND, POOL_KIND
 from ferrolb.diagnostics.explain.catalogue import Finding, of_answers, of_migration
 from ferrolb.diagnostics.explain.checks.check import as_causes, counted, ranked
-from ferrolb.diagnostics.explain.migration import losses, routing, services, surroundings, workloads
+from ferrolb.diagnostics.explain.migration import (
+    losses,
+    releases,
+    routing,
+    services,
+    surroundings,
+    workloads,
+)
 from ferrolb.diagnostics.explain.migration.switching import (
     back_commands,
     last_metallb,
+    start_commands,
     switch_commands,
 )
 from ferrolb.diagnostics.report import Answer, Cause, Severity, name_some
@@ -26,6 +34,7 @@ if TYPE_CHECKING:
 _CHECKS: Final = (
     (workloads.version, ()),
     (workloads.flags, ()),
+    (workloads.probes, ()),
     (workloads.rollout, ()),
     (workloads.memory, ()),
     (workloads.managers, ()),
@@ -35,11 +44,14 @@ _CHECKS: Final = (
     (routing.frr_mode, ()),
     (routing.peer_fields, ()),
     (routing.hold_time, ()),
+    (routing.families, ()),
     (routing.minimum_ttl, ()),
     (routing.same_routers, ()),
     (routing.definition, ()),
     (surroundings.alerts, ()),
     (services.nodes, ()),
+    (services.cordoned, ()),
+    (services.open_pools, ()),
     (services.announcers, ()),
     (services.addresses, (POOL_KIND,)),
     (services.old_annotations, ()),
@@ -50,6 +62,7 @@ A check is skipped if one of its kinds could not be read, since it would raise f
 """
 
 _WORKLOADS: Final = ("Deployment", "DaemonSet")
+_REVISIONS: Final = ("ReplicaSet", "ControllerRevision")
 _NEEDED: Final = (
     *_WORKLOADS,
     "Service",
@@ -73,7 +86,9 @@ def check_migration(migration: Migration, *, ignore: Collection[str], is_live: b
     if migration.workloads and all(
         is_ferrolb(workload.pod.image) for workload in migration.workloads
     ):
-        return _as_answer(of_migration.SWITCHED(namespace=_namespace(migration)))
+        return _finished(
+            migration, _as_answer(of_migration.SWITCHED(namespace=_namespace(migration)))
+        )
     all_findings = [
         finding
         for check, kinds in _CHECKS
@@ -82,7 +97,6 @@ def check_migration(migration: Migration, *, ignore: Collection[str], is_live: b
     ]
     findings = ranked(all_findings, ignore)
     severity = findings[0].severity if findings else Severity.OK
-    name = "MetalLB 0.{}.{}".format(*migration.version) if migration.version else "MetalLB"
     ignored = (
         f"; {len(all_findings) - len(findings)} ignored"
         if len(all_findings) > len(findings)
@@ -91,7 +105,7 @@ def check_migration(migration: Migration, *, ignore: Collection[str], is_live: b
     return Answer(
         severity=severity,
         code=findings[0].code if findings else of_answers.WORKS.code,
-        verdict=f"{name} in {_namespace(migration)} "
+        verdict=f"{migration.release} in {_namespace(migration)} "
         + ("is not ready for the switch" if severity is Severity.ERROR else "can be switched")
         + f": {counted(findings) or 'no obstacle'}{ignored}.",
         causes=as_causes(findings),
@@ -106,7 +120,8 @@ def check_migration(migration: Migration, *, ignore: Collection[str], is_live: b
 def check_way_back(migration: Migration, *, ignore: Collection[str] = ()) -> Answer:
     """Return what a return to MetalLB would break, and the commands for it unless blocked."""
     unread = migration.snapshot.unread
-    for kind in (*_WORKLOADS, "ReplicaSet", "ControllerRevision"):
+    needs_history = not migration.olm_owner  # OLM knows MetalLB's images
+    for kind in (*_WORKLOADS, *(_REVISIONS if needs_history else ())):
         if kind in unread:
             return _not_known(
                 of_answers.NOT_READABLE.code, f"The answer is not known: {unread[kind]}."
@@ -116,15 +131,21 @@ def check_way_back(migration: Migration, *, ignore: Collection[str] = ()) -> Ans
     ours = [workload for workload in migration.workloads if is_ferrolb(workload.pod.image)]
     if not ours:
         verdict = f"The images in {_namespace(migration)} are already MetalLB's."
-        return Answer(severity=Severity.OK, code=of_answers.WORKS.code, verdict=verdict)
-    former = [(workload, last) for workload in ours if (last := last_metallb(migration, workload))]
+        return _finished(
+            migration, Answer(severity=Severity.OK, code=of_answers.WORKS.code, verdict=verdict)
+        )
+    former = [
+        (workload, last)
+        for workload in ours
+        if needs_history and (last := last_metallb(migration, workload))
+    ]
     # FerroLB's manifest and chart have one image for both programs
     has_our_roles = (
         len({workload.pod.image for workload in ours}) < len(ours) and not migration.has_operator
     )
     findings = ranked(losses.losses(migration.decisions), ignore)
     unknown = sorted({unread[kind] for kind in losses.KINDS if kind in unread})
-    if has_our_roles or len(former) < len(ours):
+    if has_our_roles or (needs_history and len(former) < len(ours)):
         why = "FerroLB's roles are installed" if has_our_roles else "no revision has its images"
         answer = _as_answer(of_migration.NO_REVISION(why=why))
         return replace(answer, causes=as_causes(findings), unknown=tuple(unknown))
@@ -145,11 +166,16 @@ def check_way_back(migration: Migration, *, ignore: Collection[str] = ()) -> Ans
     )
 
 
+def _finished(migration: Migration, answer: Answer) -> Answer:
+    """Add the last step to the answer that the images are in place, if the speakers are stopped."""
+    return replace(answer, do=tuple(start_commands(migration)))
+
+
 def _unknown(migration: Migration) -> tuple[str, ...]:
     lines = sorted(set(migration.snapshot.unread.values()))
-    if migration.version is None:
+    if not migration.release:
         lines.append("MetalLB's version, so the obstacles of 0.13 and 0.14 are not checked")
-    elif migration.version > (16, 1):
+    elif migration.release.has(releases.UNKNOWN_CHANGES):
         lines.append("what MetalLB has changed since 0.16.1")
     if migration.controllers[1:]:
         lb_class = quote_short(migration.snapshot.installation.lb_class)

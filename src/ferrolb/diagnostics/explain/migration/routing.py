@@ -6,13 +6,16 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config import (
     BFD_PROFILE_KIND,
+    DUAL_STACK_FIELD,
     PEER_KIND,
     frr_endpoints,
+    has_older_crd,
     read_bfd_profile,
     read_peer,
 )
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_migration
+from ferrolb.diagnostics.explain.migration import releases
 from ferrolb.diagnostics.explain.migration.installed import ref_to
 from ferrolb.diagnostics.explain.migration.switching import patch
 from ferrolb.diagnostics.report import Severity
@@ -26,8 +29,8 @@ if TYPE_CHECKING:
 
 _FRR_CONTAINERS: Final = ("frr", "reloader", "frr-metrics")
 
-_ZERO_IS_OFF_SINCE: Final = (14, 9)
-"""The first release of MetalLB for which a timer of zero does not mean the default."""
+_OLDER_HOLD_S: Final = 90
+_FRR_HOLD_S: Final = 180
 
 
 def frr_mode(migration: Migration) -> Iterator[Finding]:
@@ -40,17 +43,16 @@ def frr_mode(migration: Migration) -> Iterator[Finding]:
         yield of_migration.BGP_EXTRAS()
     has_bfd = any(text_at(peer, "spec", "bfdProfile") for peer in snapshot.own(PEER_KIND))
     for workload in migration.speakers:
-        if has_bfd and any(
-            text_at(container, "name") == "frr" for container in workload.containers
-        ):
-            entry = (
-                of_migration.OPERATOR_BFD_PORTS_TAKEN
-                if workload.owner
-                else of_migration.BFD_PORTS_TAKEN
-            )
-            yield entry(fix=_without_frr(migration, workload))
-        else:
+        has_frr = any(text_at(container, "name") == "frr" for container in workload.containers)
+        if not (has_bfd and has_frr):
             yield of_migration.FRR_UNUSED()
+        elif not workload.owner:
+            yield of_migration.BFD_PORTS_TAKEN(fix=_without_frr(migration, workload))
+        elif migration.release.lacks(releases.FRR_K8S):
+            yield of_migration.BFD_PORTS_STAY_TAKEN()
+        else:
+            fix = kubectl.patch_spec(workload.owner, {"bgpBackend": "frr-k8s"})
+            yield of_migration.OPERATOR_BFD_PORTS_TAKEN(fix=fix)
 
 
 def _without_frr(migration: Migration, speaker: Workload) -> str:
@@ -58,8 +60,6 @@ def _without_frr(migration: Migration, speaker: Workload) -> str:
 
     Both happen in one patch, because MetalLB has no BGP without those containers.
     """
-    if speaker.owner:
-        return kubectl.patch_spec(speaker.owner, {"bgpBackend": "frr-k8s"})
     containers: list[Json] = [{"name": name, "$patch": "delete"} for name in _FRR_CONTAINERS]
     name = text_at(speaker.container, "name")
     containers.append({"name": name, "image": migration.image_of("speaker")})
@@ -81,18 +81,50 @@ def peer_fields(migration: Migration) -> Iterator[Finding]:
 
 
 def hold_time(migration: Migration) -> Iterator[Finding]:
-    """Yield a finding for each hold time of zero that the installed MetalLB may read as 90 s."""
-    if migration.version and migration.version >= _ZERO_IS_OFF_SINCE:
+    """Yield a finding for each hold time that only the installed MetalLB may read as 90 s."""
+    release = migration.release
+    if release.has(releases.LITERAL_TIMERS):
         return
+    has_frr_k8s = migration.snapshot.installation.bgp_type == "frr-k8s"
     for obj in migration.snapshot.own(PEER_KIND):
         peer = read_peer(obj)[0]
+        timers: JsonObject = {"holdTime": "90s"}
+        if not peer.keepalive_time_s:
+            timers["keepaliveTime"] = "30s"
+        fix = kubectl.patch_spec(ref_to(PEER_KIND, obj), timers)
         if peer.hold_time_s == 0:
-            timers: JsonObject = {"holdTime": "90s"}
-            if not peer.keepalive_time_s:
-                timers["keepaliveTime"] = "30s"
-            fix = kubectl.patch_spec(ref_to(PEER_KIND, obj), timers)
             found = of_migration.HOLD_TIME_ZERO(peer=peer.name, fix=fix)
-            yield found if migration.version else found.rated(Severity.WARNING)
+            yield found if release else found.rated(Severity.WARNING)
+        elif release and not text_at(obj, "spec", "holdTime"):
+            then_s = peer.hold_time_s or (_FRR_HOLD_S if has_frr_k8s else _OLDER_HOLD_S)
+            if then_s != _OLDER_HOLD_S:
+                yield of_migration.HOLD_TIME_UNSET(peer=peer.name, then=round(then_s), fix=fix)
+
+
+def families(migration: Migration) -> Iterator[Finding]:
+    """Yield findings for sessions that carry the other IP family only by an older default.
+
+    FerroLB keeps that default for as long as the cluster has the older CRD.
+    """
+    if not migration.snapshot.installation.bgp_type.startswith("frr"):
+        return
+    view = migration.decisions.view
+    routed = {
+        prefix.version
+        for name, pool in view.pools.pools.items()
+        if name in view.routed_pools
+        for prefix in pool.prefixes
+    }
+    for obj in migration.snapshot.own(PEER_KIND):
+        peer = read_peer(obj)[0]
+        other = next((version for version in routed if not peer.carries(version)), None)
+        if other is None or peer.is_mp_disabled or migration.release.has(releases.ONE_FAMILY):
+            continue
+        if has_older_crd(obj):
+            yield of_migration.FAMILY_NEEDS_OLDER_CRD(peer=peer.name, version=other)
+        elif migration.release:
+            fix = kubectl.patch_spec(ref_to(PEER_KIND, obj), {DUAL_STACK_FIELD: True})
+            yield of_migration.FAMILY_ENDS(peer=peer.name, version=other, fix=fix)
 
 
 def minimum_ttl(migration: Migration) -> Iterator[Finding]:
@@ -128,7 +160,7 @@ def same_routers(migration: Migration) -> Iterator[Finding]:
         ref = ref_to("FRRConfiguration", obj)
         host = text_at(obj, "spec", "nodeSelector", "matchLabels", "kubernetes.io/hostname")
         if ref.name == f"metallb-{host}":
-            if not has_frr_k8s:
+            if not snapshot.installation.bgp_type.startswith("frr"):
                 yield of_migration.OUTDATED_FRR_ROUTES(
                     ref=ref, routers=routers, fix=kubectl.run("delete", ref)
                 )

@@ -6,17 +6,18 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import NodeRule, decide
-from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND
+from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND, POOL_KIND
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_migration, of_nodes
 from ferrolb.diagnostics.explain.checks.assignments import address_changes
 from ferrolb.diagnostics.explain.checks.check import may_use_layer2
 from ferrolb.diagnostics.explain.configuration import invalid
 from ferrolb.diagnostics.explain.exclusions import excluded_by_label
+from ferrolb.diagnostics.explain.migration import releases
 from ferrolb.diagnostics.explain.pending import can_decide
 from ferrolb.diagnostics.report import Severity, command, name_some
 from ferrolb.diagnostics.snapshot import changes_at_start
-from ferrolb.model import Annotation, NodeName, array_at, object_at, text_at
+from ferrolb.model import EXCLUDE_LABEL, Annotation, NodeName, array_at, object_at, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,8 +32,8 @@ _REQUESTS: Final = (
     Annotation.ALLOW_SHARED_IP,
 )
 
-_NEW_PREFIX: Final = (14, 9)
-"""The first release of MetalLB that reads `metallb.io/` annotations."""
+_EXCLUDES_CORDONED: Final = releases.Release((0, 14, 9))
+"""The only release in which a cordoned node does not announce."""
 
 
 def configuration(migration: Migration) -> Iterator[Finding]:
@@ -66,7 +67,7 @@ def addresses(migration: Migration) -> Iterator[Finding]:
 
 def old_annotations(migration: Migration) -> Iterator[Finding]:
     """Yield findings for deprecated annotations, unless the installed MetalLB needs them."""
-    if migration.version is None or migration.version < _NEW_PREFIX:
+    if not migration.release.has(releases.NEW_ANNOTATIONS):
         return
     for service in _served(migration):
         renamed: dict[str, str | None] = {}
@@ -81,25 +82,49 @@ def old_annotations(migration: Migration) -> Iterator[Finding]:
 
 
 def nodes(migration: Migration) -> Iterator[Finding]:
-    """Yield findings for nodes that may announce under only one of MetalLB and FerroLB."""
-    decisions, all_nodes = migration.decisions, migration.snapshot.nodes
-    if migration.version is not None and migration.version < (14, 0):
-        rule = decisions.view.excluding_rule
-        excluded = [node for node in sorted(all_nodes) if rule(node) is NodeRule.EXCLUDED_BY_LABEL]
-        severity = Severity.ERROR if len(excluded) == len(all_nodes) else Severity.WARNING
-        for node in excluded:
-            # that release ignores the label, so removing it costs nothing
+    """Yield findings for nodes that FerroLB excludes, and the installed MetalLB does not."""
+    decisions = migration.decisions
+    rules = {node: decisions.view.excluding_rule(node) for node in sorted(migration.snapshot.nodes)}
+    ignores_label = migration.release.lacks(releases.EXCLUDE_LABEL)
+    ignores_condition = migration.release.lacks(releases.NETWORK_CONDITION)
+    for node, rule in rules.items():
+        if rule is NodeRule.EXCLUDED_BY_LABEL and ignores_label:
             found = excluded_by_label(decisions, [node], of_nodes.ALL_EXCLUDED)
-            yield found.after(f"{node} would stop announcing:", is_name=True).rated(severity)
-    cordoned = sorted(
+        elif rule is NodeRule.NETWORK_UNAVAILABLE and ignores_condition:
+            fix = command("kubectl", "describe", f"node/{node}")
+            found = of_nodes.NETWORK_UNAVAILABLE(node=node, fix=fix)
+        else:
+            continue
+        yield found.after(f"{node} would stop announcing:", is_name=True).rated(Severity.ERROR)
+
+
+def cordoned(migration: Migration) -> Iterator[Finding]:
+    """Yield a finding for cordoned nodes that only the installed MetalLB excludes."""
+    names = sorted(
         text_at(node, "metadata", "name")
         for node in migration.snapshot.objects.get("Node", ())
         if object_at(node, "spec").get("unschedulable")
     )
-    if cordoned and migration.version == (14, 9) and may_use_layer2(decisions):
-        yield of_migration.CORDONED(
-            node=cordoned, command=command("kubectl", "uncordon", *cordoned)
+    rule = migration.decisions.view.excluding_rule
+    names = [name for name in names if rule(NodeName(name)) is not NodeRule.EXCLUDED_BY_LABEL]
+    if names and migration.release == _EXCLUDES_CORDONED and not migration.decisions.only_assigns:
+        is_layer2 = may_use_layer2(migration.decisions)
+        yield (of_migration.CORDONED if is_layer2 else of_migration.CORDONED_GETS_ROUTES)(
+            node=names, command=command("kubectl", "uncordon", *names), label=EXCLUDE_LABEL
         )
+
+
+def open_pools(migration: Migration) -> Iterator[Finding]:
+    """Yield findings for pools that only FerroLB would use without being asked."""
+    if not migration.release.lacks(releases.OPEN_ALLOCATION):
+        return
+    for name, pool in sorted(migration.decisions.pools.pools.pools.items()):
+        written = object_at(migration.snapshot.find(POOL_KIND, name), "spec", "serviceAllocation")
+        selects = any(value for field, value in written.items() if field != "priority")
+        if pool.allocation and pool.auto_assign and not selects:
+            ref = kubectl.own_ref(migration.snapshot, POOL_KIND, name)
+            fix = kubectl.patch_spec(ref, {"autoAssign": False})
+            yield of_migration.POOL_OPENS(pool=name, release=migration.release, fix=fix)
 
 
 def has_newer_selectors(snapshot: Snapshot) -> bool:

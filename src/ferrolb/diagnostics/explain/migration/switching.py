@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.checks.check import may_use_layer2
-from ferrolb.diagnostics.explain.migration.installed import ref_to, version_of
+from ferrolb.diagnostics.explain.migration import releases
+from ferrolb.diagnostics.explain.migration.installed import STOP_LABEL, ref_to
 from ferrolb.diagnostics.report import advice, command
 from ferrolb.diagnostics.snapshot import is_ferrolb, read_program_pod
 from ferrolb.model import ObjectRef, array_at, object_at, text_at
@@ -19,6 +20,10 @@ if TYPE_CHECKING:
     from ferrolb.model import Json
 
 _OPERATOR: Final = "metallb-operator-controller-manager"
+_OTHER_KEY: Final = "{} has another gossip key: replace all speakers, with a short outage"
+_THEN_START: Final = advice(
+    "repeat this check until it prints the command that starts the speakers"
+)
 
 
 def set_on(what: str, ref: ObjectRef, *words: str) -> str:
@@ -46,16 +51,31 @@ def to_one_replica(controller: Workload) -> str:
 
 
 def all_at_once(speaker: Workload) -> str:
-    """Return the kubectl command that makes later rollouts replace all speaker Pods at once."""
+    """Return the command after which old and new speakers never run together.
+
+    The operator would undo a change of the strategy, so it is told to stop the speakers.
+    """
+    if speaker.owner:
+        return kubectl.patch_spec(speaker.owner, {"nodeSelector": {STOP_LABEL: "true"}})
     strategy: Json = {"rollingUpdate": {"maxUnavailable": "100%"}}
     return kubectl.patch_spec(speaker.ref, {"updateStrategy": strategy})
+
+
+def start_commands(migration: Migration) -> list[str]:
+    """Return the commands that start an operator's speakers, if `all_at_once` has stopped them."""
+    return [
+        kubectl.patch_spec(speaker.owner, {"nodeSelector": {STOP_LABEL: None}})
+        for speaker in migration.speakers
+        if speaker.owner and speaker.is_stopped
+    ]
 
 
 def switch_commands(migration: Migration) -> list[str]:
     """Return the commands that replace MetalLB's images."""
     if migration.has_operator:
         images = {program: migration.image_of(program) for program in ("controller", "speaker")}
-        return [_set_in_operator(migration, images)]
+        switch = _set_in_operator(migration, images)
+        return [switch, _THEN_START] if start_commands(migration) else [switch]
     lines = []
     for workload in migration.workloads:
         # in the mode frr, init containers copy files out of the speaker's image
@@ -101,38 +121,64 @@ def back_commands(
 ) -> list[str]:
     """Return the commands that roll controller and speakers back to their MetalLB revisions."""
     if migration.has_operator:
-        return [
-            _set_in_operator(
-                migration, {workload.pod.component: image for workload, (_, image) in former}
-            )
-        ]
+        images = {workload.pod.component: image for workload, (_, image) in former}
+        return _back_by_operator(migration, images)
     lines = list(filter(None, map(to_one_replica, migration.controllers)))
     for workload, (number, image) in former:
-        version = version_of(image)
-        is_old = version is not None and version < (14, 0)
-        if is_old and workload.gossips_during_rollout and may_use_layer2(migration.decisions):
-            why = "MetalLB 0.13 has another gossip key: replace all speakers, with a short outage"
-            lines += [advice(why), all_at_once(workload)]
+        release = releases.release_of_image(image)
+        if has_other_key(migration, workload, release):
+            lines += [advice(_OTHER_KEY.format(release)), all_at_once(workload)]
         target = ("-n", workload.ref.namespace, f"{workload.ref.kind.lower()}/{workload.ref.name}")
         lines.append(command("kubectl", "rollout", "undo", *target, f"--to-revision={number}"))
     return lines + _helm_advice(migration)
 
 
+def has_other_key(migration: Migration, speaker: Workload, release: releases.Release) -> bool:
+    """Return whether a rollout from or to this release would let two nodes answer."""
+    return (
+        release.lacks(releases.LONG_GOSSIP_KEY)
+        and speaker.gossips_during_rollout
+        and may_use_layer2(migration.decisions)
+    )
+
+
+def _back_by_operator(migration: Migration, images: Mapping[str, str]) -> list[str]:
+    if migration.olm_owner:
+        # an image in the Subscription would override those of all later releases
+        release = migration.release
+        restore = _edit_subscription(migration, "remove CONTROLLER_IMAGE and SPEAKER_IMAGE from")
+    else:
+        release = releases.release_of_image(images.get("speaker", ""))
+        restore = _set_in_operator(migration, images)
+    for speaker in migration.speakers:
+        if speaker.is_stopped:
+            return [restore, _THEN_START]
+        if has_other_key(migration, speaker, release):
+            stop = f"# {all_at_once(speaker)}"  # not to be pasted by accident
+            return [advice(_OTHER_KEY.format(release)), stop, restore, _THEN_START]
+    return [restore]
+
+
+def _edit_subscription(migration: Migration, what: str) -> str:
+    namespace = migration.snapshot.installation.namespace
+    edit = command("kubectl", "edit", "-n", namespace, "subscriptions.operators.coreos.com")
+    return advice(f"{what} spec.config.env: {edit}")
+
+
 def _helm_advice(migration: Migration) -> list[str]:
-    releases = {
+    names = {
         text_at(workload.marks, "meta.helm.sh/release-name") for workload in migration.workloads
     }
     return [
         advice(f"before upgrading the Helm release {name}, set the same images in its values")
-        for name in sorted(releases - {""})
+        for name in sorted(names - {""})
     ]
 
 
 def _set_in_operator(migration: Migration, images: Mapping[str, str]) -> str:
     variables = [f"{program.upper()}_IMAGE={image}" for program, image in images.items()]
     namespace = migration.snapshot.installation.namespace
-    if text_at(migration.operator, "metadata", "labels", "olm.owner"):
-        edit = command("kubectl", "edit", "-n", namespace, "subscriptions.operators.coreos.com")
-        return advice(f"set {' and '.join(variables)} in spec.config.env: {edit}")
+    if migration.olm_owner:
+        return _edit_subscription(migration, f"set {' and '.join(variables)} in")
     name = ref_to("Deployment", migration.operator).name or _OPERATOR
     return set_on("env", ObjectRef("Deployment", namespace, name), *variables)

@@ -6,15 +6,16 @@ import re
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.diagnostics.explain.catalogue import Finding, of_migration
-from ferrolb.diagnostics.explain.checks.check import may_use_layer2
+from ferrolb.diagnostics.explain.migration import releases
 from ferrolb.diagnostics.explain.migration.switching import (
     all_at_once,
     change,
+    has_other_key,
     patch,
     set_on,
     to_one_replica,
 )
-from ferrolb.model import array_at, object_at, text_at
+from ferrolb.model import HTTPS_METRICS_PORT, array_at, expects_plain_metrics, object_at, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -37,18 +38,26 @@ _GITOPS: Final = {
 
 def version(migration: Migration) -> Iterator[Finding]:
     """Yield a finding if the installed MetalLB is too old to be replaced node by node."""
-    if migration.version is None or migration.version >= (14, 0):
-        return
-    if migration.version < (13, 0):
+    release = migration.release
+    if release.lacks(releases.CUSTOM_RESOURCES):
         yield of_migration.TOO_OLD()
         return
-    for workload in migration.speakers if may_use_layer2(migration.decisions) else ():
-        if workload.gossips_during_rollout:
+    for workload in migration.speakers:
+        if has_other_key(migration, workload, release):
             yield (
                 of_migration.OPERATOR_GOSSIP_KEY_DIFFERS
                 if workload.owner
                 else of_migration.GOSSIP_KEY_DIFFERS
-            )(fix=all_at_once(workload))
+            )(release=release, fix=all_at_once(workload))
+
+
+def probes(migration: Migration) -> Iterator[Finding]:
+    """Yield a finding for each program that is asked by plain HTTP where FerroLB serves HTTPS."""
+    for workload in migration.workloads:
+        if expects_plain_metrics(workload.container, HTTPS_METRICS_PORT):
+            yield of_migration.PLAIN_METRICS(
+                program=workload.pod.component, port=HTTPS_METRICS_PORT
+            )
 
 
 def flags(migration: Migration) -> Iterator[Finding]:

@@ -13,19 +13,20 @@ import httpx2
 import pytest
 from tests.image.conftest import BuiltImage
 from tests.support.cluster import free_port
+from tests.support.neighbours import NEIGHBOURS
+from tests.support.netns import new_world
 
 from ferrolb.platform.pki import make_authority, make_server_pair
 
+COPYING = {
+    "/cp-tool": ["/cp-tool", "/frr-metrics", "/run/frr-metrics"],
+    "sh": ["/bin/sh", "-c", "cp -f /frr-metrics /run/"],
+}
 
-@pytest.mark.parametrize(
-    "copying",
-    [
-        ["/cp-tool", "/frr-metrics", "/run/frr-metrics"],
-        ["/bin/sh", "-c", "cp -f /frr-metrics /run/"],
-    ],
-)
-def test_manifests_copy_files_out(image: BuiltImage, tmp_path: Path, copying: list[str]):
-    done = image.run(*copying, volume=tmp_path, uid=0)
+
+@pytest.mark.parametrize("copier", sorted({row.copier for row in NEIGHBOURS}))
+def test_manifests_copy_files_out(image: BuiltImage, tmp_path: Path, copier: str):
+    done = image.run(*COPYING[copier], volume=tmp_path, uid=0)
     assert (done.returncode, done.stderr) == (0, "")
     copied = tmp_path / "frr-metrics"
     assert copied.read_bytes() == (image.root / "frr-metrics").read_bytes()
@@ -61,6 +62,15 @@ def test_frr_container_is_live_for_probes_of_every_version(exporter: int, scheme
         for path, text in {"livez": "ok", "metrics": "# FerroLB does not use FRR\n"}.items():
             answer = kubelet.get(f"{scheme}://127.0.0.1:{exporter}/{path}")
             assert (answer.status_code, answer.text) == (200, text)
+
+
+@pytest.mark.parametrize("flags", sorted({row.frr_metrics_flags for row in NEIGHBOURS}), ids=str)
+def test_frr_container_listens_only_where_each_release_asks(image: BuiltImage, flags):
+    with new_world() as world:
+        program = world.start(str(image.root / "frr-metrics"), "--metrics-port=29151", *flags)
+        program.stdout.readline()
+        place = world.run("ss", "-Hlnt").split()[3]
+    assert place == ("127.0.0.1:29151" if "--host=localhost" in flags else "0.0.0.0:29151")
 
 
 def test_frr_container_serves_a_renewed_certificate(exporter: int, tmp_path: Path):

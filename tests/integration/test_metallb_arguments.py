@@ -1,7 +1,7 @@
-"""The programs as MetalLB's manifests, chart and operator start them, where a Pod would run.
+"""The programs as MetalLB's chart and operator start them, where a Pod would run.
 
-The arguments are theirs, from 0.13 to 0.16. The world has a service account, a Pod's address and
-an API server, and no kubeconfig is given.
+These are the arguments that the releases in `test_neighbours.py` do not pass by default. The world
+has a service account, a Pod's address and an API server, and no kubeconfig is given.
 """
 
 import json
@@ -38,9 +38,6 @@ NEWER = ("--port=9120", "--health-probe-port=17472", "--log-level=info")
 OLDER = ("--port=7472", "--log-level=info")
 
 CONTROLLERS = {
-    "0.13": OLDER,
-    "0.14 and 0.15": (*OLDER, "--tls-min-version=VersionTLS12"),
-    "0.16": ("--port=9120", "--log-level=info"),
     "operator 0.13": (*OLDER, "--cert-service-name=webhook-service", "--webhook-mode=disabled"),
     "operator": (*NEWER, "--webhook-mode=disabled"),
     "operator on OpenShift": (*NEWER, "--webhook-mode=disabled", *OPENSHIFT),
@@ -51,8 +48,6 @@ CONTROLLERS = {
     "chart": (*NEWER, "--lb-class=metallb", "--webhook-mode=enabled", "--tls-curve-preferences=29"),
 }
 SPEAKERS = {
-    "0.13 to 0.15": OLDER,
-    "0.16": ("--port=9120", "--log-level=info"),
     "operator 0.14": (*OLDER, "--host=localhost"),
     "operator": NEWER,
     "operator on OpenShift": (*NEWER, "--frrk8s-namespace=frr-k8s-system", *OPENSHIFT),
@@ -61,7 +56,7 @@ SPEAKERS = {
         *("--bgp-debounce-timeout=3000", "--frrk8s-secret-passthrough"),
     ),
 }
-"""Which manifest, chart or operator has them."""
+"""Which chart or operator has them."""
 
 BGP = {"--bgp-debounce-timeout"}
 """What has no meaning yet, and is logged."""

@@ -1,11 +1,14 @@
 """MetalLB itself on real nodes.
 
 `FERROLB_METALLB_DIR` names a folder with the files `controller` and `speaker`, copied out of
-MetalLB's images. Both are linked statically, so an image needs nothing else.
+MetalLB's images. Both are linked statically, so an image needs nothing else. They may be of any
+release whose manifest `make manifests` downloads.
 """
 
 import os
+import re
 import shutil
+import subprocess
 import tempfile
 from pathlib import Path
 
@@ -17,7 +20,18 @@ from tests.support.metallb_published import FOLDER
 
 from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
 
-VERSION = "v0.16.1"
+
+def _version() -> str:
+    """Return the version that the controller logs. Without an environment it then exits."""
+    controller = Path(os.environ.get("FERROLB_METALLB_DIR", "/missing"), "controller")
+    if os.access(controller, os.X_OK):
+        done = subprocess.run([controller], env={}, capture_output=True, text=True, check=False)
+        if found := re.search(r'"version":"([\d.]+)"', done.stdout):
+            return f"v{found[1]}"
+    return "v0.16.1"
+
+
+VERSION = _version()
 METALLB_MANIFEST = FOLDER / f"metallb-{VERSION}-native.yaml"
 
 needs_metallb = pytest.mark.skipif(

@@ -6,7 +6,7 @@ import re
 import pytest
 from tests.nodes.conftest import IMAGE, PATIENCE, PROGRAMS, ROOT, TAG, running_nodes, wait_installed
 from tests.nodes.metallb_manifests import wait_webhooks
-from tests.nodes.real_metallb import install_metallb, needs_metallb, write_metallb_images
+from tests.nodes.real_metallb import VERSION, install_metallb, needs_metallb, write_metallb_images
 from tests.nodes.test_upgrades import add_service, addresses
 from tests.nodes.traffic import asked_meanwhile, datagrams_meanwhile, serve_web
 from tests.support.cluster import pool, service, wait_until
@@ -86,7 +86,7 @@ def test_switch_and_way_back_lose_no_request_and_change_no_address(tmp_path):
 
         swap = documented("Swap the images")
         assert paste(cluster, documented("Move from MetalLB, and back")).splitlines() == [
-            "MetalLB 0.16.1 in metallb-system can be switched: no obstacle.",
+            f"MetalLB {VERSION[1:]} in metallb-system can be switched: no obstacle.",
             "Do:",
             *(f"  {line}" for line in swap.replace("$TAG", TAG).splitlines()),
         ]

@@ -1,5 +1,6 @@
 """A real Prometheus on loopback, which scrapes programs in other network namespaces by a relay."""
 
+import re
 import subprocess
 import threading
 import time
@@ -72,6 +73,25 @@ def running_prometheus(folder: Path, targets: Targets) -> Iterator[Prometheus]:
                 yield server
             finally:
                 process.kill()
+
+
+def lasting_alerts(folder: Path, metrics: Mapping[str, str]) -> set[str]:
+    """Return the alerts after 20 minutes with these metrics by Pod, if each error recurs."""
+    series = []
+    for pod, text in metrics.items():
+        for name, labels, value in re.findall(r"^(\w+)(?:\{(.*)\})? (\S+)$", text, re.MULTILINE):
+            step = value if "error" in name + labels else 0
+            selector = f'{name}{{namespace="lb",pod="{pod}",{labels}}}'
+            series.append({"series": selector, "values": f"{value}+{step}x20"})
+    no_alert = {"expr": "ALERTS", "eval_time": "20m", "exp_samples": []}
+    test = {"interval": "1m", "input_series": series, "promql_expr_test": [no_alert]}
+    file = folder / "alerts.yaml"
+    file.write_text(yaml.safe_dump({"rule_files": [f"{MONITORING}/rules.yaml"], "tests": [test]}))
+    argv = ["promtool", "test", "rules", file]
+    done = subprocess.run(argv, capture_output=True, text=True, check=False)
+    found = set(re.findall(r'alertname="(\w+)"', done.stdout + done.stderr))
+    assert found or done.returncode == 0, done.stdout + done.stderr
+    return found
 
 
 def _configuration(relay: str, targets: Targets) -> dict[str, Any]:

@@ -43,6 +43,15 @@ MANAGER_KUBECONFIG: Final = "controller-manager.kubeconfig"
 SCHEDULER_KUBECONFIG: Final = "scheduler.kubeconfig"
 EGRESS: Final = "egress.yaml"
 
+_CONTROLLER_ALIASES: Final = {
+    "endpointslice-controller": "endpointslice",
+    "namespace-controller": "namespace",
+    "garbage-collector-controller": "garbagecollector",
+    "serviceaccount-controller": "serviceaccount",
+    "clusterrole-aggregation-controller": "clusterrole-aggregation",
+}
+"""The default controllers' names before Kubernetes 1.28, which later versions accept too."""
+
 
 def etcd_argv(options: EnvtestOptions, folder: Path) -> list[str]:
     """Return the command of the store, to be run in `folder`."""
@@ -132,10 +141,11 @@ def scheduler_argv(binary: Path, folder: Path) -> list[str]:
 
 def controller_manager_argv(binary: Path, folder: Path, controllers: tuple[str, ...]) -> list[str]:
     """Return the command of the controller manager, to be run in `folder`."""
+    names = (_CONTROLLER_ALIASES.get(name, name) for name in controllers)
     return [
         str(binary),
         f"--kubeconfig={folder / MANAGER_KUBECONFIG}",
-        f"--controllers={','.join(controllers)}",
+        f"--controllers={','.join(names)}",
         f"--root-ca-file={folder / CA_CERT}",  # which pods are given to know the API server by
         "--leader-elect=false",
         "--secure-port=0",

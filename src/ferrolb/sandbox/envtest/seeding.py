@@ -11,8 +11,10 @@ import httpx2
 
 from ferrolb.model import array_at, object_at
 from ferrolb.model.crds import JsonObject, load_crds
+from ferrolb.platform import clock
 from ferrolb.platform.kube import USER_AGENT, Access, new_lane
 from ferrolb.platform.runtime import StartupError
+from ferrolb.platform.telemetry import get_logger
 from ferrolb.platform.timeouts import timeout
 from ferrolb.sandbox import START_S
 
@@ -22,6 +24,8 @@ if TYPE_CHECKING:
     from ferrolb.platform.pki import Endpoint
 
 REQUEST_S: Final = 10.0
+REPORT_S: Final = 15.0
+"""Seconds between two log lines that say what a slow start waits for."""
 _POLL_S: Final = 0.05
 
 NAMESPACE: JsonObject = {
@@ -40,15 +44,25 @@ AWAITED: Final = (
 """What the API server makes by itself, in moments of its own."""
 
 _DEFINITIONS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-_DISCOVERY: Final = "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"
+_AGGREGATOR: Final = "apis/apiregistration.k8s.io/v1"
+"""Kubernetes 1.25 serves no OpenAPI v3 for this group."""
+_DISCOVERY: Final = ",".join(
+    (
+        "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList",
+        "application/json;g=apidiscovery.k8s.io;v=v2beta1;as=APIGroupDiscoveryList",  # before 1.30
+        "application/json",  # before 1.27
+    )
+)
 """All groups in one answer, as kubectl asks for them; kept apart from the groups themselves."""
 
 
 class Steps:
     """The steps of a start; each is asked for again until it succeeds."""
 
-    def __init__(self, http: httpx2.AsyncClient) -> None:
+    def __init__(self, http: httpx2.AsyncClient, *, report_s: float) -> None:
         self._http = http
+        self._report_s = report_s
+        self._report_at = clock.now() + report_s
         self.last_failure = "no answer"
 
     async def answers(self) -> None:
@@ -85,7 +99,7 @@ class Steps:
         await self._until(discovery, is_discovered)
         await self._until(
             self._http.build_request("GET", "/openapi/v3"),
-            lambda answer: found <= set(answer.json()["paths"]),
+            lambda answer: found - {_AGGREGATOR} <= set(answer.json()["paths"]),
         )
 
     async def _apply(self, collection: str, obj: JsonObject) -> None:
@@ -114,14 +128,26 @@ class Steps:
             else:
                 if response.is_success and is_enough(response):
                     return
-                self.last_failure = (
-                    f"{request.method} {request.url}: {response.status_code} {response.text[:400]}"
-                )
+                self.last_failure = f"{request.method} {request.url}: {_shortcoming(response)}"
+            if clock.now() >= self._report_at:
+                self._report_at = clock.now() + self._report_s
+                get_logger().warning("still waiting for the API server", last=self.last_failure)
             await asyncio.sleep(_POLL_S)
 
 
+def _shortcoming(response: httpx2.Response) -> str:
+    """Return why an answer is not the awaited one; of `/readyz`, only the checks that fail."""
+    if response.is_success:
+        return "some API groups are not listed yet"
+    failed = [line for line in response.text.splitlines() if line.startswith("[-]")]
+    text = "; ".join(failed) or response.text
+    return f"{response.status_code} {text[:400]}"
+
+
 @asynccontextmanager
-async def starting(endpoint: Endpoint, *, within_s: float = START_S) -> AsyncIterator[Steps]:
+async def starting(
+    endpoint: Endpoint, *, within_s: float = START_S, report_s: float = REPORT_S
+) -> AsyncIterator[Steps]:
     """Give the steps of a start, which must be through in time.
 
     Raises:
@@ -135,7 +161,7 @@ async def starting(endpoint: Endpoint, *, within_s: float = START_S) -> AsyncIte
         timeout=REQUEST_S,
         trust_env=False,
     ) as http:
-        steps = Steps(http)
+        steps = Steps(http, report_s=report_s)
         try:
             async with timeout(within_s):
                 yield steps
@@ -163,9 +189,12 @@ def _collections(definition: JsonObject) -> Iterator[str]:
 
 def _discovered(answer: httpx2.Response) -> Iterator[str]:
     """Return the paths of the group versions that kubectl finds."""
-    for group in answer.json()["items"]:
+    listed = answer.json()
+    is_aggregated = "items" in listed
+    for group in listed["items" if is_aggregated else "groups"]:
+        name = group["metadata"]["name"] if is_aggregated else group["name"]
         for version in group["versions"]:
-            yield f"apis/{group['metadata']['name']}/{version['version']}"
+            yield f"apis/{name}/{version['version']}"
 
 
 def _spec(definition: JsonObject) -> JsonObject:

@@ -271,6 +271,23 @@ def test_start_that_takes_too_long_tells_the_last_answer(options):
         asyncio.run(scenario())
 
 
+def test_a_slow_start_logs_what_it_waits_for(options, temporary):
+    async def scenario(logs):
+        async with (
+            serving(options) as (endpoint, _),
+            starting(replace(endpoint, token=NOBODY), within_s=30, report_s=0) as steps,
+        ):
+            waiting = asyncio.create_task(steps.answers())
+            while not logs:
+                await asyncio.wait([waiting], timeout=0.01)
+            waiting.cancel()
+
+    with structlog.testing.capture_logs() as logs:
+        asyncio.run(scenario(logs))
+    assert logs[0]["event"] == "still waiting for the API server"
+    assert "/readyz: 401" in logs[0]["last"]
+
+
 def program(tmp_path, *arguments, **environment):
     return subprocess.Popen(
         [sys.executable, "-m", "ferrolb", "envtest", *arguments],

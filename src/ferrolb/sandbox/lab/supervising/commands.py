@@ -142,6 +142,8 @@ class Commands:
             str(self._options.kubelet_path),
             "--config=/var/lib/kubelet/config.yaml",
             "--kubeconfig=/var/lib/kubelet/kubeconfig",
+            # before 1.27, the configuration file has no field for it
+            "--container-runtime-endpoint=unix:///run/containerd/containerd.sock",
             f"--hostname-override={node.name}",
             f"--node-ip={node.ipv4},{node.ipv6}",
         ]

@@ -292,16 +292,36 @@ def test_strict_rp_filter_is_named_and_its_remedy_works(site):
     site.wait_reached(IPS)
 
 
-@long
-@pytest.mark.parametrize(("interface", "words"), [("ovn-k8s-mp0", "OVN"), ("bpfin.cali", "eBPF")])
-def test_a_proxy_that_bypasses_netfilter_gets_a_finding_and_no_rules(site, interface, words):
-    """Only the interface that each of them creates is real."""
+@contextmanager
+def imitating(site, interface):
+    """Give n1 the interface by which a speaker recognizes another service proxy."""
     site.on("n1", f"ip link add {interface} type bridge")
     try:
-        wait_told(site, "repliesNotRouted", "pingNotAnswered", words)
-        wait_until("the rules go", lambda: not site.rules("n1"))
+        yield
     finally:
         site.on("n1", f"ip link delete {interface}")
+
+
+def test_ovn_kubernetes_hinders_neither_annotation_on_a_second_card(site):
+    """`tests/ovn` has a real OVN."""
+
+    def is_recognized():
+        state = site.get("configurationstate", "speaker-n1", "-n=metallb-system")
+        return "br-ex" in str(state["status"])
+
+    with imitating(site, "ovn-k8s-mp0"):
+        wait_until("the speaker recognizes OVN", is_recognized)
+        site.wait_reached(IPS)
+        site.wait_pinged(IPS)
+
+
+@long
+def test_a_proxy_that_bypasses_netfilter_gets_a_finding_and_no_rules(site):
+    with imitating(site, "bpfin.cali"):
+        wait_told(site, "repliesNotRouted", "pingNotAnswered", "eBPF")
+        wait_until("the rules go", lambda: not site.rules("n1"))
+        site.advertise({})
+        wait_told(site, "the speakers cannot, because an eBPF proxy")
 
 
 @long

@@ -1,6 +1,5 @@
 # Speakers get NET_ADMIN, for the annotations ferrolb.io/reply-via and ferrolb.io/answer-ping.
 # On OpenShift, list it after the openshift component, which it patches.
-# It has no effect with OVN-Kubernetes, OpenShift's default network.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

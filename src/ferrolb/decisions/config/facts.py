@@ -222,6 +222,13 @@ class RoutingFacts(_Fact, frozen=True, kw_only=True):
     """VRFs, and interfaces to whose routers the routing rules of other programs lead."""
 
 
+class OvnFacts(_Fact, frozen=True, kw_only=True):
+    """How OVN-Kubernetes connects a node to the external network."""
+
+    bridge: str
+    routes_via_host: bool = False
+
+
 class ReplyFacts(_Fact, frozen=True, kw_only=True):
     """What keeps a speaker from following `ferrolb.io/reply-via` and `ferrolb.io/answer-ping`."""
 
@@ -232,6 +239,10 @@ class ReplyFacts(_Fact, frozen=True, kw_only=True):
     """The L2Advertisements for whose router the speaker finds no interface."""
     router_obstacles: tuple[tuple[str, str], ...] = ()
     """Routers' addresses, each with why replies do not go through it."""
+    proxy_obstacle: str = ""
+    """Why the service proxy rules out both annotations, whether or not they are used."""
+    ovn: OvnFacts | None = None
+    """None without OVN-Kubernetes, and from releases that refuse both annotations there."""
 
 
 class NodeFacts(_Fact, frozen=True, kw_only=True):

@@ -80,7 +80,7 @@ def next_hops(
     unplaced = set()
     for (name, version), ips in sorted(served.items()):
         for router in (one for one in advertisements[name].reply_via if one.version == version):
-            interfaces = _interfaces_to(router, advertisements[name], subnets)
+            interfaces = interfaces_to(router, advertisements[name], subnets)
             if interfaces is None:
                 unplaced.add(name)
             for interface in (one for one in interfaces or () if ips - taken[one]):
@@ -95,7 +95,7 @@ def next_hops(
     return routes, unplaced
 
 
-def _interfaces_to(
+def interfaces_to(
     router: IPInterface,
     advertisement: L2Advertisement,
     subnets: Mapping[str, Collection[IPNetwork]],

@@ -41,7 +41,7 @@ from ferrolb.platform.net import (
 from ferrolb.platform.runtime import in_pieces
 from ferrolb.platform.telemetry import follow_carried, get_logger
 from ferrolb.speaker.connections.obstacles import NO_GOSSIP, refusal
-from ferrolb.speaker.kernel_rules.proxies import ProxyCheck
+from ferrolb.speaker.kernel_rules.proxies import CONNECTION_OBSTACLES, ProxyCheck
 from ferrolb.speaker.kernel_rules.reconciler import REST_TIMES, RuleReconciler
 
 if TYPE_CHECKING:
@@ -93,7 +93,7 @@ class Connections:
         self._changed = changed
         self._carried = Carried(limit_s=shared.options.keep_connections_s)
         self._peers = Peers(limit_s=shared.options.keep_connections_s)
-        self._proxy = ProxyCheck()
+        self._proxy = ProxyCheck(CONNECTION_OBSTACLES)
         self._addresses: dict[ServiceKey, tuple[IPAddress, ...]] = {}
         self._has_absent = asyncio.Event()
         self._rules = PassingRules()

@@ -13,18 +13,20 @@ from typing import TYPE_CHECKING
 from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.config import ANSWER_PING, MAX_FACTS, NO_NET_ADMIN, REPLY_VIA, ReplyFacts
 from ferrolb.decisions.replies import (
+    OVN_INTERFACE,
     MarkMask,
     advertisements_in_force,
     has_reply_annotations,
     next_hops,
     number_hops,
+    read_ovn_gateway,
 )
 from ferrolb.model import ServiceKey
 from ferrolb.platform.kube import announced_service_from
 from ferrolb.platform.net import NetlinkError, PingRules, ReplyRules, may_change_addresses
 from ferrolb.platform.runtime import in_pieces
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.speaker.kernel_rules.proxies import IPVS_PROXIES, ProxyCheck
+from ferrolb.speaker.kernel_rules.proxies import IPVS_PROXIES, REPLY_OBSTACLES, ProxyCheck
 from ferrolb.speaker.kernel_rules.reconciler import RuleReconciler
 from ferrolb.speaker.replies.surroundings import Surroundings
 
@@ -32,6 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping
 
     from ferrolb.decisions.announce import View
+    from ferrolb.decisions.config import OvnFacts
     from ferrolb.decisions.replies import NextHop, ReplyRoute
     from ferrolb.model import IPAddress, L2Advertisement
     from ferrolb.speaker.bgp.component import Bgp
@@ -59,7 +62,7 @@ class Replies:
         self._bgp = bgp
         self._carried = carried
         self._has_net_admin = may_change_addresses()
-        self._proxy = ProxyCheck(allows_ipvs=True)
+        self._proxy = ProxyCheck(REPLY_OBSTACLES)
         self._mask = MarkMask(shared.options.reply_mark_mask)
         self._rules = rules = ReplyRules(self._mask)
         self._routes = RuleReconciler(
@@ -78,13 +81,20 @@ class Replies:
 
     def facts(self) -> ReplyFacts:
         """Return what keeps the annotations from working on this node."""
+        names = self._interface_names()
         return ReplyFacts(
             has_net_admin=self._has_net_admin,
             routing_obstacle=self._obstacles[REPLY_VIA],
             ping_obstacle=self._obstacles[ANSWER_PING],
             without_interface=self._unplaced,
             router_obstacles=self._router_obstacles,
+            proxy_obstacle=self._proxy.known_obstacle(names),
+            ovn=self._ovn_gateway() if OVN_INTERFACE in names else None,
         )
+
+    def _ovn_gateway(self) -> OvnFacts:
+        node = self._shared.watches.nodes.get(("", self._shared.node))
+        return read_ovn_gateway("" if node is None else node.metadata.ovn_gateway)
 
     @property
     def services(self) -> set[ServiceKey]:
@@ -97,7 +107,7 @@ class Replies:
 
     def on_interfaces(self) -> None:
         """Schedule an update of the rules, because the node's interfaces have changed."""
-        if self._routed:
+        if self._routed or self._proxy.known_obstacle(self._interface_names()):
             self._routes.touch()
         if self._pinged:
             self._ping.touch()
@@ -143,7 +153,7 @@ class Replies:
         await self._ping.run(self._update_ping, is_used=lambda: bool(self._pinged))
 
     async def _update_routes(self) -> None:
-        obstacle = await self._obstacle() if self._routed else ""
+        obstacle = await self._obstacle()  # also without the annotation, for `facts`
         addresses = self._routed_here()
         interfaces = (self._interfaces.by_index[index] for index in self._interfaces.usable)
         subnets = {interface.name: interface.subnets for interface in interfaces}
@@ -217,8 +227,11 @@ class Replies:
             if not (ip.is_loopback or ip.is_link_local)
         ]
 
+    def _interface_names(self) -> set[str]:
+        return {interface.name for interface in self._interfaces.by_index.values()}
+
     async def _obstacle(self) -> str:
-        names = {interface.name for interface in self._interfaces.by_index.values()}
+        names = self._interface_names()
         return await self._proxy.obstacle(names) or ("" if self._has_net_admin else NO_NET_ADMIN)
 
     def _report(self, annotation: str, obstacle: str) -> None:

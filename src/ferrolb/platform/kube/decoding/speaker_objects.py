@@ -67,10 +67,11 @@ _IP_TYPES: Final = frozenset({"InternalIP", "ExternalIP"})
 
 class _NodeAnnotations(msgspec.Struct, frozen=True, gc=False):
     maintenance: str | None = msgspec.field(default=None, name=MAINTENANCE_ANNOTATION)
+    ovn_gateway: str = msgspec.field(default="", name="k8s.ovn.org/l3-gateway-config")
 
 
 class NodeMeta(LabelledMeta, frozen=True, gc=False):
-    """Metadata of a Node, with its labels and its maintenance annotation."""
+    """Metadata of a Node, with its labels and the annotations that speakers read."""
 
     annotations: _NodeAnnotations | None = None
 
@@ -78,6 +79,11 @@ class NodeMeta(LabelledMeta, frozen=True, gc=False):
     def maintenance(self) -> str | None:
         """The value of the maintenance annotation; None if it is absent."""
         return None if self.annotations is None else self.annotations.maintenance
+
+    @property
+    def ovn_gateway(self) -> str:
+        """How OVN-Kubernetes describes the node's gateway; "" if it does not."""
+        return "" if self.annotations is None else self.annotations.ovn_gateway
 
 
 class _Taint(msgspec.Struct, frozen=True, gc=False):

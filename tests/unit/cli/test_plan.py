@@ -12,7 +12,14 @@ from tests.support.saved import ask_saved
 
 from ferrolb.cli.plugin import complete
 from ferrolb.cli.root import root
-from ferrolb.decisions.config import ConnectionFacts, NodeFacts, SessionFacts, facts_condition
+from ferrolb.decisions.config import (
+    ConnectionFacts,
+    NodeFacts,
+    OvnFacts,
+    ReplyFacts,
+    SessionFacts,
+    facts_condition,
+)
 
 pytestmark = pytest.mark.rule("PLAN-2")
 
@@ -302,3 +309,8 @@ def test_a_move_says_what_happens_to_open_connections(saved, is_routed, of_n2, c
     assert ("configurationstate/speaker-n1 --for=condition" in output) == (fate == "kept")
     changes = json.loads(saved.plan(change, "-ojson")[1])["changes"]
     assert {one["connections"] for one in changes} == {fate}
+
+
+def test_a_move_does_not_suggest_keep_connections_on_ovn(saved):
+    saved.report("n1", replies=ReplyFacts(ovn=OvnFacts(bridge="br-ex")))
+    assert "cannot be kept with the service proxy of n1" in saved.plan("--drain=n1")[1]

@@ -17,6 +17,7 @@ from ferrolb.diagnostics.explain import (
     cluster_preflight,
     cluster_status,
     needs_explanations,
+    reply_path_needs_endpoints,
 )
 from ferrolb.diagnostics.snapshot import Decisions
 from ferrolb.platform import kube
@@ -88,7 +89,9 @@ async def ask_status(
     of all attempts.
     """
     await _read_services(survey)
-    if explains := needs_explanations(Decisions(survey.snapshot())):
+    decisions = Decisions(survey.snapshot())
+    explains = needs_explanations(decisions)
+    if explains or reply_path_needs_endpoints(decisions):
         await survey.read_endpoints()
     await read_programs(survey)
     # counting the pools' addresses from all Services is the slowest step; their status has the sums

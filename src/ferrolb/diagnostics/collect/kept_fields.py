@@ -175,7 +175,7 @@ BY_KIND: Final[dict[str, Filter]] = {
             conditions=_items(lambda condition: text_at(condition, "type") == ADDRESS_ASSIGNED),
         ),
     ),
-    "EndpointSlice": only("addressType", endpoints=only("nodeName conditions")),
+    "EndpointSlice": only("addressType", endpoints=only("nodeName conditions addresses")),
     "Node": only(
         spec=only("unschedulable", taints=_OF_CONTROL_PLANE),
         status=only("addresses", conditions=only("type status")),

@@ -287,7 +287,15 @@ class Survey:
             if owner := endpoint_slice.key:
                 slices.setdefault(owner, []).append(endpoint_slice)
         found = {owner: kube.endpoints_from(own_slices) for owner, own_slices in slices.items()}
-        self._snapshot = replace(self._snapshot, endpoints={**self._snapshot.endpoints, **found})
+        samples = {
+            owner: tuple(address for one in own_slices for address in one.samples.split())
+            for owner, own_slices in slices.items()
+        }
+        self._snapshot = replace(
+            self._snapshot,
+            endpoints={**self._snapshot.endpoints, **found},
+            endpoint_samples={**self._snapshot.endpoint_samples, **samples},
+        )
 
     async def read_backends(self, key: ServiceKey) -> None:
         """Read the Pods that a Service selects, and the NetworkPolicies of its namespace."""

@@ -11,7 +11,10 @@ from ferrolb.diagnostics.explain.catalogue import CATALOGUE, Entry, Finding, Kin
 from ferrolb.diagnostics.explain.census import Census, State
 from ferrolb.diagnostics.explain.checks.examination import Examination
 from ferrolb.diagnostics.explain.checks.moves import last_move, recent_moves
-from ferrolb.diagnostics.explain.checks.replies import ineffective_annotations
+from ferrolb.diagnostics.explain.checks.replies import (
+    ineffective_annotations,
+    reply_path_needs_endpoints,
+)
 from ferrolb.diagnostics.explain.clients import Connection
 from ferrolb.diagnostics.explain.finding import as_sentence
 from ferrolb.diagnostics.explain.forwarding import readiness
@@ -69,6 +72,7 @@ __all__ = [
     "needs_explanations",
     "readiness",
     "recent_moves",
+    "reply_path_needs_endpoints",
     "session_state",
     "stand_ins",
     "unreached_webhook",

@@ -155,12 +155,17 @@ def no_strict_arp(decisions: Decisions, nodes: Collection[NodeName]) -> Finding 
     return of_layer2.NO_STRICT_ARP(nodes=found, ref=KUBE_PROXY).rated(Severity.WARNING)
 
 
+def subnets_of(interface: InterfaceFacts) -> list[IPNetwork]:
+    """Return the subnets that a speaker reports for an interface."""
+    return [prefix for text in interface.subnets for prefix in _prefixes(text)]
+
+
 def interfaces_for(facts: NodeFacts, ip: IPAddress) -> list[InterfaceFacts]:
     """Return the interfaces that have the address in one of their subnets."""
     return [
         interface
         for interface in facts.interfaces
-        if any(ip in prefix for text in interface.subnets for prefix in _prefixes(text))
+        if any(ip in subnet for subnet in subnets_of(interface))
     ]
 
 

@@ -10,6 +10,7 @@ from ferrolb.diagnostics.report import name_some
 if TYPE_CHECKING:
     from collections.abc import Set
 
+    from ferrolb.decisions.config import NodeFacts
     from ferrolb.diagnostics.plan.effects import Comparison, Effect
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import NodeName
@@ -53,7 +54,7 @@ def _among(nodes: Set[NodeName], state: Decisions, *, announcing: Set[NodeName])
     for node in sorted(nodes & state.facts.keys()):
         keeping = state.facts[node].connections
         if keeping is None:
-            return _broken(f"{node} runs without --keep-connections")
+            return _broken(_why_not_keeping(state.facts[node]))
         if keeping.obstacle:
             return _broken(f"on {node}, {keeping.obstacle}")
         if elsewhere := sorted(nodes & set(keeping.nodes_elsewhere)):
@@ -68,6 +69,14 @@ def _among(nodes: Set[NodeName], state: Decisions, *, announcing: Set[NodeName])
     if not any(reports[node].has_seen_traffic for node in announcing):
         return _unknown(f"the rules on {name_some(sorted(announcing))} have seen no connection yet")
     return Outlook(Fate.KEPT, "Open TCP connections are kept while their node and Pod run.")
+
+
+def _why_not_keeping(facts: NodeFacts) -> str:
+    """Name the missing flag only where it would work."""
+    replies = facts.replies
+    if facts.has_ipvs or (replies is not None and (replies.ovn or replies.proxy_obstacle)):
+        return f"they cannot be kept with the service proxy of {facts.node}"
+    return f"{facts.node} runs without --keep-connections"
 
 
 def _unknown(cause: str) -> Outlook:

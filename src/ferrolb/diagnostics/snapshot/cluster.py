@@ -57,6 +57,8 @@ class Snapshot:
     """
     webhooks: tuple[Webhook, ...] = ()
     endpoints: Mapping[ServiceKey, Endpoints] = field(default_factory=dict)
+    endpoint_samples: Mapping[ServiceKey, tuple[str, ...]] = field(default_factory=dict)
+    """Addresses of each Service's usable endpoints, at least one on each of its nodes."""
     backends: Mapping[ServiceKey, Backends] = field(default_factory=dict)
     """The Pods and NetworkPolicies of the Services that were asked about by name or address."""
     nodes: Mapping[NodeName, Node] = field(default_factory=dict)

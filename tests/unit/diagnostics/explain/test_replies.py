@@ -23,6 +23,9 @@ ROUTING = {"version": 4, "defaultInterface": "eth0"}
 VIA = annotated(advertisement(), {REPLY_VIA: "10.1.0.1/24"})
 PING = annotated(advertisement(), {ANSWER_PING: "true"})
 ABLE = {"hasNetAdmin": True}
+OVN = [ETH0 | {"name": "br-ex"}, ETH1, {"name": "ovn-k8s-mp0", "subnets": ["10.244.0.0/24"]}]
+SHARED_MODE = ABLE | {"ovn": {"bridge": "br-ex"}}
+LOCAL_MODE = ABLE | {"ovn": {"bridge": "br-ex", "routesViaHost": True}}
 
 
 def nodes(**fields):
@@ -65,6 +68,8 @@ def test_when_replies_take_another_way(run, objects, is_remarked):  # noqa: F811
         (VIA, None, "too old"),
         (VIA, ABLE | {"withoutInterface": ["everything"]}, "spec.interfaces"),
         (PING, ABLE | {"pingObstacle": "an eBPF proxy"}, "an eBPF proxy"),
+        (VIA, ABLE | {"proxyObstacle": "an eBPF proxy"}, "an eBPF proxy"),
+        (VIA, ABLE | {"ovn": {"bridge": "eth1"}}, "routingViaHost"),
     ],
 )
 def test_every_command_names_an_obstacle(run, tmp_path_factory, wish, replies, words):  # noqa: F811
@@ -74,6 +79,60 @@ def test_every_command_names_an_obstacle(run, tmp_path_factory, wish, replies, w
     planned = tmp_path_factory.mktemp("plan") / "wish.json"
     planned.write_text(json.dumps(wish))
     assert words in run(cluster, "plan", "-f", str(planned), "-ojson").text
+
+
+def ovn_nodes(replies, default="br-ex"):
+    return nodes(interfaces=OVN, routing=[ROUTING | {"defaultInterface": default}], replies=replies)
+
+
+@pytest.mark.parametrize(
+    ("cluster", "is_advised"),
+    [
+        ([*SECOND, *nodes(replies={})], True),
+        ([*SECOND, *nodes(replies=None)], False),
+        ([*SECOND, *nodes(replies={"proxyObstacle": "an eBPF proxy"})], False),
+        ([*SECOND, *ovn_nodes(SHARED_MODE)], True),
+        ([*SECOND, *ovn_nodes(ABLE)], False),  # a release that refuses it on OVN
+        ([*OURS, *ovn_nodes(SHARED_MODE, default="eth1")], False),
+        ([*OURS, *ovn_nodes(LOCAL_MODE, default="eth1")], True),
+    ],
+)
+def test_reply_via_is_advised_only_where_it_works(run, cluster, is_advised):  # noqa: F811
+    assert (REPLY_VIA in run(cluster, "explain", "default/web", "-ojson").text) == is_advised
+
+
+@pytest.mark.parametrize(
+    ("mode", "router", "interfaces", "works"),
+    [
+        (SHARED_MODE, "10.0.0.254/24", [], False),
+        (LOCAL_MODE, "10.0.0.254/24", [], True),
+        (SHARED_MODE, "10.1.0.1/24", [], True),
+        (SHARED_MODE, "10.2.0.1/24", ["br-ex", "unnumbered"], True),
+    ],
+)
+def test_reply_via_on_ovns_bridge_needs_host_routing(run, mode, router, interfaces, works):  # noqa: F811
+    wish = annotated(advertisement(interfaces=interfaces), {REPLY_VIA: router})
+    said = run([*OURS, wish, *ovn_nodes(mode)], "status", "-ojson").text
+    assert ("repliesNotRouted" not in said) == works
+
+
+@pytest.mark.parametrize(
+    ("mode", "policy", "ip", "pod_ip", "works"),
+    [
+        (SHARED_MODE, "Local", "10.1.0.8", "10.244.0.5", False),
+        (LOCAL_MODE, "Local", "10.1.0.8", "10.244.0.5", True),
+        (SHARED_MODE, "Cluster", "10.1.0.8", "10.244.0.5", True),
+        (SHARED_MODE, "Local", "10.0.0.8", "10.244.0.5", True),
+        (SHARED_MODE, "Local", "10.1.0.8", "10.0.0.1", True),  # on the host's network
+    ],
+)
+def test_local_beside_ovns_bridge_needs_host_routing(run, mode, policy, ip, pod_ip, works):  # noqa: F811
+    service, endpoints, status = served("web", ip)
+    service["spec"]["externalTrafficPolicy"] = policy
+    endpoints["endpoints"][0]["addresses"] = [pod_ip]
+    cluster = [*OURS, pool("lan", f"{ip}/30"), service, endpoints, status, *ovn_nodes(mode)]
+    for command in (("explain", "default/web"), ("status",)):
+        assert ("localNeedsHostRouting" not in run(cluster, *command, "-ojson").text) == works
 
 
 def test_a_failed_ping_is_normal_only_without_the_annotation(run):  # noqa: F811

@@ -25,6 +25,32 @@ ASYMMETRIC = Entry(
     is_suspect=True,
 )
 
+ASYMMETRIC_WITH_OBSTACLE = ASYMMETRIC.variant(
+    "{family}requests arrive on {names:qsome}, but replies to routed clients may take the default "
+    "route on {default:q}, where a firewall may drop them",
+    "if clients are behind a router, give the nodes a route to them on {names:qsome}; "
+    "the speakers cannot, because {obstacle}",
+)
+
+_ROUTE_VIA_HOST = "set gatewayConfig.routingViaHost to true in OVN-Kubernetes"
+
+LOCAL_OFF_BRIDGE = Entry(
+    "localNeedsHostRouting",
+    Severity.WARNING,
+    (Kind.SERVICE, Kind.LAYER2, Kind.NODE),
+    (
+        "OVN-Kubernetes cannot serve {service} on {names:qsome}: without routingViaHost, "
+        "externalTrafficPolicy Local works only on {bridge:q}"
+    ),
+    ("set externalTrafficPolicy to Cluster", f"or {_ROUTE_VIA_HOST}"),
+    meaning=(
+        "In shared gateway mode, OVN-Kubernetes serves `externalTrafficPolicy: Local` only on its "
+        "own bridge. Host-network Pods are exempt."
+    ),
+    remedy="Use `Cluster`, or set [`routingViaHost`](replies.md#ovn-kubernetes).",
+    impairs=True,
+)
+
 NOT_ROUTED = Entry(
     "repliesNotRouted",
     Severity.WARNING,
@@ -34,6 +60,12 @@ NOT_ROUTED = Entry(
     meaning="A speaker cannot apply `ferrolb.io/reply-via`, so replies take the default route.",
     remedy="See [where it does not work](replies.md#where-it-does-not-work).",
     impairs=True,
+)
+
+ROUTED_BY_OVN = NOT_ROUTED.variant(
+    "ferrolb.io/reply-via of {ref.kind} {ref.name:q} does not work on {bridge:q}: "
+    "without routingViaHost, OVN-Kubernetes routes the replies there itself",
+    f"remove the annotation, or {_ROUTE_VIA_HOST}",
 )
 
 NO_PING = Entry(

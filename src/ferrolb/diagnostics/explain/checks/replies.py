@@ -12,6 +12,7 @@ from ferrolb.decisions.config import (
     POOL_KIND,
     read_answer_ping,
 )
+from ferrolb.decisions.replies import OVN_INTERFACE, advertisements_in_force, interfaces_to
 from ferrolb.diagnostics.explain import kubectl, segment
 from ferrolb.diagnostics.explain.catalogue import Finding, of_replies
 from ferrolb.diagnostics.explain.checks.check import Check
@@ -21,9 +22,18 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from ferrolb.decisions.config import NodeFacts, ReplyFacts, RoutingFacts
-    from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import BgpAdvertisement, L2Advertisement, NodeName, Pool, PoolName, Service
+    from ferrolb.diagnostics.snapshot import Decisions, Snapshot
+    from ferrolb.model import (
+        BgpAdvertisement,
+        IPAddress,
+        L2Advertisement,
+        NodeName,
+        Pool,
+        PoolName,
+        Service,
+    )
 
+_TOO_OLD: Final = "the speaker's release is too old"
 _NO_INTERFACE: Final = "no interface is in the router's subnet; name exactly one in spec.interfaces"
 
 
@@ -59,13 +69,16 @@ def _ineffective(
     decisions: Decisions, node: NodeName, annotated: Iterable[L2Advertisement]
 ) -> Iterator[Finding]:
     snapshot, facts = decisions.snapshot, decisions.facts[node].replies
-    routing = ping = "the speaker's release is too old"
-    if facts is not None:
+    bridge = _bypassing_bridge(decisions.facts[node])
+    routing = ping = _lasting_obstacle(decisions.facts[node])
+    if facts is not None and not routing:
         rights = "" if facts.has_net_admin else NO_NET_ADMIN
         routing, ping = facts.routing_obstacle or rights, facts.ping_obstacle or rights
     for advertisement in (one for one in annotated if node in one.nodes):
         ref = kubectl.own_ref(snapshot, L2_ADVERTISEMENT_KIND, advertisement.name)
-        if advertisement.reply_via and (obstacle := routing or _of_routers(advertisement, facts)):
+        if bridge and bridge in _towards_routers(decisions.facts[node], advertisement):
+            yield of_replies.ROUTED_BY_OVN(node=node, ref=ref, bridge=bridge)
+        elif advertisement.reply_via and (obstacle := routing or _of_routers(advertisement, facts)):
             yield of_replies.NOT_ROUTED(node=node, ref=ref, obstacle=obstacle)
         if advertisement.answers_ping and ping:
             yield of_replies.NO_PING(node=node, ref=ref, obstacle=ping)
@@ -73,6 +86,32 @@ def _ineffective(
     for name in sorted({one.name for one in routed}):
         ref = kubectl.own_ref(snapshot, BGP_ADVERTISEMENT_KIND, name)
         yield of_replies.NO_PING(node=node, ref=ref, obstacle=ping)
+
+
+def _lasting_obstacle(facts: NodeFacts) -> str:
+    """Return why this speaker would refuse both annotations, even with `NET_ADMIN`; else ""."""
+    has_ovn = any(interface.name == OVN_INTERFACE for interface in facts.interfaces)
+    if facts.replies is None or (has_ovn and facts.replies.ovn is None):
+        return _TOO_OLD
+    return facts.replies.proxy_obstacle
+
+
+def _bypassing_bridge(facts: NodeFacts) -> str:
+    """Return the interface whose requests OVN serves without the node's routes; else ""."""
+    ovn = None if facts.replies is None else facts.replies.ovn
+    return "" if ovn is None or ovn.routes_via_host else ovn.bridge
+
+
+def _towards_routers(facts: NodeFacts, advertisement: L2Advertisement) -> set[str]:
+    """Return the interfaces that the speaker chooses for an advertisement's `reply-via`."""
+    subnets = {one.name: segment.subnets_of(one) for one in facts.interfaces if one.can_announce}
+    for name in _named(facts, advertisement):
+        subnets.setdefault(name, [])
+    return {
+        name
+        for router in advertisement.reply_via
+        for name in interfaces_to(router, advertisement, subnets) or ()
+    }
 
 
 def _of_routers(advertisement: L2Advertisement, facts: ReplyFacts | None) -> str:
@@ -114,16 +153,19 @@ def _asymmetric(
     facts: NodeFacts, pool: Pool, advertisements: list[L2Advertisement]
 ) -> Iterator[Finding]:
     cured = {router.version for one in advertisements for router in one.reply_via}
+    obstacle = _lasting_obstacle(facts)
+    entry = of_replies.ASYMMETRIC_WITH_OBSTACLE if obstacle else of_replies.ASYMMETRIC
     for advertisement in advertisements:
         for routing in (one for one in facts.routing if one.version not in cured):
             if names := _off_default_route(facts, routing, pool, advertisement):
-                yield of_replies.ASYMMETRIC(
+                yield entry(
                     node=facts.node,
                     pool=pool.name,
                     layer2=advertisement.name,
                     names=sorted(names),
                     default=routing.default_interface,
                     family="IPv6 " if routing.version == 6 else "IPv4 " if cured else "",
+                    obstacle=obstacle,
                 )
                 break
 
@@ -133,14 +175,71 @@ def _off_default_route(
 ) -> set[str]:
     """Return the interfaces on which a pool's requests arrive, if their replies take another."""
     starts = [prefix[0] for prefix in pool.prefixes if prefix.version == routing.version]
-    named = set(advertisement.interfaces).difference(facts.lost_interfaces)
-    found: set[str] = set()
-    for start in starts:
-        near = {one.name for one in segment.interfaces_for(facts, start) if one.can_announce}
-        arriving = (near & named or named) if advertisement.interfaces else near
-        if routing.default_interface not in near | arriving:
-            found |= arriving
-    return found.difference(routing.policy_routed)
+    found = {
+        name
+        for start in starts
+        for name in _arriving_beside(routing.default_interface, facts, advertisement, start)
+    }
+    return found - {*routing.policy_routed, _bypassing_bridge(facts)}
+
+
+def _arriving_beside(
+    usual: str, facts: NodeFacts, advertisement: L2Advertisement, ip: IPAddress
+) -> set[str]:
+    """Return the interfaces on which requests for an address arrive, unless `usual` may be one."""
+    named = _named(facts, advertisement)
+    near = {one.name for one in segment.interfaces_for(facts, ip) if one.can_announce}
+    arriving = (near & named or named) if advertisement.interfaces else near
+    return set() if usual in near | arriving else arriving
+
+
+def _named(facts: NodeFacts, advertisement: L2Advertisement) -> set[str]:
+    return set(advertisement.interfaces).difference(facts.lost_interfaces)
+
+
+def reply_path_needs_endpoints(decisions: Decisions) -> bool:
+    """Return whether the way of some Service's replies depends on where its Pods are."""
+    has_bypass = any(map(_bypassing_bridge, decisions.facts.values()))
+    return has_bypass and any(service.is_local for service in decisions.snapshot.services.values())
+
+
+def _local_off_bridge(decisions: Decisions) -> list[Finding]:
+    """Return a finding for each Service whose Pods' replies miss the host's translation."""
+    nodes = {node for node in _announcers(decisions) if _bypassing_bridge(decisions.facts[node])}
+    snapshot = decisions.snapshot
+    return on_nodes(
+        (node, _off_bridge(decisions, service, node))
+        for key, service in snapshot.services.items()
+        if service.is_local and key in snapshot.endpoints
+        for node in sorted(nodes & snapshot.endpoints[key].nodes)
+        if not _has_host_network_pod(snapshot, service, node)
+    )
+
+
+def _has_host_network_pod(snapshot: Snapshot, service: Service, node: NodeName) -> bool:
+    samples = snapshot.endpoint_samples.get(service.key, ())
+    return any(str(ip) in samples for ip in snapshot.node_addresses.get(node, ()))
+
+
+def _off_bridge(decisions: Decisions, service: Service, node: NodeName) -> Finding | None:
+    facts = decisions.facts[node]
+    bridge = _bypassing_bridge(facts)
+    advertisements = advertisements_in_force(service, decisions.view)
+    for advertisement in (one for one in advertisements if node in one.nodes):
+        for ip in addresses_of(service):
+            if names := _arriving_beside(bridge, facts, advertisement, ip):
+                return of_replies.LOCAL_OFF_BRIDGE(
+                    service=str(service.key),
+                    layer2=advertisement.name,
+                    node=node,
+                    names=sorted(names),
+                    bridge=bridge,
+                )
+    return None
+
+
+def _reply_paths(decisions: Decisions) -> list[Finding]:
+    return [*_local_off_bridge(decisions), *_asymmetric_replies(decisions)]
 
 
 def _announcers(decisions: Decisions) -> list[NodeName]:
@@ -149,5 +248,5 @@ def _announcers(decisions: Decisions) -> list[NodeName]:
 
 _KINDS: Final = (POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND, "Node")
 
-REPLY_PATH: Final = Check("reply path", _asymmetric_replies, _KINDS, needs_facts=True)
+REPLY_PATH: Final = Check("reply path", _reply_paths, _KINDS, needs_facts=True)
 REPLY_RULES: Final = Check("reply rules", ineffective_annotations, _KINDS, needs_facts=True)

@@ -20,8 +20,8 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 
 pytest_plugins = ["tests.support.lab_fixtures", "tests.support.lab_report"]
 
-collect_ignore = ["ui", "kernel", "kubeadm"]
-"""They need a browser, a guest or kubeadm, and run only if named, as `make test-ui` does."""
+collect_ignore = ["ui", "kernel", "kubeadm", "ovn", "older_kubernetes"]
+"""They need further software, such as a browser, and run only if named, as `make test-ui` does."""
 
 
 @pytest.hookimpl(wrapper=True)

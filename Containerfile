@@ -5,9 +5,9 @@
 #
 # Like MetalLB's images, it sets no user; the manifests do. The speaker needs root to receive
 # CAP_NET_RAW, and the controller can run as any user.
-FROM docker.io/library/debian:12-slim AS build
+FROM docker.io/library/debian:13-slim AS build
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends python3-pip python3-typing-extensions
+ && apt-get install --yes --no-install-recommends python3-pip python3-pyelftools python3-typing-extensions
 WORKDIR /source
 COPY requirements requirements
 COPY scripts scripts

@@ -1,7 +1,7 @@
 """Build FerroLB's container image, without a container tool: what `make image` runs.
 
-The archive is for `docker load`, `podman load` and `ctr -n k8s.io images import`. It holds Debian's
-own Python, the pinned libraries and the two programs. With several names it holds an image for
+The archive is for `docker load`, `podman load` and `ctr -n k8s.io images import`. It holds Debian
+13's Python, the pinned libraries and the two programs. With several names it holds an image for
 each, which share all files; a name may say what its image starts, as in
 
     python scripts/image.py --out metallb.tar --name quay.io/metallb/speaker:v0.16.1=/speaker
@@ -18,7 +18,9 @@ import tempfile
 from pathlib import Path
 from typing import Final
 
-from image_debian import fetch_packages, unpack
+from image_apt import fetch_packages
+from image_check import check_libraries, merge_layers, start_programs
+from image_debian import PACKAGES, unpack
 from image_python import (
     add_files,
     compile_all,
@@ -40,7 +42,7 @@ from version import (
     write_chart,
 )
 
-from ferrolb.sandbox.oci import Image, ImageConfig, pack_layer, write_archive
+from ferrolb.sandbox.oci import Image, ImageConfig, normalize_modes, pack_layer, write_archive
 
 _ROOT: Final = Path(__file__).resolve().parent.parent
 _CACHE: Final = _ROOT / "build" / "image"
@@ -86,6 +88,24 @@ def fill(base: Path, own: Path, architecture: str) -> None:
         bill_of_materials(base, libraries(base, version), version=_VERSION),
         encoding="utf-8",
     )
+    layers = [base] if base == own else [base, own]
+    for layer in layers:
+        normalize_modes(layer)
+    _check(layers, is_native=architecture == here)
+
+
+def _check(layers: list[Path], *, is_native: bool) -> None:
+    with tempfile.TemporaryDirectory(dir=_CACHE) as scratch:
+        root = Path(scratch)
+        merge_layers(layers, root)
+        check_libraries(root)
+        if not is_native:
+            programs = "programs of another architecture were not started"
+        elif start_programs(root):
+            programs = "each program starts"
+        else:
+            programs = "to start the programs needs root or user namespaces"
+    sys.stderr.write(f"checked: every library is there; {programs}\n")
 
 
 def _unpack_python(root: Path, architecture: str) -> None:
@@ -94,7 +114,7 @@ def _unpack_python(root: Path, architecture: str) -> None:
     cache.mkdir(parents=True, exist_ok=True)
     with (cache / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        unpack(fetch_packages(architecture, cache), root)
+        unpack(fetch_packages(PACKAGES, architecture, cache=cache), root)
     trim_python(root)
 
 
@@ -157,7 +177,7 @@ def main(arguments: list[str]) -> int:
 def _check_machine() -> None:
     if not shutil.which("apt-get") or not shutil.which("dpkg-deb"):
         raise ImageError(
-            "`make image` takes a Debian system's apt-get and dpkg-deb; elsewhere: `podman build .`"
+            "this needs apt-get and dpkg-deb; `make image` can also use docker or podman"
         )
     free = shutil.disk_usage(_CACHE).free
     if free < _SCRATCH_BYTES:

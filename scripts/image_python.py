@@ -26,22 +26,22 @@ _GROUPS_OF_PACKAGES: Final = ("decisions", "diagnostics", "platform", "protocols
 _PLATFORMS: Final = {"amd64": "x86_64", "arm64": "aarch64"}
 """Architectures that every library has wheels for, and how wheels call them."""
 
-_NEWEST_GLIBC: Final = 36
-"""Debian 12's: wheels that need a newer one do not run there."""
+_NEWEST_GLIBC: Final = 41
+"""Debian 13's: wheels that need a newer one do not run there."""
 
 _UNUSED: Final = (
-    *("__phello__", "ctypes/test", "distutils", "doctest.py", "ensurepip", "idlelib", "lib2to3"),
+    *("__phello__", "doctest.py", "ensurepip", "idlelib"),
     *("pydoc_data", "test", "tkinter", "turtle.py", "turtledemo", "unittest", "venv", "xmlrpc"),
     *("config-*", "lib-dynload/_codecs_*", "lib-dynload/_curses*", "lib-dynload/_dbm*"),
     *("lib-dynload/_gdbm*", "lib-dynload/_test*", "lib-dynload/_xxtest*", "lib-dynload/_sqlite3*"),
-    *("lib-dynload/_bz2*", "lib-dynload/_lzma*", "lib-dynload/_crypt*", "lib-dynload/nis*"),
+    *("lib-dynload/_bz2*", "lib-dynload/_lzma*"),
     *("lib-dynload/readline*", "sqlite3", "curses", "dbm", "sitecustomize.*"),
 )
 """Parts of Python's library that the programs never load, or whose own libraries are not there."""
 
 
 def version_of_python(root: Path) -> str:
-    """Return the version of the Python that is below `root`, such as `3.11`."""
+    """Return the version of the Python that is below `root`, such as `3.13`."""
     [interpreter] = (root / "usr/bin").glob("python3.*[0-9]")
     return interpreter.name.removeprefix("python")
 
@@ -100,7 +100,21 @@ def _package_of(path: Path, top: Path) -> Path:
 
 def add_files(root: Path) -> None:
     """Add the files that manifests start, and those that name users and hosts."""
-    shutil.copytree(_SOURCE / "scripts" / "image_files", root, symlinks=True, dirs_exist_ok=True)
+    shutil.copytree(
+        _SOURCE / "scripts" / "image_files",
+        root,
+        symlinks=True,
+        ignore=shutil.ignore_patterns(".*", "__pycache__"),
+        copy_function=_copy_file,
+        dirs_exist_ok=True,
+    )
+
+
+def _copy_file(source: str, target: str) -> None:
+    """Copy a file, as executable if it is a script: a clone's modes may be anything."""
+    content = Path(source).read_bytes()
+    Path(target).write_bytes(content)
+    Path(target).chmod(0o755 if content.startswith(b"#!") else 0o644)
 
 
 def libraries(root: Path, version: str) -> Path:

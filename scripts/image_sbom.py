@@ -1,7 +1,9 @@
 """What is in an image, as a CycloneDX document: for scanners, and for audits."""
 
 import json
+import re
 from collections.abc import Iterator
+from email.message import Message
 from email.parser import HeaderParser
 from importlib.metadata import distributions
 from pathlib import Path
@@ -42,8 +44,29 @@ def _debian(root: Path, release: dict[str, str]) -> Iterator[dict[str, object]]:
         name, version = control["Package"], control["Version"]
         distribution = f"{release['ID']}-{release['VERSION_ID']}"
         place = f"pkg:deb/{release['ID']}/{name}@{quote(version, safe='')}"
-        purl = f"{place}?arch={control['Architecture']}&distro={distribution}"
-        yield _library(name, version, purl)
+        source, source_version = _source_of(control)
+        upstream = quote(f"{source}@{source_version}", safe="")  # as Syft writes it for Grype
+        purl = f"{place}?arch={control['Architecture']}&distro={distribution}&upstream={upstream}"
+        yield {**_library(name, version, purl), "properties": _for_trivy(source, source_version)}
+
+
+def _source_of(control: Message) -> tuple[str, str]:
+    """Return name and version of the source package, under which Debian files its advisories.
+
+    The field is `NAME (VERSION)`, without what equals the binary package's (Debian Policy 5.6.1).
+    """
+    name, _, version = control.get("Source", control["Package"]).partition(" ")
+    return name, version.strip("()") or control["Version"]
+
+
+def _for_trivy(source: str, version: str) -> list[dict[str, str]]:
+    [(epoch, upstream, revision)] = re.findall(r"^(?:(\d+):)?(.+?)(?:-([^-]+))?$", version)
+    fields = {"SrcName": source, "SrcEpoch": epoch, "SrcVersion": upstream, "SrcRelease": revision}
+    return [
+        {"name": f"aquasecurity:trivy:{name}", "value": value}
+        for name, value in fields.items()
+        if value
+    ]
 
 
 def _python(libraries: Path) -> Iterator[dict[str, object]]:

@@ -9,6 +9,7 @@ from typing import Final
 _REASON: Final = re.compile(
     r"No space left on device|Temporary failure resolving.*|Could not (?:resolve|connect to).*"
     r"|Network is unreachable|Connection refused|Failed to establish a new connection[^'\n]*"
+    r"|The following signatures.*|Hash Sum mismatch|Release file for .* is (?:expired|not valid yet)"
 )
 """What is at the bottom of a long complaint of apt, tar or pip."""
 
@@ -25,12 +26,11 @@ def run(
     folder: Path | None = None,
     given: bytes | None = None,
     environment: Mapping[str, str] | None = None,
-    warnings: bytes = b"",
 ) -> bytes:
     """Run a program and return its output.
 
     Raises:
-        ImageError: It is not there, or it failed; earlier `warnings` may hold the reason.
+        ImageError: It is not there, or it failed.
     """
     tool = command[command.index("-m") + 1] if "-m" in command else Path(command[0]).name
     try:
@@ -48,7 +48,7 @@ def run(
     except subprocess.TimeoutExpired as error:
         raise ImageError(f"{tool} has not ended after {_PATIENCE_S} s") from error
     if done.returncode:
-        text = (warnings + done.stderr).decode(errors="replace")
+        text = done.stderr.decode(errors="replace")
         found = _REASON.search(text)
         reason = found[0] if found else (text.strip().splitlines() or ["no reason given"])[-1]
         raise ImageError(f"{tool} failed: {reason.strip()}")

@@ -23,7 +23,7 @@ print(len(names))
 
 
 def test_image_is_small(image: BuiltImage):
-    assert image.archive.stat().st_size < 35 * MEGABYTE
+    assert image.archive.stat().st_size <= 30 * MEGABYTE
 
 
 def test_each_name_starts_its_program(image: BuiltImage):
@@ -89,7 +89,7 @@ def test_bill_of_materials_names_every_part(image: BuiltImage):
     inside = (image.root / "usr/share/sbom/ferrolb.cdx.json").read_text()
     assert image.archive.with_suffix(".cdx.json").read_text() == inside
     parts = {part["name"] for part in json.loads(inside)["components"]}
-    assert parts >= {"debian", "libc6", "libssl3", "cryptography", "httpx2", "pyyaml"}
+    assert parts >= {"debian", "libc6", "libssl3t64", "cryptography", "httpx2", "pyyaml"}
     [libraries] = image.root.glob("usr/local/lib/python3.*/dist-packages")
     pinned = Path("requirements/run.txt").read_text()
     installed = len(list(libraries.glob("*.dist-info")))

@@ -12,6 +12,6 @@ bytes. What is in an image is the caller's business:
 from __future__ import annotations
 
 from ferrolb.sandbox.oci.archive import Image, ImageConfig, write_archive
-from ferrolb.sandbox.oci.layer import Layer, pack_layer
+from ferrolb.sandbox.oci.layer import Layer, normalize_modes, pack_layer
 
-__all__ = ["Image", "ImageConfig", "Layer", "pack_layer", "write_archive"]
+__all__ = ["Image", "ImageConfig", "Layer", "normalize_modes", "pack_layer", "write_archive"]

@@ -41,6 +41,13 @@ def pack_layer(folder: Path, *, compression: int = 6) -> Layer:
     return Layer(data=packed.getvalue(), diff_id=f"sha256:{digest}")
 
 
+def normalize_modes(folder: Path) -> None:
+    """Give `folder` and everything below it the modes that they would have in a layer."""
+    for path in (folder, *folder.rglob("*")):
+        if not path.is_symlink():
+            path.chmod(_plain_mode(path.stat().st_mode, is_folder=path.is_dir()))
+
+
 class _HashingGzip(gzip.GzipFile):
     """Knows the digest of what it was given to compress."""
 
@@ -59,8 +66,11 @@ def _anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     entry.uid = entry.gid = 0
     entry.uname = entry.gname = ""
     entry.mtime = 0
-    if entry.isdir() and entry.mode & stat.S_ISVTX:
-        entry.mode = 0o1777
-    else:
-        entry.mode = 0o755 if entry.isdir() or entry.mode & stat.S_IXUSR else 0o644
+    entry.mode = _plain_mode(entry.mode, is_folder=entry.isdir())
     return entry
+
+
+def _plain_mode(mode: int, *, is_folder: bool) -> int:
+    if is_folder and mode & stat.S_ISVTX:
+        return 0o1777
+    return 0o755 if is_folder or mode & stat.S_IXUSR else 0o644

@@ -9,7 +9,8 @@ from typing import Final
 _REASON: Final = re.compile(
     r"No space left on device|Temporary failure resolving.*|Could not (?:resolve|connect to).*"
     r"|Network is unreachable|Connection refused|Failed to establish a new connection[^'\n]*"
-    r"|The following signatures.*|Hash Sum mismatch|Release file for .* is (?:expired|not valid yet)"
+    r"|The following signatures.*|Hash Sum mismatch"
+    r"|Release file for .* is (?:expired|not valid yet)"
 )
 """What is at the bottom of a long complaint of apt, tar or pip."""
 

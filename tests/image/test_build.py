@@ -1,5 +1,6 @@
 """Building the container image: twice the same, and what is said when it cannot be built."""
 
+import shutil
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -27,9 +28,20 @@ def refused(tmp_path: Path, *, disk: str, options: Sequence[str] = ()) -> str:
 
 
 def test_second_build_writes_the_same_bytes(image: BuiltImage, tmp_path: Path):
-    """Also for another user, with the repository's environment in another place."""
+    """Also for another user, with the repository's environment in another place.
+
+    Its clone has other modes: nothing is executable, and only the owner may read.
+    """
+    clone = tmp_path / "clone"
+    for folder in ("charts", "deploy", "requirements", "scripts", "src"):
+        shutil.copytree(
+            REPOSITORY / folder, clone / folder, symlinks=True, copy_function=shutil.copyfile
+        )
+    subprocess.run(["chmod", "-R", "go=", clone], check=True)
+    (clone / "build").symlink_to(CACHE.parent)
     (tmp_path / "elsewhere").symlink_to(sys.prefix)
-    python, script = tmp_path / "elsewhere" / "bin" / "python", BUILDER[1]
+    python = tmp_path / "elsewhere" / "bin" / "python"
+    script = clone / "scripts" / "image.py"
     again = tmp_path / "again.tar"
     command = [python, script, f"--out={again}", *(f"--name={name}" for name in NAMES)]
     subprocess.run(command, check=True, cwd=tmp_path, umask=0o077)

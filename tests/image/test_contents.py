@@ -100,6 +100,17 @@ def test_bill_of_materials_names_every_part(image: BuiltImage):
         assert (image.root / "usr/share/doc" / package / "copyright").exists()
 
 
+def test_bill_of_materials_names_debian_13_and_each_source_package(image: BuiltImage):
+    bill = json.loads(image.archive.with_suffix(".cdx.json").read_text())
+    parts = {part["name"]: part for part in bill["components"]}
+    assert parts["debian"]["version"] == "13"
+    for package, source in {"libssl3t64": "openssl", "libc6": "glibc", "dash": "dash"}.items():
+        assert f"upstream={source}%40" in parts[package]["purl"]
+        assert {"name": "aquasecurity:trivy:SrcName", "value": source} in parts[package][
+            "properties"
+        ]
+
+
 def _names(requirements: str) -> list[str]:
     return [line.partition("==")[0] for line in requirements.splitlines() if "==" in line[:40]]
 

@@ -1,17 +1,26 @@
-# The image that `make image` writes, for where there is docker or podman and no Debian:
+# Without Debian, `make image` runs the stage `builder`. To build only the image, without manifests:
 #
 #   podman build --tag "localhost/ferrolb:$(python3 scripts/version.py)" .
 #   docker build --tag "localhost/ferrolb:$(python3 scripts/version.py)" --file Containerfile .
 #
+# For nodes of another architecture, add `--platform linux/amd64` or `--platform linux/arm64`.
+#
 # Like MetalLB's images, it sets no user; the manifests do. The speaker needs root to receive
 # CAP_NET_RAW, and the controller can run as any user.
-FROM docker.io/library/debian:13-slim AS build
+ARG BASE_IMAGE=docker.io/library/debian:13-slim
+FROM $BASE_IMAGE AS builder
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends python3-pip python3-pyelftools python3-typing-extensions
 WORKDIR /source
+COPY charts charts
+COPY deploy deploy
 COPY requirements requirements
 COPY scripts scripts
 COPY src src
+
+FROM builder AS build
+ARG DEBIAN_MIRROR
+ARG DEBIAN_SECURITY_MIRROR
 RUN PYTHONPATH=src python3 scripts/image.py --root /image
 
 FROM scratch

@@ -2,6 +2,7 @@
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
+.NOTPARALLEL: # prerequisites install in their order, and `push` follows `image`
 unexport PYTHONDONTWRITEBYTECODE # or each program that a test starts compiles the same files again
 VENV := .venv
 BIN := $(VENV)/bin
@@ -18,6 +19,13 @@ SITE_VENV := build/site-venv
 PYTHONS ?= 3.11 3.15
 IMAGE = dist/ferrolb-$(if $(filter aarch64 arm64,$(shell uname -m)),arm64,amd64).tar
 IN_VENV = PATH="$(CURDIR)/$(BIN):$$PATH"
+
+# Debian builds the image by itself. Other systems use podman or docker, if they have one.
+has = $(shell command -v $(1) 2>/dev/null)
+HAS_DEBIAN = $(and $(call has,apt-get),$(wildcard /usr/share/keyrings/debian-archive-keyring.gpg))
+CONTAINER_TOOL ?= $(if $(HAS_DEBIAN),,$(or $(call has,podman),$(call has,docker)))
+BUILD_IMAGE = $(if $(CONTAINER_TOOL),scripts/build_in_container.sh $(CONTAINER_TOOL),$(BIN)/python scripts/image.py)
+IMAGE_TOOLS = $(if $(CONTAINER_TOOL),,can-build-image $(STAMP))
 
 # The folders of tests, by what they need.
 QUICK := tests/unit tests/conformance tests/e2e
@@ -46,13 +54,27 @@ SUITES := $(shell sed -nE '/@ Long suites$$/,$$s/^test-([a-z0-9-]+):.*/\1/p' Mak
 help: ## List the targets; ALL=1 describes every one
 	@$(HELP) -v all=$(ALL) Makefile
 
-setup: $(STAMP) ## Install into .venv; as root on Debian also system packages
+setup: all-packages kubectl ## Install .venv, and as root on Debian the packages of all tests
 
-$(STAMP): pyproject.toml requirements/dev.txt requirements/kubectl.txt scripts/setup.sh
-	scripts/setup.sh $(VENV)
+$(STAMP): pyproject.toml requirements/dev.txt scripts/setup.sh
+	@scripts/setup.sh $(VENV)
 	@touch $@
 
-run: $(STAMP) ## Run a demo cluster with a failover; KEEP=1 MODE=bgp API=real
+kubectl: $(STAMP)
+	@scripts/fetch_kubectl.sh $(VENV)
+
+# The groups are in scripts/packages.txt. A target that needs more than a lab depends on `setup`.
+all-packages:
+	@scripts/setup.sh $(VENV) lab tests servers nodes $(if $(call has,apt-get),image)
+	@command -v go >/dev/null || echo "note: the tests against memberlist itself need Go 1.20 or newer" >&2
+
+lab-packages:
+	@scripts/setup.sh $(VENV) lab
+
+demo-packages:
+	@scripts/setup.sh $(VENV) lab $(if $(findstring bgp,$(MODE) $(ARGS)),$(if $(call has,vtysh),,router))
+
+run: demo-packages kubectl ## Run a demo cluster with a failover; KEEP=1 MODE=bgp API=real
 	@$(IN_VENV) $(BIN)/ferrolb demo --short --mode $(MODE) --api $(API) $(if $(KEEP),--keep) $(ARGS)
 
 cluster: can-run-nodes envtest-build $(IMAGE) ## Run real Kubernetes nodes with FerroLB installed (root, Go)
@@ -74,36 +96,36 @@ check: $(STAMP) ## Check format, lint, imports, types, generated files and links
 	$(BIN)/python scripts/check_docs.py
 	$(BIN)/pytest -qq --collect-only tests/contract > /dev/null # each difference of the API server is documented
 
-test: check ## Run the checks, the quick tests and one lab; ARGS go to pytest
+test: lab-packages kubectl check ## Run the checks, the quick tests and one lab; ARGS go to pytest
 	@scripts/fetch_manifests.sh build/manifests || echo "the tests of MetalLB's manifests are left out"
 	@$(call run_tests,$(QUICK))
 	@$(if $(ARGS),,$(IN_VENV) $(BIN)/pytest -q -rs tests/smoke)
 
-test-all: $(STAMP) ## Run all of CI that this machine can, and list what it cannot
+test-all: setup ## Run all of CI that this machine can, and list what it cannot
 	@$(BIN)/python scripts/run_parts.py $(PARTS)
 
 test-long: $(addprefix test-,$(filter $(SUITES),$(SUITE))) ## Run a suite that CI leaves out: SUITE=upgrades; lists them without
 	@$(if $(SUITE),,$(HELP) -v suites=1 Makefile)
 	@$(if $(filter-out $(SUITES),$(SUITE)),$(HELP) -v suites=1 Makefile; echo "error: unknown SUITE" >&2; exit 2)
 
-test-simulation: $(STAMP) ### simulated clusters and property tests, all in memory
+test-simulation: kubectl ### simulated clusters and property tests, all in memory
 	@$(call run_tests,$(SIMULATIONS))
 
-test-lab: $(STAMP) manifests ### our programs as processes, in labs and beside routers, memberlist and Helm (needs Go)
+test-lab: setup manifests ### our programs as processes, in labs and beside routers, memberlist and Helm (needs Go)
 	$(BIN)/python -m tests.peers.build
 	@$(call run_tests,$(LABS))
 
-test-tools: $(STAMP) ### the tests of dev server, lab, demo, image build, benchmarks and scripts
+test-tools: setup ### the tests of dev server, lab, demo, image build, benchmarks and scripts
 	@$(call run_tests,$(TOOLS))
 
-test-ui: $(STAMP) ### the web page in Chromium, which it installs; writes build/screenshots
+test-ui: setup ### the web page in Chromium, which it installs; writes build/screenshots
 	scripts/setup.sh $(VENV) browser
 	@$(IN_VENV) $(BIN)/pytest -q tests/ui $(ARGS)
 
-test-kernel-short: $(STAMP) ### speakers on a VLAN of a NIC and of an LACP bond, in a guest; needs no Go
+test-kernel-short: setup ### speakers on a VLAN of a NIC and of an LACP bond, in a guest; needs no Go
 	@scripts/test_kernel.sh -k 'vlan-on-card or vlan-on-lacp'
 
-envtest: $(STAMP) manifests ### the same tests on a real API server, traffic and roles included
+envtest: setup manifests ### the same tests on a real API server, traffic and roles included
 	scripts/build_envtest.sh
 	@$(IN_VENV) scripts/envtest.sh $(ARGS)
 
@@ -118,7 +140,7 @@ test-kubeadm: $(NODES) ### kubeadm makes a cluster as the manual says, and the n
 	scripts/build_nodes.sh kubeadm
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qsx -rsf tests/kubeadm/test_short.py $(ARGS)
 
-test-programs: $(STAMP) envtest-build ### build or fetch every program of others that test-all needs, once (needs Go)
+test-programs: setup envtest-build ### build or fetch every program of others that test-all needs, once (needs Go)
 	scripts/build_nodes.sh agnhost network.test kubeadm
 	$(BIN)/python -m tests.peers.build
 	scripts/fetch_tool.sh helm3
@@ -131,7 +153,7 @@ envtest-build: ### build the real API server and what real nodes need, once (nee
 manifests: ### download MetalLB's manifests by checksum, unless FERROLB_MANIFESTS names their folder
 	@scripts/fetch_manifests.sh build/manifests
 
-can-run-nodes: $(STAMP) # before minutes go into building for them
+can-run-nodes: setup # before minutes go into building for them
 	@$(BIN)/python scripts/check_nodes.py
 
 has-metallb:
@@ -139,13 +161,13 @@ has-metallb:
 
 ##@ Measure
 
-bench: $(STAMP) manifests ## Measure beside MetalLB, and write docs/benchmarks.md
+bench: setup manifests ## Measure beside MetalLB, and write docs/benchmarks.md
 	@$(IN_VENV) $(BIN)/python -m bench $(ARGS)
 
-bench-failover: $(STAMP) ### measure failovers for three hours, into docs/long-runs.md; resumes if restarted
+bench-failover: setup ### measure failovers for three hours, into docs/long-runs.md; resumes if restarted
 	@$(IN_VENV) $(BIN)/python -m bench.failover $(ARGS)
 
-profile: $(STAMP) build/py-spy/.set-up ### where the programs spend their time in a case of `bench`; ARGS="speakers --phase start"
+profile: setup build/py-spy/.set-up ### where the programs spend their time in a case of `bench`; ARGS="speakers --phase start"
 	@export PATH="$(CURDIR)/build/py-spy/bin:$$PATH"; $(IN_VENV) $(BIN)/python -m bench.profiling $(ARGS)
 
 build/py-spy/.set-up: requirements/profile.txt | $(STAMP)
@@ -153,13 +175,13 @@ build/py-spy/.set-up: requirements/profile.txt | $(STAMP)
 	$(BIN)/pip install --quiet --disable-pip-version-check --no-deps --require-hashes --target $(@D) -r $<
 	@touch $@
 
-coverage: check manifests ### test, test-simulation, test-lab and test-tools, slower, and which branches of the code no test has been to
+coverage: setup check manifests ### test, test-simulation, test-lab and test-tools, slower, and which branches of the code no test has been to
 	@$(IN_VENV) scripts/coverage.sh $(QUICK) tests/smoke $(SIMULATIONS) $(LABS) tests/roles $(TOOLS)
 
 soak: $(STAMP) ### random faults in simulated clusters, for ten minutes; ARGS="--seconds 60" or "--speakers 1000"; STORY="..." replays one
 	@$(BIN)/python -m tests.support.soak $(ARGS) $(if $(STORY),--story "$(STORY)")
 
-mutate: $(STAMP) build/mutmut/.set-up ### which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
+mutate: kubectl build/mutmut/.set-up ### which broken rules the quick tests miss; ARGS="--package allocation --seed 2 --size 100"
 	@PYTHONPATH="$(CURDIR)/build/mutmut" $(BIN)/python scripts/mutate.py $(ARGS)
 
 build/mutmut/.set-up: requirements/mutate.txt | $(STAMP)
@@ -169,13 +191,21 @@ build/mutmut/.set-up: requirements/mutate.txt | $(STAMP)
 
 ##@ Build and release
 
-image: $(STAMP) ## Write image, manifest and chart into dist/ (Debian); ARCH=arm64
-	$(BIN)/python scripts/image.py $(if $(ARCH),--arch $(ARCH)) $(ARGS)
+image: $(if $(filter push,$(MAKECMDGOALS)),can-push) $(IMAGE_TOOLS) ## Write image, manifest and chart into dist/; ARCH=arm64
+	$(BUILD_IMAGE) $(if $(ARCH),--arch $(ARCH)) $(filter-out --insecure,$(ARGS))
+
+can-build-image:
+	@command -v apt-get >/dev/null || { echo "error: this machine lacks apt-get; \`make image\` can also use docker or podman" >&2; exit 1; }
+	@scripts/setup.sh $(VENV) image
+
+can-push: # before a minute goes into the build
+	@: "$${REGISTRY:?name the registry as HOST[:PORT][/PATH], such as REGISTRY=registry.example/net}"
+	@scripts/install_packages.sh push
 
 # For targets that need an image: built when what is in it has changed, not for Debian's updates.
 $(IMAGE): $(STAMP) requirements/run.txt deploy/ferrolb.yaml deploy/ferrolb-observer.yaml scripts/version.py \
-  $(shell find src/ferrolb charts scripts/image* -type f -not -name '*.pyc')
-	$(BIN)/python scripts/image.py --out $@
+  $(shell find src/ferrolb charts scripts/image* -type f -not -name '*.pyc') | $(IMAGE_TOOLS)
+	$(BUILD_IMAGE) --out $@
 
 docs: $(STAMP) ## Write the generated parts of docs/
 	$(BIN)/python scripts/generate_conformance.py
@@ -216,10 +246,10 @@ lock: ### resolve the dependencies again into requirements/ (needs uv)
 hooks: $(STAMP) ### check format, lint and links before each commit in this clone
 	git config core.hooksPath scripts/hooks
 
-push: ### push the image that `make image` wrote (needs skopeo): REGISTRY=registry.example/net
+push: can-push ### push the image that `make image` wrote (needs skopeo): REGISTRY=registry.example/net
 	@$(PYTHON) scripts/push_image.py $(if $(ARCH),dist/ferrolb-$(ARCH).tar,$(IMAGE)) "$${REGISTRY-}" $(ARGS)
 
-publish: $(STAMP) ### build, sign and push a whole release: REGISTRY=registry.example/net KEY=cosign.key; REBUILD=1
+publish: can-push can-build-image $(STAMP) ### build, sign and push a whole release: REGISTRY=registry.example/net KEY=cosign.key; REBUILD=1
 	@$(BIN)/python scripts/publish.py "$${REGISTRY-}" "$${KEY-}" --rebuild "$${REBUILD:-0}" $(ARGS)
 
 release: ### collect changes/ into CHANGELOG.md, set the version, commit and tag: VERSION=1.2.3
@@ -232,21 +262,25 @@ clean: ### remove everything that make made
 # Each target test-NAME from here on is also `make test-long SUITE=NAME`. One line adds a suite.
 
 test-cgroups: can-run-nodes envtest-build ; @unshare --mount --net $(BIN)/python -m tests.nodes.static_pod ## one node with a static Pod, on the cgroups of this machine (as root)
-test-churn: $(STAMP) ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## memory and metric series while 14,000 Services come and go (as root); SPEAKERS=1
+test-churn: setup ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## memory and metric series while 14,000 Services come and go (as root); SPEAKERS=1
 test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root)
 test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/{simulation,lab,nodes}/test_forwarding.py ## nodes that do not serve, rollouts beside MetalLB, and an hour of routine (as root); MINUTES=60
 test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## MetalLB's manifests with our images, on real nodes (as root)
-test-network-managers: $(STAMP) ; @$(RUN_PYTEST) tests/network_managers ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian)
+test-network-managers: setup ; @$(RUN_PYTEST) tests/network_managers ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian)
 test-replies: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/{lab,nodes}/test_replies.py ## reply-via and answer-ping in a lab, and on real nodes in both modes of kube-proxy (as root)
-test-rootless: $(STAMP) ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## the tests that make networks, without any right (root gives all of them up)
+test-rootless: setup ; @$(IN_VENV) scripts/test_rootless.sh $(ARGS) ## the tests that make networks, without any right (root gives all of them up)
 test-switch: has-metallb $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_switch.py ## from MetalLB in FERROLB_METALLB_DIR to FerroLB and back, under traffic (as root)
 test-upgrades: $(NODES) ; @$(RUN_PYTEST) tests/nodes/test_upgrades.py ## from each earlier release to this one and back, under traffic (as root)
-test-vip: $(STAMP) envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## vip under systemd, with expiring certificates, other keys and earlier releases (as root)
+test-vip: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s tests/lab/test_vip_members.py tests/envtest/test_vip*.py ## vip under systemd, with expiring certificates, other keys and earlier releases (as root)
 
-test-assignments: has-metallb $(STAMP) ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300
+test-assignments: has-metallb setup ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300
 	@$(IN_VENV) FERROLB_SEQUENCES=$(or $(SEQUENCES),300) $(BIN)/pytest -qs tests/interop/test_assignments.py $(ARGS)
 
-test-kernel: $(STAMP) ## speakers on bonds, VLANs, Open vSwitch, IPVS and VRFs, in a guest with Debian's kernel (as root on amd64, needs Go)
+test-fresh-debian: can-run-nodes envtest-build manifests ## the README's commands in a fresh Debian 13, its image on real nodes, and the build with podman (as root)
+	scripts/setup.sh $(VENV) fresh
+	@$(RUN_PYTEST) --durations=0 tests/fresh_debian
+
+test-kernel: setup ## speakers on bonds, VLANs, Open vSwitch, IPVS and VRFs, in a guest with Debian's kernel (as root on amd64, needs Go)
 	scripts/build_envtest.sh
 	@scripts/test_kernel.sh $(ARGS)
 
@@ -264,11 +298,15 @@ test-observer: has-metallb $(NODES) ## the observers beside MetalLB from FERROLB
 test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on the oldest supported Kubernetes (as root, needs micromamba)
 	$(call with_kubernetes,$(OLDEST)) $(MAKE) envtest test-nodes test-kubernetes test-kubeadm
 
+test-ovn: kubectl ## failover, restarts, maintenance, reply-via and ping on OVN (as root on Debian)
+	scripts/setup.sh $(VENV) lab tests ovn
+	@$(RUN_PYTEST) tests/ovn
+
 test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second registry, and install from there (as root)
 	scripts/setup.sh $(VENV) emulator
 	@$(IN_VENV) FERROLB_TEST_NODES=1 $(BIN)/pytest -q tests/nodes/test_publish.py $(ARGS)
 
-test-pythons: $(STAMP) ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
+test-pythons: setup ## the commands' tests with conda-forge's oldest and newest supported Python (needs micromamba); PYTHONS=3.13
 	@$(IN_VENV) scripts/test_pythons.sh $(PYTHONS)
 
 test-variants: $(NODES) ## the repetitions and variants that CI leaves out (as root, needs Go)

@@ -16,7 +16,7 @@ jobs:
   publish:
     if: github.ref_type == 'tag'
     runs-on: ubuntu-latest
-    container: debian:12
+    container: debian:13
     permissions:
       contents: write
       packages: write
@@ -24,16 +24,16 @@ jobs:
       REGISTRY: ${{ vars.REGISTRY }}
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl gh git make python3-venv skopeo
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:
           persist-credentials: false
-      - uses: sigstore/cosign-installer@v4.0.0
+      - uses: sigstore/cosign-installer@faadad0cce49287aee09b3a48701e75088a2c6ad # v4.0.0
         with:
           cosign-release: v3.0.4
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@1a275c3b69536ee54be43f2070a358922e12c8d4 # v4.3.1
         with:
           version: v4.2.0
-      - run: make setup
+      - run: make check # installs .venv before any secret is present
       - env:
           TOKEN: ${{ github.token }}
         run: echo "$TOKEN" | skopeo login --authfile ~/.docker/config.json -u "$GITHUB_ACTOR" --password-stdin "${REGISTRY%%/*}"

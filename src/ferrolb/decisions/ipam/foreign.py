@@ -6,6 +6,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Final, TypeAlias
 
+from typing_extensions import override
+
 from ferrolb.model import IPAddress, NodeName, ServiceKey, quote
 
 if TYPE_CHECKING:
@@ -52,6 +54,24 @@ class ForeignUse:
     """The class of the Service whose status shows the address; None for other kinds of use."""
     version: int = field(default=0, compare=False)
     """The resourceVersion of the using object when it first showed the address; 0 if unknown."""
+
+    @override
+    def __eq__(self, other: object) -> bool:
+        """Compare as tuples, which skip a set of ports that both uses share.
+
+        Python 3.13's generated method would walk through that set, for each of a Service's IPs.
+        """
+        if not isinstance(other, ForeignUse):
+            return NotImplemented
+        return self._compared == other._compared
+
+    @override
+    def __hash__(self) -> int:
+        return hash(self._compared)
+
+    @property
+    def _compared(self) -> tuple[object, ...]:
+        return (self.ip, self.owner, self.kind, self.ports, self.load_balancer_class)
 
     @property
     def is_last_resort(self) -> bool:

@@ -10,7 +10,8 @@
 ARG BASE_IMAGE=docker.io/library/debian:13-slim
 FROM $BASE_IMAGE AS builder
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends python3-pip python3-pyelftools python3-typing-extensions
+ && DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends \
+      python3-pip python3-pyelftools python3-typing-extensions
 WORKDIR /source
 COPY charts charts
 COPY deploy deploy
@@ -19,8 +20,8 @@ COPY scripts scripts
 COPY src src
 
 FROM builder AS build
-ARG DEBIAN_MIRROR
-ARG DEBIAN_SECURITY_MIRROR
+ARG DEBIAN_MIRROR=""
+ARG DEBIAN_SECURITY_MIRROR=""
 RUN PYTHONPATH=src python3 scripts/image.py --root /image
 
 FROM scratch

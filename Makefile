@@ -276,9 +276,9 @@ test-vip: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real $(RUN_PYTEST) -s 
 test-assignments: has-metallb setup ## the same generated edits for MetalLB's controller from FERROLB_METALLB_DIR and for ours; SEQUENCES=300
 	@$(IN_VENV) FERROLB_SEQUENCES=$(or $(SEQUENCES),300) $(BIN)/pytest -qs tests/interop/test_assignments.py $(ARGS)
 
-test-fresh-debian: can-run-nodes envtest-build manifests ## the README's commands in a fresh Debian 13, its image on real nodes, and the build with podman (as root)
+test-fresh-debian: can-run-nodes envtest-build manifests ## the README's commands in a fresh Debian 13, and its image on real nodes (as root)
 	scripts/setup.sh $(VENV) fresh
-	@$(RUN_PYTEST) --durations=0 tests/fresh_debian
+	@$(RUN_PYTEST) --durations=0 tests/fresh_debian/test_readme.py
 
 test-kernel: setup ## speakers on bonds, VLANs, Open vSwitch, IPVS and VRFs, in a guest with Debian's kernel (as root on amd64, needs Go)
 	scripts/build_envtest.sh
@@ -301,6 +301,10 @@ test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on the old
 test-ovn: kubectl ## failover, restarts, maintenance, reply-via and ping on OVN (as root on Debian)
 	scripts/setup.sh $(VENV) lab tests ovn
 	@$(RUN_PYTEST) tests/ovn
+
+test-podman: setup ## `make image` and the Containerfile with podman (as root on Debian)
+	scripts/setup.sh $(VENV) fresh podman
+	@$(RUN_PYTEST) tests/fresh_debian/test_podman.py
 
 test-publish: can-run-nodes envtest-build ## publish, verify, copy to a second registry, and install from there (as root)
 	scripts/setup.sh $(VENV) emulator

@@ -1,0 +1,83 @@
+"""A newcomer's machine: a minimal Debian 13 with `make` and a clone, in a folder."""
+
+import os
+import shutil
+import ssl
+import subprocess
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+REPOSITORY = Path(__file__).parents[2]
+_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
+
+_CLONE = "root/ferrolb"
+_AUTHORITIES = "/etc/host-authorities.pem"
+_PROXIES = ("http_proxy", "https_proxy", "no_proxy")
+
+_ENTER = """
+set -e
+mount --bind "$0" "$0"
+cd "$0"
+mount --rbind /dev dev
+mount --rbind /sys sys
+mount -t proc proc proc
+pivot_root . mnt
+umount --lazy /mnt
+cd "/$1"
+bash -c "$2"
+"""
+"""Unlike chroot, pivot_root leaves the right to make namespaces, which a lab needs."""
+
+
+def bootstrap(root: Path, mirror: str) -> None:
+    """Install the system. It reaches package servers in the same way as this machine."""
+    debootstrap = ["debootstrap", "--variant=minbase", "--include=make", "trixie", root, mirror]
+    subprocess.run(["unshare", "--mount", *debootstrap], check=True, stdout=subprocess.DEVNULL)
+    shutil.copyfile("/etc/hosts", root / "etc/hosts")
+    authorities = ssl.get_default_verify_paths().cafile or "/etc/ssl/certs/ca-certificates.crt"
+    shutil.copyfile(authorities, f"{root}{_AUTHORITIES}")
+    settings = ["[global]", f"cert = {_AUTHORITIES}"]
+    if index := _pip_index():
+        settings.append(f"index-url = {index}")
+    (root / "etc/pip.conf").write_text("\n".join(settings))
+
+
+def _pip_index() -> str:
+    command = [sys.executable, "-m", "pip", "config", "get", "global.index-url"]
+    configured = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+    return os.environ.get("PIP_INDEX_URL", configured.strip())
+
+
+def clone_into(folder: Path) -> None:
+    """Copy the working tree, as a clone with umask 027 would have it."""
+    folder.mkdir()
+    files = "git ls-files -z --cached --others --exclude-standard"
+    copy = f'{files} | tar --create --null --files-from=- --mode=o-rwx | tar --extract -C "$0"'
+    subprocess.run(["bash", "-o", "pipefail", "-c", copy, folder], cwd=REPOSITORY, check=True)
+
+
+@dataclass(frozen=True)
+class Workstation:
+    root: Path
+
+    @property
+    def clone(self) -> Path:
+        return self.root / _CLONE
+
+    def type(self, command: str) -> str:
+        """Run a command as root in the clone, and return all its output. It must succeed."""
+        proxies = {name: os.environ[name] for name in _PROXIES if name in os.environ}
+        unshare = ["unshare", "--mount", "--pid", "--fork", "--kill-child"]
+        done = subprocess.run(
+            [*unshare, "bash", "-c", _ENTER, self.root, _CLONE, command],
+            env={"PATH": _PATH, "HOME": "/root", "LANG": "C.UTF-8", **proxies},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
+        sys.stdout.write(f"$ {command}\n{done.stdout}")
+        assert done.returncode == 0, command
+        return done.stdout

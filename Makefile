@@ -295,6 +295,9 @@ test-observer: has-metallb $(NODES) ## the observers beside MetalLB from FERROLB
 	@$(IN_VENV) FERROLB_TEST_PROFILE=long FERROLB_IMAGE=$(IMAGE) FERROLB_TRIAL_MINUTES=$(MINUTES) \
 	  FERROLB_TRIAL_SEED=$(SEED) FERROLB_TRIAL_BGP=$(BGP) $(BIN)/pytest -qs -rsf tests/nodes/test_trial.py $(ARGS)
 
+test-older-kubernetes: $(NODES) ## controller and speakers on Kubernetes 1.25 and 1.29 (as root, needs micromamba)
+	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) scripts/test_older_kubernetes.sh $(ARGS)
+
 test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on the oldest supported Kubernetes (as root, needs micromamba)
 	$(call with_kubernetes,$(OLDEST)) $(MAKE) envtest test-nodes test-kubernetes test-kubeadm
 

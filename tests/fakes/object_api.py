@@ -198,7 +198,10 @@ async def read_request(reader: asyncio.StreamReader) -> Seen | None:
     headers = {
         k.lower(): v.strip() for k, _, v in (line.partition(":") for line in head[1:] if line)
     }
-    data = await reader.readexactly(int(headers.get("content-length", "0")))
+    try:
+        data = await reader.readexactly(int(headers.get("content-length", "0")))
+    except asyncio.IncompleteReadError:  # the client was stopped between head and body
+        return None
     url = urlsplit(target)
     return Seen(
         method=method,

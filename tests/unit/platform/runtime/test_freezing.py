@@ -37,7 +37,8 @@ def test_cycles_made_later_are_still_collected():
 
 def test_what_has_come_to_stay_since_is_left_out_too():
     freeze_loaded_objects()
-    kept = [Node() for _ in range(sys.getallocatedblocks() // 10)]
+    # A fifth more memory blocks. An empty list takes one in every Python; an instance, one or two.
+    kept = [[] for _ in range(sys.getallocatedblocks() // 5)]
     gc.collect()
     assert not any(one is kept[0] for one in gc.get_objects())
 

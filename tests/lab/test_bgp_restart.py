@@ -101,7 +101,7 @@ class Network(RoutedCluster):
         write = "install -d -o frr -g frr /run/frr && cat > /run/frr/frr.conf"
         self.on_router("sh", "-c", write, stdin=FRR)
         for daemon, *flags in (("zebra", "--v6-rr-semantics"), ("bfdd",), ("bgpd",)):
-            self.on_router(f"/usr/lib/frr/{daemon}", *flags, "-d", "-P", "0", "-f", "/dev/null")
+            self.start_frr(daemon, *flags, "-f", "/dev/null")
         self.on_router("vtysh", "-f", "/run/frr/frr.conf")
 
     def ask(self, *, frr: str, bird: str) -> str:

@@ -47,7 +47,13 @@ class RoutedCluster(LabCluster):
         write = "install -d -o frr -g frr /run/frr && cat > /run/frr/frr.conf"
         self.on_router("sh", "-c", write, stdin=_CONFIG)
         for daemon in ("zebra", "bfdd", "bgpd"):
-            self.on_router(f"/usr/lib/frr/{daemon}", "-d", "-P", "0", "-f", "/run/frr/frr.conf")
+            self.start_frr(daemon, "-f", "/run/frr/frr.conf")
+
+    def start_frr(self, daemon: str, *flags: str) -> None:
+        """Start one daemon. FRR 10 keeps its output open, so that goes to a file."""
+        logged = '"$@" >$0 2>&1 || { cat $0 >&2; exit 1; }'
+        argv = (f"/usr/lib/frr/{daemon}", "-d", "-P", "0", *flags)
+        self.on_router("sh", "-c", logged, f"/run/frr/{daemon}.out", *argv)
 
     def configure_router(self, *lines: str) -> None:
         """Change the router's part of BGP."""

@@ -109,8 +109,13 @@ def _of_frr(daemon: str) -> tuple[str, ...]:
     """Return the command for a daemon of FRR.
 
     It wants its user to be in the group `frrvty`, and a lab may have no other user than root.
+    FRR 10 keeps its output open, and the lab would wait for the end of that.
     """
-    as_root = 'mount --bind /run/frr/group /etc/group; exec "$0" "$@"'
+    as_root = (
+        "mount --bind /run/frr/group /etc/group; "
+        f"log=/run/frr/{daemon}.log; "
+        '"$0" "$@" >$log 2>&1 || { cat $log >&2; exit 1; }'
+    )
     return (
         *("unshare", "--mount", "--", "sh", "-ec", as_root, f"/usr/lib/frr/{daemon}"),
         *("-d", "-u", "root", "-g", "root", "-P", "0", "-f", f"/run/frr/{daemon}.conf"),

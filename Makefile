@@ -298,7 +298,7 @@ test-observer: has-metallb $(NODES) ## the observers beside MetalLB from FERROLB
 test-older-kubernetes: $(NODES) ## controller and speakers on Kubernetes 1.25 and 1.29 (as root, needs micromamba)
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) scripts/test_older_kubernetes.sh $(ARGS)
 
-test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on the oldest supported Kubernetes (as root, needs micromamba)
+test-oldest: ## envtest, test-nodes, test-kubernetes and test-kubeadm on Kubernetes 1.34 (as root, needs micromamba)
 	$(call with_kubernetes,$(OLDEST)) $(MAKE) envtest test-nodes test-kubernetes test-kubeadm
 
 test-ovn: kubectl ## failover, restarts, maintenance, reply-via and ping on OVN (as root on Debian)

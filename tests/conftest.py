@@ -20,7 +20,7 @@ settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
 
 pytest_plugins = ["tests.support.lab_fixtures", "tests.support.lab_report"]
 
-collect_ignore = ["ui", "kernel", "kubeadm", "ovn", "older_kubernetes"]
+collect_ignore = ["ui", "kernel", "kubeadm", "ovn", "older_kubernetes", "fresh_debian"]
 """They need further software, such as a browser, and run only if named, as `make test-ui` does."""
 
 

@@ -164,4 +164,4 @@ def test_mode_frr_ignores_a_leftover_frr_configuration_and_sends_one_family(node
     file = tmp_path / "peer.json"
     file.write_text(json.dumps(peer_object("renamed", ROUTER_IP)))
     plan = node.ferrolb("plan", f"-f{file}", "--delete=bgppeer/router", "-ojson")
-    assert json.loads(plan)["severity"] == "ok", plan
+    assert json.loads(plan)["restartedSessions"] == [], plan

@@ -149,10 +149,13 @@ def service_of(obj: ServiceStatusObject, *, node: NodeName) -> ServiceKey | None
 
 
 def is_own(obj: ServiceStatusObject, *, node: NodeName) -> bool:
-    """Return whether a ServiceL2Status or ServiceBGPStatus is this node's."""
-    if obj.labels is not None:
-        return obj.labels.node == node_label(node)
-    return obj.status.node == node
+    """Return whether a ServiceL2Status or ServiceBGPStatus is this node's.
+
+    Either label or status may say so. When MetalLB 0.14 takes an address, it puts its label on the
+    former node's object, cannot change that object's status, and waits for that node to delete it.
+    """
+    is_labelled = obj.labels is not None and obj.labels.node == node_label(node)
+    return is_labelled or obj.status.node == node
 
 
 def plan(

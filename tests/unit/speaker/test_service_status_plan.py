@@ -48,6 +48,7 @@ UNOWNED = obj(owners=())
 FORMER_POD = obj(owners=("pod-before",))
 NARROW = obj(interfaces=("eth0",))
 OTHER_STATUS_NODE = obj("l2-2", B, label=A)
+RELABELLED = obj(label=B)
 OTHER_STATUS_SERVICE = obj("l2-3", service="mail")
 
 
@@ -58,6 +59,7 @@ OTHER_STATUS_SERVICE = obj("l2-3", service="mail")
         ((TRUE,), ()),
         ((BLANK,), (PatchStatus(BLANK, WANTED),)),
         ((NARROW,), (PatchStatus(NARROW, WANTED),)),
+        ((RELABELLED,), (PatchMetadata(RELABELLED, WANTED),)),
         ((UNOWNED,), (PatchMetadata(UNOWNED, WANTED),)),
         ((FORMER_POD,), (PatchMetadata(FORMER_POD, WANTED),)),
         ((FOREIGN,), (Delete(FOREIGN, is_foreign=True), Create(WANTED))),
@@ -85,6 +87,7 @@ def test_plan_for_an_announced_service(objects, actions):
         ((), ()),
         ((TRUE,), (Delete(TRUE),)),
         ((FOREIGN,), ()),
+        ((RELABELLED,), (Delete(RELABELLED),)),
         ((FOREIGN, TRUE, obj("l2-2")), (Delete(TRUE), Delete(obj("l2-2")))),
         ((OTHER_STATUS_NODE,), (Delete(OTHER_STATUS_NODE),)),
     ],

@@ -42,3 +42,18 @@ async def test_each_family_counts_after_megabytes_of_other_metrics(
         for name in ("HEALTH_PORT", "METRICS_PORT"):
             monkeypatch.setattr(service_proxy, name, server.sockets[0].getsockname()[1])
         assert await is_proxy_healthy("127.0.0.1", used=used, of_node=of_node) == is_healthy
+
+
+@pytest.mark.anyio
+@pytest.mark.parametrize(("livez", "works"), [(200, True), (503, False), (404, False)])
+async def test_a_proxy_on_a_tainted_node_works_while_livez_passes(monkeypatch, livez, works):
+    async def answer(reader, writer):
+        with closing(writer), suppress(OSError):
+            request = await reader.readuntil(b"\r\n\r\n")
+            writer.write(b"HTTP/1.0 %d \r\n\r\n" % (livez if b"/livez" in request else 503))
+            await writer.drain()
+
+    async with await asyncio.start_server(answer, "127.0.0.1", 0) as server:
+        for name in ("HEALTH_PORT", "METRICS_PORT"):
+            monkeypatch.setattr(service_proxy, name, server.sockets[0].getsockname()[1])
+        assert await is_proxy_healthy("127.0.0.1") is works

@@ -15,7 +15,6 @@ from tests.support.lab_forwarding import (
     NODES,
     ask,
     busy_cores,
-    is_served,
     move_client_to_second_network,
     running,
     seconds_until_served,
@@ -94,8 +93,8 @@ def test_a_fault_is_named_and_outlasts_a_restart(tmp_path, fault, words):
         cluster.lab.fault("restart", "n1")
         assert_stays_served(cluster, seconds=20)
         cluster.lab.heal(fault, "n1")
-        cluster.wait_status("four", "n1")
-        assert is_served(cluster, IPV4)
+        wait_all_serving(cluster)
+        assert_stays_served(cluster, seconds=5)  # the restart has ended n1's wait
 
 
 def assert_stays_served(cluster, *, seconds):

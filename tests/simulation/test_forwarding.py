@@ -1,22 +1,12 @@
 """The forwarding check moves addresses off a node that does not serve them, and no others."""
 
 import pytest
-from tests.support.forwarding_world import FAULTS, World
+from tests.support.forwarding_world import FAULTS, settled
 from tests.support.repetitions import IS_LONG
 
+from ferrolb.model import ProbeOutcome
+
 pytestmark = pytest.mark.parametrize("seed", range(20 if IS_LONG else 2))
-
-
-def settled(seed, nodes=5, *, pods=1, may_move=True, **fields):
-    """Return a cluster, a Service, and its owner. The owner is the last to get a Pod."""
-    world = World(nodes, seed=seed, may_move=may_move)
-    ip = world.add("n1", version=fields.get("version", 4)).ip
-    owner = world.owners[ip]
-    del world.apps[ip]
-    others = world.random.sample(sorted(world.nodes.keys() - {owner}), nodes - 1)
-    app = world.add(*[*others, owner][:pods], **fields)
-    world.run(8 + 4 * world.random.random())
-    return world, app, world.nodes[owner]
 
 
 class TestNothingMoves:
@@ -81,7 +71,7 @@ class TestNothingMoves:
         world.nodes["n4"].faults.add(fault)
         world.run(60)
         assert not world.ever_named
-        assert world.nodes["n3"].check.by_pool()["n4", "p"] is False
+        assert world.nodes["n3"].check.by_pool()["n4", "p"] is ProbeOutcome.SILENT
 
     def test_when_probes_fail_without_a_control(self, seed):
         world, _, owner = settled(seed, 2)
@@ -118,7 +108,10 @@ class TestAFault:
 
     def test_of_a_standby_is_named_and_passed_over(self, seed, fault):
         world, app, owner = settled(
-            seed, pods=5, is_local=fault != "no-overlay", port=0 if fault == "no-overlay" else 80
+            seed,
+            pods=5,
+            is_local=fault in ("no-forwarding", "no-vlan"),
+            port=0 if fault == "no-overlay" else 80,
         )
         world.maintenance = {owner.name}
         world.elect()
@@ -170,23 +163,23 @@ def test_a_node_is_found_although_its_own_pod_fails_the_control_too(seed):
     assert (world.moves, world.ever_named) == ({app.ip: 1}, {owner.name})
 
 
-def test_an_address_that_is_served_stays_while_another_leaves(seed):
+def test_one_failing_address_among_working_ones_stays(seed):
     world, app, owner = settled(seed, 3)
     world.add(*app.homes, count=5)
     world.add(*app.homes, count=10, port=0)
     world.run(20)
     owner.faults.add(app.ip)
     world.run(60)
-    assert world.moves == {app.ip: 1}
+    assert (world.moves, world.ever_named) == ({}, set())
 
 
 def test_hundreds_of_addresses_leave_together_also_those_without_probes(seed):
     world, app, owner = settled(seed, 3)
-    world.add(*app.homes, count=490)
+    world.add(*app.homes, count=490, namespace="shop")
     world.add(*app.homes, count=10, port=0)
     world.run(10)
     owner.faults.add("no-rules")
-    world.run(17)
+    world.run(8)
     assert owner.name not in world.owners.values()
 
 
@@ -206,6 +199,7 @@ def test_a_speaker_at_rest_sends_one_query_a_second(seed):
     world, _, _ = settled(seed, 12, pods=3)
     world.add("n1", count=50, version=6)
     world.add("n2", count=5, refused=set(world.nodes))
+    world.run(3)  # new lanes get a burst
     world.queries.clear()
     world.run(100)
     assert max(world.queries.values()) == 100

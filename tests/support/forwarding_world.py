@@ -1,9 +1,10 @@
 """Speakers that run the forwarding check on a virtual clock. Metadata and election are real.
 
 An address is simply on the first node of the election; `ownership_world` has the handovers.
+So addresses return to a repaired node, as BGP routes do. Every run checks the limit on probes.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, field, replace
 from ipaddress import ip_address, ip_interface
 from random import Random
@@ -18,13 +19,13 @@ from ferrolb.decisions.forwarding import (
     ForwardingCheck,
     HostQuery,
     Peer,
-    PodQuery,
     Sign,
     Target,
 )
 from ferrolb.model import FaultCause
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import NodeInterface
+from ferrolb.protocols.syn import Reply
 
 ROUTER = ip_address("10.20.0.1")
 STEP_S = 0.125
@@ -35,6 +36,11 @@ FAULTS = {
     "no-rules": FaultCause.PROBES,
     "forward-drop": FaultCause.PROBES,
     "no-vlan": FaultCause.SEGMENT,
+}
+SIGNS = {
+    "no-forwarding": FaultCause.FORWARDING,
+    "no-overlay": FaultCause.PODS,
+    "no-proxy": FaultCause.PROXY,
 }
 
 
@@ -47,9 +53,15 @@ class App:
     is_local: bool = False
     port: int = 80
     is_sticky: bool = False
+    has_ranges: bool = False
+    namespace: str = "default"
     hung: set = field(default_factory=set)
     refused: set = field(default_factory=set)
     """The probers that a policy drops."""
+    filtered_by: set = field(default_factory=set)
+    """The nodes that drop all probes for it."""
+    isolated_on: set = field(default_factory=set)
+    """The nodes whose Pod accepts only what that node has forwarded itself."""
 
 
 @dataclass
@@ -61,6 +73,7 @@ class Node:
     faults: set = field(default_factory=set)
     loss: float = 0.0
     is_old: bool = False
+    knows_lanes: bool = True
     answers: list = field(default_factory=list)
     signs_at: float = -9.0
     has_rested: bool = False
@@ -72,6 +85,12 @@ class World:
         self.nodes, self.apps, self.metadata, self.owners = {}, {}, {}, {}
         self.moves, self.queries, self.maintenance = Counter(), Counter(), set()
         self.ever_named = set()
+        self.deserted = set()
+        """The nodes without a speaker whose restart grace a prober has ended."""
+        self.has_direct_return = False
+        self.has_bgp = False
+        """Whether a node without rules sends probes to a router, and that to another node."""
+        self._probed_at = defaultdict(lambda: deque(maxlen=300))
         for _ in range(nodes):
             self.add_node()
 
@@ -87,10 +106,14 @@ class World:
         for _ in range(count):
             ip = ip_address("10.20.128.1" if version == 4 else "fd00::1") + len(self.apps)
             self.apps[ip] = App(ip, homes, **fields)
+        self.update()
+        return self.apps[ip]
+
+    def update(self):
+        """Let the speakers see the changes of the Services."""
         for node in self._running:
             self._set_targets(node)
         self.elect()
-        return self.apps[ip]
 
     def stop(self, name):
         self.nodes[name].check = None
@@ -104,7 +127,9 @@ class World:
             announced=lambda: {ip for ip, owner in self.owners.items() if owner == name},
             hosts_of=lambda _: [ROUTER],
             budget=ArpBudget(),
+            is_restarting=lambda other: other not in self.deserted,
         )
+        self._probed_at.pop(name, None)
         self._set_targets(node)
         self._tell(node)
         self._gossip()
@@ -138,8 +163,7 @@ class World:
     def _set_targets(self, node):
         targets = (
             Target(ip, "p", "eth1", app.port, frozenset(app.homes), app.is_local)._replace(
-                is_sticky=app.is_sticky,
-                own_pod=PodQuery(ip, 80) if node.name in app.homes else None,
+                is_selective=app.is_sticky or app.has_ranges, namespace=app.namespace
             )
             for ip, app in self.apps.items()
         )
@@ -147,15 +171,17 @@ class World:
 
     def _step(self, node):
         check, node.due = node.check, self.now + ROUND_S
-        node.has_rested = not node.has_rested and all(node.answers) and check.is_resting
+        is_answered = set(node.answers) <= {Reply.PASSED}
+        node.has_rested = not node.has_rested and is_answered and check.is_resting
         if node.has_rested or node.is_old:
             return
         if check.has_trouble or self.now >= node.signs_at + 2:
             node.signs_at = self.now
-            for fault in ("no-forwarding", "no-overlay"):
+            for fault, cause in SIGNS.items():
                 is_good = node.faults.isdisjoint({fault, f"seemingly {fault}"})
-                check.signs.on_readings(FAULTS[fault], {Sign(FAULTS[fault]): is_good})
+                check.signs.on_readings(cause, {Sign(cause): is_good})
         queries = check.step(node.answers, now=self.now)
+        self.deserted.update(check.deserted())
         self.queries[node.name] += len(queries)
         node.answers = [self._answer(node, query) for query in queries]
         if check.findings != read_report(self.metadata[node.name]).findings:
@@ -167,7 +193,10 @@ class World:
             node.name: with_report(
                 MARK,
                 Report(
-                    protocol=PROTOCOL, knows_serving=not node.is_old, findings=node.check.findings
+                    protocol=PROTOCOL,
+                    knows_serving=not node.is_old,
+                    knows_lanes=node.knows_lanes,
+                    findings=node.check.findings,
                 ),
             )
             for node in self._running
@@ -181,7 +210,12 @@ class World:
     def _tell(self, node):
         reports = {name: read_report(text) for name, text in self.metadata.items()}
         peers = {
-            name: Peer([self.nodes[name].interface], report.findings, report.knows_serving)
+            name: Peer(
+                [self.nodes[name].interface],
+                report.findings,
+                report.knows_serving,
+                report.knows_lanes,
+            )
             for name, report in reports.items()
             if name != node.name
         }
@@ -192,21 +226,45 @@ class World:
         return all(self.random.random() >= node.loss for node in 2 * nodes)
 
     def _answer(self, node, query):
-        if isinstance(query, PodQuery):
-            return node.name not in self.apps[query.ip].hung
+        if not isinstance(query, HostQuery):
+            times = self._probed_at[node.name]
+            assert len(times) < 300 or times[0] <= self.now - 10, "over 300 probes in 10 s"
+            times.append(self.now)
         if "no-vlan" in node.faults or not self._crosses(node):
-            return False
+            return Reply.NONE
         if isinstance(query, HostQuery):
-            return True
+            return Reply.PASSED
         via, app = self.nodes[f"n{query.mac[-1]}"], self.apps[query.ip]
-        choice = query.mac[-1] if app.is_sticky else self.random.randrange(60)
+        choice = query.mac[-1] if app.is_sticky else self.random.randrange(60 * len(app.homes))
         home = via if app.is_local else self.nodes[app.homes[choice % len(app.homes)]]
+        if self.has_bgp and "no-rules" in via.faults:
+            return Reply.ELSEWHERE
+        if node.name in app.refused or not self._forwards(app, via, home):
+            return Reply.NONE
+        return Reply.ELSEWHERE if self.has_direct_return and home is not via else Reply.PASSED
+
+    def _forwards(self, app, via, home):
         if (
-            node.name in app.refused
-            or home.name in app.hung
+            via.name in app.filtered_by
+            or home.name in app.hung | (app.isolated_on - {via.name})
             or via.faults & {"no-vlan", "no-rules", app.ip}
         ):
             return False
-        needed = {"no-forwarding", "forward-drop", *(() if home is via else ["no-overlay"])}
+        between = () if home is via else ("no-overlay", "no-tunnel")
         way = (via,) if home is via else (via, via, home)
-        return needed.isdisjoint(via.faults | home.faults) and self._crosses(*way)
+        faults = via.faults | home.faults
+        return faults.isdisjoint({"no-forwarding", "forward-drop", *between}) and self._crosses(
+            *way
+        )
+
+
+def settled(seed, nodes=5, *, pods=1, may_move=True, **fields):
+    """Return a cluster, a Service, and its owner. The owner is the last to get a Pod."""
+    world = World(nodes, seed=seed, may_move=may_move)
+    ip = world.add("n1", version=fields.get("version", 4)).ip
+    owner = world.owners[ip]
+    del world.apps[ip]
+    others = world.random.sample(sorted(world.nodes.keys() - {owner}), nodes - 1)
+    app = world.add(*[*others, owner][:pods], **fields)
+    world.run(8 + 4 * world.random.random())
+    return world, app, world.nodes[owner]

@@ -39,7 +39,7 @@ from ferrolb.model.classes import (
     served_classes,
 )
 from ferrolb.model.event import MESSAGE_LIMIT_BYTES, EventNote, EventType, cut_message
-from ferrolb.model.faults import AddressRanges, Fault, FaultCause, FaultStage
+from ferrolb.model.faults import AddressRanges, Fault, FaultCause, FaultStage, ProbeOutcome
 from ferrolb.model.fitness import FailedInterface, Fitness
 from ferrolb.model.json import Json, JsonArray, JsonObject, array_at, object_at, text_at
 from ferrolb.model.layer2 import (
@@ -184,6 +184,7 @@ __all__ = [
     "PoolSet",
     "PoolVerdict",
     "Port",
+    "ProbeOutcome",
     "RangeLength",
     "Reason",
     "RequestedAddress",

@@ -43,6 +43,12 @@ class AddressRanges:
                 bounds += (span.start, span.stop)
         return AddressRanges(tuple(bounds[: 2 * MAX_RANGES + with_excess]))
 
+    @staticmethod
+    def exactly(addresses: Iterable[IPAddress]) -> AddressRanges:
+        """Return a range for each of a few addresses."""
+        numbers = sorted(set(map(_number, addresses)))[:MAX_RANGES]
+        return AddressRanges(tuple(bound for number in numbers for bound in (number, number + 1)))
+
     def __contains__(self, ip: IPAddress) -> bool:
         return bisect_right(self.bounds, _number(ip)) % 2 == 1
 
@@ -52,6 +58,15 @@ class AddressRanges:
 
 def _number(ip: IPAddress) -> int:
     return _FAMILIES[ip.version].start + int(ip)
+
+
+class ProbeOutcome(StrEnum):
+    """What the probes for a pool show about a node, in the words of `ferrolb status`."""
+
+    PASSING = ""
+    INCOMPLETE = "some Services cannot be probed"
+    LOSSY = "some probes get no answer"
+    SILENT = "probes get no answer"
 
 
 class FaultCause(StrEnum):
@@ -74,7 +89,7 @@ class FaultStage(StrEnum):
     AVOIDED = "avoided"
     """Users are told, and the node ranks last."""
     RECOVERING = "recovering"
-    """It has ended, and the node waits before it takes back the addresses that it has lost."""
+    """It has ended, but the node still ranks lower for the addresses that it has lost."""
 
 
 class Fault(NamedTuple):

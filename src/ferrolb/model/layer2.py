@@ -129,6 +129,8 @@ class L2Advertisement:
     """Each selected node's total weight from `preferredNodeSelectors`; 0 is left out."""
     failback_s: float = 0.0
     """Seconds for which a node keeps an address after a higher-ranked node becomes available."""
+    asks_for_failback: bool = False
+    """Whether `ferrolb.io/failback` is written, and is not `never`."""
     is_spread: bool = False
     """Whether an address that needs an announcer goes to the node with the fewest addresses."""
     evens_out: bool = False

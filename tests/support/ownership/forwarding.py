@@ -4,6 +4,7 @@ from tests.support.ownership.nodes import WAY_S, Network
 
 from ferrolb.decisions.forwarding import ROUND_S, ForwardingCheck, HostQuery, Peer, Sign, Target
 from ferrolb.model import FaultCause
+from ferrolb.protocols.syn import Reply
 
 
 class Forwarding:
@@ -14,6 +15,7 @@ class Forwarding:
             announced=lambda: process.announcer.addresses,
             hosts_of=process.machine.known_hosts if process.node.has_second_card else lambda _: (),
             budget=budget,
+            is_restarting=process.machine.is_restarting,
         )
         self.findings = self._check.findings
         self.heard = set()
@@ -47,7 +49,10 @@ class Forwarding:
             signs = {FaultCause.FORWARDING: node.no_forwarding, FaultCause.PODS: node.no_overlay}
             for cause, faults in signs.items():
                 check.signs.on_readings(cause, {Sign(cause): not faults})
-            answers = [*map(self._send, check.step(answers, now=self._world.now))]
+            queries = check.step(answers, now=self._world.now)
+            answers = [Reply.PASSED if self._send(query) else Reply.NONE for query in queries]
+            for name in check.deserted():
+                self._process.machine.on_not_serving(name, now=self._world.now)
             self._publish()
             yield ROUND_S
 

@@ -38,6 +38,7 @@ from ferrolb.decisions.announce.events import (
 )
 from ferrolb.decisions.announce.former import MAX_FORMER, Former, remember
 from ferrolb.decisions.announce.guests import guests_of, has_guest_pools
+from ferrolb.decisions.announce.node_health import PodRoutes, Pods, Proxy, ProxyHistory
 from ferrolb.decisions.announce.other_nodes import OtherNodes, Sessions, is_routing, session_id
 from ferrolb.decisions.announce.outages import Outages
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts, parts_of, service_key
@@ -51,8 +52,6 @@ from ferrolb.decisions.announce.reporting import (
     HEAD_START_S,
     PROXY_WAIT_S,
     Awaited,
-    Pods,
-    Proxy,
     Reporter,
     is_recovery,
 )
@@ -103,8 +102,10 @@ __all__ = [
     "OtherNodes",
     "Outages",
     "Placing",
+    "PodRoutes",
     "Pods",
     "Proxy",
+    "ProxyHistory",
     "Reporter",
     "RouteTable",
     "Sessions",

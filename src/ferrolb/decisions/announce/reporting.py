@@ -12,9 +12,10 @@ gossiping both facts until it is back and has finished starting.
 
 from __future__ import annotations
 
-from enum import Enum, StrEnum, auto
+from enum import StrEnum
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.announce.node_health import Pods, Proxy
 from ferrolb.decisions.election import Report, node_id
 
 if TYPE_CHECKING:
@@ -42,24 +43,6 @@ MAX_REMEMBERED: Final = 8
 
 It repeats these facts in its gossip metadata, whose size is limited.
 """
-
-
-class Proxy(Enum):
-    """What the health port of this node's service proxy shows."""
-
-    ABSENT = auto()
-    UNHEALTHY = auto()
-    HEALTHY = auto()
-
-
-class Pods(Enum):
-    """How this node reaches the endpoints on other nodes."""
-
-    ROUTED = auto()
-    """Every remote endpoint has a route other than the default route, or there are none."""
-    ANSWERING = auto()
-    """The endpoints without a specific route have answered an ICMP echo, or are local."""
-    UNREACHED = auto()
 
 
 class Awaited(StrEnum):

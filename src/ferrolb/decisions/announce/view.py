@@ -98,6 +98,8 @@ class Eligibility:
 
     For so long, an address stays on its node after a higher-ranked node has appeared.
     """
+    has_failback_rule: bool = False
+    """Whether the user has said if addresses return: by a failback, or by preferred nodes."""
     spread: str = ""
     """The name of the first advertisement with the placement `spread`; empty if there is none."""
     evens_out: bool = False
@@ -429,6 +431,10 @@ class View:
             foreign=self.foreign,
             failback_s=max(
                 (advertisement.failback_s for advertisement in advertisements), default=0.0
+            ),
+            has_failback_rule=any(
+                each.asks_for_failback or each.failback_s or each.preferred
+                for each in advertisements
             ),
             spread=min(
                 (advertisement.name for advertisement in placed if advertisement.is_spread),

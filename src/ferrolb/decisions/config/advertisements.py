@@ -234,6 +234,7 @@ class _Resolver:
                 service_selectors=draft.service_selectors,
                 preferred=self._preferred(draft, nodes),
                 failback_s=draft.failback_s,
+                asks_for_failback=draft.asks_for_failback,
                 is_spread=draft.is_spread,
                 evens_out=draft.is_spread and draft.asks_for_failback,
                 is_in_subnet=draft.is_in_subnet,
@@ -269,6 +270,7 @@ def _merge(advertisements: Iterable[L2Advertisement]) -> tuple[L2Advertisement, 
         if (
             advertisement.preferred
             or advertisement.failback_s
+            or advertisement.asks_for_failback
             or advertisement.is_spread
             or advertisement.is_in_subnet
             or advertisement.reply_via

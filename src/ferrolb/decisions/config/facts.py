@@ -105,6 +105,8 @@ class ProbeFacts(_Fact, frozen=True, kw_only=True):
     node: str
     pool: str
     passes: bool
+    seen: str = ""
+    """The `ProbeOutcome` if they do not; empty from speakers of 0.7."""
 
 
 class UnreachedFacts(_Fact, frozen=True, kw_only=True):

@@ -4,7 +4,7 @@
 |---|---|
 | `*STAGE:CAUSE:INTERFACE:RANGES:SEGMENTS` | a fault of this node |
 | `^NODE:…` | a fault that the absent speaker of another node had reported |
-| `%NODE:RANGES:RANGES` | the addresses whose probes fail through that node, and those that pass |
+| `%NODE:RANGES:RANGES` | the sampled addresses that fail through that node, and those that pass |
 | `&ADDRESS,HOST` | this node misses that host on the segment of that Service address |
 | `$ADDRESS,HOST` | this node reaches a host that another one misses |
 

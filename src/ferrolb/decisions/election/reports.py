@@ -13,6 +13,7 @@
 | `+kubelet` | the kubelet has its port open on the node |
 | `+noapi` | the speaker cannot reach the API server, so its view of the cluster may be old |
 | `+serve` | it elects by the words of `findings`, and by the rules for rollouts |
+| `+lanes` | it knows that probe results are a sample, and judges its node by lanes |
 | `+keep` | it has `--keep-connections` |
 | `!NAME:SEGMENTS:NETWORKS` | the interface NAME has failed; lists are separated by commas |
 | `ndp` among those SEGMENTS | the interface works, but cannot do NDP |
@@ -76,6 +77,7 @@ class Report:
     Their speakers, which are absent now, had reported that they gave up waiting for one.
     """
     knows_serving: bool = False
+    knows_lanes: bool = False
     keeps_connections: bool = False
     findings: Findings = field(default_factory=Findings)
 
@@ -94,6 +96,7 @@ def with_report(metadata: bytes, report: Report, *, sessions: Iterable[str] = ()
     flags |= {"place": True, "kubelet": report.has_kubelet, "noapi": not report.has_api}
     flags |= {"pods": report.has_pod_routes, "noproxy": report.forgoes_proxy}
     flags |= {"serve": report.knows_serving, "keep": report.keeps_connections}
+    flags |= {"lanes": report.knows_lanes}
     metadata = with_words(metadata, b"#", [str(report.protocol)] if report.protocol else [])
     metadata = with_words(metadata, b"+", (word for word, is_true in flags.items() if is_true))
     metadata = with_sessions(with_words(metadata, b"!", map(failure_text, report.failed)), sessions)
@@ -125,6 +128,7 @@ def read_report(metadata: bytes) -> Report | None:
         forgoes_proxy="noproxy" in flags,
         without_proxy=words(metadata, b"~"),
         knows_serving="serve" in flags,
+        knows_lanes="lanes" in flags,
         keeps_connections="keep" in flags,
         findings=read_findings(metadata),
     )

@@ -107,6 +107,10 @@ class Evidence:
         """Return the nodes whose speaker has ended, while its grace lasts."""
         return self._speakers.restarting(now=now)
 
+    def fails_probes(self, node: NodeName) -> bool:
+        """Return whether the forwarding check has ended the grace of a node's absent speaker."""
+        return self._speakers.fails_probes(node)
+
     def has_lost_all(self, owner: NodeName) -> bool:
         """Return whether the gossip has given up on `owner` and on a third node, and is alone."""
         is_alone = len(self._speakers.members) <= 1 and not self._speakers.has_ended(owner)

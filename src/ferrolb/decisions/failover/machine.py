@@ -506,6 +506,17 @@ class Ownership:
         if self._speakers.end_grace(node, reason):
             self._pending.decide_again(self._dependencies.users(Owner(node)))
 
+    def is_restarting(self, node: NodeName) -> bool:
+        """Return whether a node keeps addresses although its speaker has exited."""
+        return node in self._owners and node in self._speakers.restarting(now=self._now)
+
+    def on_not_serving(self, node: NodeName, *, now: float) -> None:
+        """End a node's restart grace for all speakers, since its successor may not probe it."""
+        report = Stopped(node, fails_probes=True)
+        if self._speakers.on_stopped(report):
+            self._replica.tell_all((report,), now=now)
+            self._pending.decide_again(self._dependencies.users(Owner(node)))
+
     def on_kubelet(self, node: NodeName, *, is_open: bool, now: float) -> None:
         """Record whether another node's kubelet accepts a connection."""
         if self._speakers.on_kubelet(node, is_open=is_open, now=now):

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
 
     from ferrolb.model import NodeName
+    from ferrolb.protocols.records import Stopped
 
 HANG_S: Final = 10.0
 """The longest silence for which a speaker keeps its addresses, unless it is known to have exited.
@@ -37,6 +38,9 @@ A kubelet that has stopped earlier is reported by the speaker beside it.
 
 LEAVING_S: Final = 1.5
 """Seconds after leaving the gossip in which a speaker may still answer ARP and NDP for handover."""
+
+_NO_KUBELET: Final = "its kubelet has stopped"
+_FAILS_PROBES: Final = "probes through its node get no answer"
 
 
 class Speaker(NamedTuple):
@@ -157,12 +161,15 @@ class Speakers:
         if is_open and (name in self.members or name in self._absences):
             self._kubelet_open_at[name] = now
         was_open = self._kubelet_open_at.get(name, -inf) + KUBELET_S >= self.absent_since(name)
-        return was_open and not is_open and self.end_grace(name, "its kubelet has stopped")
+        return was_open and not is_open and self.end_grace(name, _NO_KUBELET)
 
-    def on_kubelet_stopped(self, name: NodeName, *, now: float) -> bool:
-        """Take another speaker's word that a kubelet's port has closed, as `on_kubelet` does."""
-        self.on_kubelet(name, is_open=True, now=now)
-        return self.on_kubelet(name, is_open=False, now=now)
+    def on_stopped(self, report: Stopped) -> bool:
+        """Take a speaker's word that a node has stopped; return whether that ends a grace."""
+        return self.end_grace(report.node, _FAILS_PROBES if report.fails_probes else _NO_KUBELET)
+
+    def fails_probes(self, name: NodeName) -> bool:
+        """Return whether the forwarding check has ended an absent speaker's grace."""
+        return name in self._absences and self.why_no_grace(name) == _FAILS_PROBES
 
     def why_no_grace(self, name: NodeName) -> str:
         """Return why an absent speaker's grace was cut short; empty if it was not."""

@@ -13,6 +13,7 @@ from ferrolb.decisions.announce import (
     WithholdReason,
     is_draining,
 )
+from ferrolb.decisions.election import elect
 from ferrolb.decisions.failover.dependencies import (
     ProbeTarget,
     Started,
@@ -160,7 +161,7 @@ def take(ctx: Context, ev: Evaluation, election: Judgement, *, skips: int = 0) -
     own, placing = record if record and record.node == ctx.node else None, election.verdict.placing
     has_siblings = ev.election_group and placing and placing.eldest
     stays = own and not placing and (own.is_pinned or _is_outranked_by_rollout(ctx, ev, election))
-    is_pinned = bool(has_siblings or stays)
+    is_pinned = bool(has_siblings or stays or _replaces_faulty_node(ctx, ev, election))
     if own is None or set(withheld) != set(before) or is_pinned != own.is_pinned:
         ctx.groups.write(group, ctx.node, withheld, is_pinned=is_pinned, skips=skips, now=ev.now)
     ctx.groups.align(group, now=ev.now)
@@ -173,6 +174,21 @@ def _is_outranked_by_rollout(ctx: Context, ev: Evaluation, election: Judgement) 
         return False
     is_equal = eligibility.scores.get(leader) == eligibility.scores.get(ctx.node)
     return leader != ctx.node and ctx.node in ev.endpoints.ready and is_equal
+
+
+def _replaces_faulty_node(ctx: Context, ev: Evaluation, election: Judgement) -> bool:
+    """Return whether the repair of a node would move an address for the hash's sake alone."""
+    eligibility = election.eligibility
+    if eligibility is None or eligibility.has_failback_rule or election.verdict.placing:
+        return False
+    ips = ev.announcement.addresses
+    faulty = {node for node in ev.view.fitness.faults if ev.view.fault_of(node, ips)}
+    if ev.group.record and ctx.evidence.fails_probes(ev.group.record.node):
+        faulty.add(ev.group.record.node)
+    if not faulty or ctx.node in faulty:
+        return False
+    rivals = faulty.intersection(election.verdict.order)
+    return elect(ev.group.ip, (ctx.node, *rivals), scores={})[0] != ctx.node
 
 
 def consent(

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from ferrolb.decisions.forwarding.check import ROUND_S, ForwardingCheck
-from ferrolb.decisions.forwarding.context import Peer, Target
-from ferrolb.decisions.forwarding.jobs import HostQuery, PodQuery, Query, Syn
+from ferrolb.decisions.forwarding.context import Peer
+from ferrolb.decisions.forwarding.jobs import HostQuery, Query, Syn
+from ferrolb.decisions.forwarding.lanes import Target
 from ferrolb.decisions.forwarding.reporting import cure_of, faults_to_relay, not_serving, symptom_of
 from ferrolb.decisions.forwarding.rollout import Rollout
 from ferrolb.decisions.forwarding.signs import Sign
@@ -14,7 +15,6 @@ __all__ = [
     "ForwardingCheck",
     "HostQuery",
     "Peer",
-    "PodQuery",
     "Query",
     "Rollout",
     "Sign",

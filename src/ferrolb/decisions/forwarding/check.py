@@ -1,9 +1,11 @@
 """One speaker's part in the forwarding check.
 
-There are three sources: the node's own `signs`, the hosts on its `segments`, and other speakers'
-`probes` through it. Each speaker gives the `verdict` on its own node, and gossips it. The election
-reads that from `Fitness`, as it reads a start or a failed interface. So addresses leave by the
-ordinary handover, and the last candidate keeps them.
+Each speaker gives the `verdict` on its own node, and gossips it. The election reads that from
+`Fitness`, so addresses leave by the ordinary handover, and the last candidate keeps them.
+
+`suspicions` weighs three sources for each of the node's `lanes`: its own `signs`, the hosts on its
+`segments`, and other speakers' `probes` through it. A prober keeps a `probed_node` for two of its
+`neighbours`. That has one of the `samples` for each lane, with `trials` of three Services.
 """
 
 from __future__ import annotations
@@ -14,17 +16,19 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import Findings, node_id
 from ferrolb.decisions.forwarding.context import Context
-from ferrolb.decisions.forwarding.probes import BATCH, Lane, Probes
+from ferrolb.decisions.forwarding.probes import Probes, Turn
 from ferrolb.decisions.forwarding.segments import Segments
 from ferrolb.decisions.forwarding.signs import Sign, Signs
 from ferrolb.decisions.forwarding.verdict import Verdict
 from ferrolb.model import FaultCause
+from ferrolb.protocols.syn import Reply
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 
-    from ferrolb.decisions.forwarding.context import Peer, Target
+    from ferrolb.decisions.forwarding.context import Peer
     from ferrolb.decisions.forwarding.jobs import Query
+    from ferrolb.decisions.forwarding.lanes import Target
     from ferrolb.model import Fault, IPAddress, NodeName
     from ferrolb.protocols.arp_ndp import ArpBudget
     from ferrolb.protocols.records import NodeInterface
@@ -49,6 +53,7 @@ class ForwardingCheck:
         announced: Callable[[], Container[IPAddress]],
         hosts_of: Callable[[str], Sequence[IPAddress]],
         budget: ArpBudget,
+        is_restarting: Callable[[NodeName], bool],
     ) -> None:
         """Create a check that knows no address yet.
 
@@ -57,16 +62,21 @@ class ForwardingCheck:
             announced: returns the addresses that this node announces, on layer 2 or by BGP.
             hosts_of: returns the hosts to ask on an interface.
             budget: the ARP rate limit.
+            is_restarting: returns whether a node keeps addresses although its speaker has exited.
         """
         self._ctx = ctx = Context(node)
         self._segments = Segments(ctx, hosts_of=hosts_of, budget=budget)
-        self._probes = Probes(ctx, self._segments)
+        self._probes = Probes(ctx, self._segments, is_restarting)
         self._verdict = Verdict(ctx, announced)
-        self._turns: deque[Lane | str] = deque()
+        self._turns: deque[Turn | str] = deque()
         self._turn_at = -inf
         self._remembered: dict[NodeName, list[Fault]] = {}
         self._trouble: set[object] = set()
-        self._may_move = self._has_begun = self._must_plan = self._has_news = False
+        self._queries: list[Query] = []
+        self._may_move = False
+        self._has_begun = False
+        self._must_plan = False
+        self._has_news = False
         self._is_examined = False
         self.signs: Final = Signs()
         self.by_pool: Final = self._probes.by_pool
@@ -78,7 +88,7 @@ class ForwardingCheck:
         return Findings(
             faults=self._verdict.faults,
             remembered=frozenset((node_id(name), each) for name, own in absent for each in own),
-            results=frozenset(self._probes.results.values()),
+            results=self._probes.results,
             missed=frozenset(host for hosts in self._segments.missed.values() for host in hosts),
             reached=frozenset(self._segments.reached),
         )
@@ -91,8 +101,12 @@ class ForwardingCheck:
     @property
     def is_resting(self) -> bool:
         """Whether the next step may come a round later, if this round's query was answered."""
-        is_busy = self._has_news or self.has_trouble or len(self._ctx.jobs) > 1
+        is_busy = self._has_news or self.has_trouble or len(self._queries) > 1
         return not is_busy and self._turn_at == self._ctx.now
+
+    def deserted(self) -> list[NodeName]:
+        """Return the nodes whose restart grace must end, because they no longer serve."""
+        return self._probes.deserted() if self._may_move else []
 
     def set_targets(self, targets: Mapping[IPAddress, Target]) -> None:
         """Set the addresses to check."""
@@ -103,57 +117,72 @@ class ForwardingCheck:
         self, own: Iterable[NodeInterface], peers: Mapping[NodeName, Peer], *, may_move: bool
     ) -> None:
         """Set this node's interfaces, the other running speakers, and whether faults may rank."""
-        ctx, interfaces = self._ctx, {interface.name: interface for interface in own}
+        ctx = self._ctx
+        interfaces = {interface.name: interface for interface in own}
         self._remember(peers)
         self._must_plan |= (interfaces, _layout(peers)) != (ctx.interfaces, _layout(ctx.peers))
         ring = sorted(peers, key=lambda name: (name < ctx.node, name))
-        ctx.interfaces, ctx.peers = interfaces, {name: peers[name] for name in ring}
-        self._may_move, self._has_news = may_move, True
+        ctx.interfaces = interfaces
+        ctx.peers = {name: peers[name] for name in ring}
+        self._may_move = may_move
+        self._has_news = True
         if not self._has_begun:
             self._inherit()
 
-    def step(self, answers: Iterable[bool], *, now: float) -> list[Query]:
-        """Take the answers to the last round's queries, and return those of the next round."""
-        ctx, self._has_begun = self._ctx, True
+    def step(self, replies: Iterable[Reply], *, now: float) -> list[Query]:
+        """Take the replies to the last round's queries, and return those of the next round."""
+        ctx = self._ctx
         ctx.now = now
+        self._has_begun = True
+        unread = iter(replies)
+        self._probes.end_round(unread)
         if self._must_plan:
             self._probes.plan()
             self._segments.plan()
-        ctx.jobs.end_round(answers)
-        was_examined = self._is_examined
+        ctx.jobs.end_round(reply is Reply.PASSED for reply in unread)
         if self._has_news or self._must_plan:
             self._read_findings()
-        self._has_news = self._must_plan = False
-        cut_off = sorted(self._segments.cut_off)
-        signs = [*self.signs.bad, *(Sign(FaultCause.SEGMENT, interface=name) for name in cut_off)]
-        if signs or was_examined or self._is_examined or self._verdict.faults:
-            sweep_s = len(ctx.targets) // BATCH * ROUND_S
-            self._verdict.judge(signs, sweep_s=sweep_s, may_move=self._may_move)
+        self._has_news = False
+        self._must_plan = False
+        self._judge()
         if now >= self._turn_at + TURN_S:
             self._turn_at = now
             self._start_turn()
-        return ctx.jobs.begin_round()
+        self._queries = [*self._probes.begin_round(), *ctx.jobs.begin_round()]
+        return self._queries
+
+    def _judge(self) -> None:
+        cut_off = sorted(self._segments.cut_off)
+        signs = [*(Sign(FaultCause.SEGMENT, interface=name) for name in cut_off), *self.signs.bad]
+        if signs or self._is_examined or self._verdict.faults:
+            self._verdict.judge(signs, may_move=self._may_move)
 
     def _start_turn(self) -> None:
-        lanes, segments = self._probes.lanes, self._segments
-        for _ in range(len(self._turns) + len(lanes) + len(segments.serving)):
-            self._turns = self._turns or deque([*lanes, *segments.serving])
+        """Give a query to the next lane or interface that needs one."""
+        if not self._take_next_turn():
+            self._turns += (*self._probes.turns(), *self._segments.serving)
+            self._take_next_turn()
+
+    def _take_next_turn(self) -> bool:
+        while self._turns:
             turn = self._turns.popleft()
-            if isinstance(turn, Lane) and turn in lanes:
-                self._ctx.jobs.start(turn, self._probes.take_turn(turn))
-                return
-            if isinstance(turn, str) and segments.is_due(turn):
-                self._ctx.jobs.start(turn, segments.take_turn(turn))
-                return
+            if isinstance(turn, Turn) and self._probes.take_turn(turn):
+                return True
+            if isinstance(turn, str) and self._segments.is_due(turn):
+                self._ctx.jobs.start(turn, self._segments.take_turn(turn))
+                return True
+        return False
 
     def _read_findings(self) -> None:
-        peers, before = self._ctx.peers.items(), self._trouble
+        peers = self._ctx.peers.items()
         results = [each for _, peer in peers for each in peer.findings.results]
         self._is_examined = node_id(self._ctx.node) in (each.node_id for each in results)
+        before = self._trouble
         self._trouble = {(name, fault.cause) for name, peer in peers for fault in peer.faults}
         self._trouble.update(each.node_id for each in results if each.failed)
-        if self._trouble != before:
-            self._probes.on_trouble()
+        if self._trouble != before:  # other nodes may share the fault, or its end
+            for turn in self._probes.turns():
+                self._probes.take_turn(turn)
         self._segments.on_findings()
 
     def _remember(self, peers: Mapping[NodeName, Peer]) -> None:
@@ -168,7 +197,7 @@ class ForwardingCheck:
         own = node_id(self._ctx.node)
         told = (pair for peer in self._ctx.peers.values() for pair in peer.findings.remembered)
         for fault in {fault for node, fault in told if node == own} - self._verdict.inherited:
-            self._verdict.faults = self._verdict.inherited = self._verdict.inherited | {fault}
+            self._verdict.inherit(fault)
             self.signs.inherited.add(fault.cause)
             if fault.cause is FaultCause.SEGMENT:
                 self._segments.on_heard(fault.interface)

@@ -28,14 +28,7 @@ class HostQuery(NamedTuple):
     ip: IPAddress
 
 
-class PodQuery(NamedTuple):
-    """A TCP connection to a Pod on this node."""
-
-    ip: IPAddress
-    port: int
-
-
-Query: TypeAlias = Syn | HostQuery | PodQuery
+Query: TypeAlias = Syn | HostQuery
 
 Job: TypeAlias = "Generator[list[Query], list[bool], None]"
 """Yields its queries for a round, and then gets for each whether it was answered."""
@@ -47,9 +40,6 @@ class Jobs:
     def __init__(self) -> None:
         self._new: dict[Hashable, Job] = {}
         self._running: dict[Hashable, tuple[Job, list[Query]]] = {}
-
-    def __len__(self) -> int:
-        return len(self._new) + len(self._running)
 
     def start(self, key: Hashable, job: Job) -> None:
         """Run a job from the next round on, unless one with that key is running."""

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from ferrolb.decisions.forwarding.context import Path
+from ferrolb.decisions.forwarding.lanes import Path
 from ferrolb.model import FaultCause
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ferrolb.decisions.forwarding.context import Target
-    from ferrolb.model import NodeName
+    from ferrolb.decisions.forwarding.lanes import Lane
 
 
 class Sign(NamedTuple):
@@ -20,18 +19,16 @@ class Sign(NamedTuple):
     cause: FaultCause
     version: int = 0
     interface: str = ""
-    home: str = ""
-    """The node to whose Pods a route leads."""
 
-    def concerns(self, target: Target, node: NodeName) -> bool:
-        """Return whether `node` needs it for an address."""
-        if self.version not in (0, target.ip.version):
+    def concerns(self, lane: Lane) -> bool:
+        """Return whether a lane needs it."""
+        if self.version not in (0, lane.entrance.version):
             return False
         if self.cause is FaultCause.PODS:
-            is_remote = bool(target.homes) and target.path(node) is not Path.LOCAL
-            return is_remote and (not self.home or self.home in target.homes)
-        is_needed = target.needs_forwarding or self.cause is not FaultCause.FORWARDING
-        return is_needed and self.interface in ("", target.interface)
+            return not lane.is_on_host and lane.path is not Path.LOCAL
+        if self.cause is FaultCause.FORWARDING and lane.is_on_host and lane.path is Path.LOCAL:
+            return False
+        return self.interface in ("", lane.entrance.interface)
 
 
 class Signs:

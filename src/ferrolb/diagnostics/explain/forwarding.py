@@ -9,10 +9,10 @@ from ferrolb.decisions.announce import addresses_of, failed_interfaces, is_routi
 from ferrolb.decisions.forwarding import cure_of, symptom_of
 from ferrolb.diagnostics.explain.catalogue import of_nodes
 from ferrolb.diagnostics.report import name_some
-from ferrolb.model import Fault, FaultCause, FaultStage
+from ferrolb.model import Fault, FaultCause, FaultStage, ProbeOutcome
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection, Iterable, Iterator
 
     from ferrolb.diagnostics.explain.catalogue import Finding
     from ferrolb.diagnostics.snapshot import Decisions
@@ -55,8 +55,32 @@ def not_serving(
         if fault.stage is FaultStage.RECOVERING:
             return of_nodes.RECOVERING(node=node)
         if fault.is_confirmed and not _has_own_finding(decisions, node, fault):
-            return of_nodes.NOT_SERVING(node=node, symptom=symptom_of(fault), cure=cure_of(fault))
+            common = _common_to_most(decisions, fault)
+            entry = of_nodes.MOST_NOT_SERVING if common else of_nodes.NOT_SERVING
+            return entry(node=node, symptom=symptom_of(fault), cure=cure_of(fault), common=common)
     return None
+
+
+def _common_to_most(decisions: Decisions, fault: Fault) -> str:
+    """Return what the failing nodes have in common, if they are over half of the candidates."""
+    if fault.stage is not FaultStage.REPORTED:
+        return ""
+    snapshot = decisions.snapshot
+    services = [each for each in snapshot.services.values() if fault.concerns(addresses_of(each))]
+    candidates = [*_candidates(decisions, services)]
+    failing = {node for _, node, is_failing in candidates if is_failing}
+    if len(failing) < 2 or 2 * len(failing) <= len({node for _, node, _ in candidates}):
+        return ""
+    if len(services) == 1:
+        concerned = f"the Service {services[0].key}"
+    else:
+        concerned = f"Services in {name_some(sorted({each.key.namespace for each in services}))}"
+    text = f"{name_some(sorted(failing))} fail for {concerned}"
+    endpoints = filter(None, (snapshot.endpoints.get(each.key) for each in services))
+    homes = {node for each in endpoints for node in each.nodes}
+    if homes and homes.isdisjoint(failing):
+        text += f", whose Pods are all on {name_some(sorted(homes))}"
+    return text
 
 
 def _has_own_finding(decisions: Decisions, node: NodeName, fault: Fault) -> bool:
@@ -67,23 +91,25 @@ def _has_own_finding(decisions: Decisions, node: NodeName, fault: Fault) -> bool
 
 
 def readiness(decisions: Decisions) -> dict[PoolName, Readiness]:
-    """Return for each pool in use which nodes serve. Only a probe that passes shows that."""
-    probes = defaultdict[tuple[str, str], set[bool]](set)
+    """Return for each pool in use which nodes serve. Only steady probes show that."""
+    probes = defaultdict[tuple[str, str], set[str]](set)
     for prober in decisions.facts.keys() - decisions.gaps.silent - decisions.gaps.without_api:
         for probe in decisions.facts[prober].probes:
-            probes[probe.node, probe.pool].add(probe.passes)
+            probes[probe.node, probe.pool].add(
+                ProbeOutcome.PASSING if probe.passes else probe.seen or ProbeOutcome.SILENT.value
+            )
     fails = defaultdict[tuple["PoolName", "NodeName"], bool](bool)
-    for pool, node, is_failing in _candidates(decisions):
+    for pool, node, is_failing in _candidates(decisions, decisions.snapshot.services.values()):
         fails[pool, node] |= is_failing
     found: dict[PoolName, Readiness] = {}
     for (pool, node), is_failing in sorted(fails.items()):
         own = found.setdefault(pool, Readiness([], [], {}))
         if is_failing:
             own.failing.append(node)
-        elif any(probes[node, pool]):
+        elif ProbeOutcome.PASSING in probes[node, pool]:
             own.serving.append(node)
         else:
-            why = "probes get no answer" if probes[node, pool] else _why_unprobed(decisions, node)
+            why = max(probes[node, pool], default="") or _why_unprobed(decisions, node)
             own.unchecked.setdefault(why, []).append(node)
     return found
 
@@ -98,18 +124,18 @@ def _why_unprobed(decisions: Decisions, node: NodeName) -> str:
     return "not probed" if is_on else "no forwarding check"
 
 
-def _candidates(decisions: Decisions) -> Iterator[tuple[PoolName, NodeName, bool]]:
+def _candidates(
+    decisions: Decisions, services: Iterable[Service]
+) -> Iterator[tuple[PoolName, NodeName, bool]]:
     """Yield the nodes that may announce some Service of a pool, and whether they fail it."""
     view, seen = decisions.view, set[object]()
-    for key, service in decisions.snapshot.services.items():
+    for service in services:
         ips = addresses_of(service) if view.announces(service) else ()
         if not ips or (pool := view.pool_of(service, ips)) is None:
             continue
         advertisements = view.advertisements_of(pool, service.labels)
-        eligibility, endpoints = (
-            view.eligibility(advertisements),
-            decisions.snapshot.endpoints.get(key),
-        )
+        eligibility = view.eligibility(advertisements)
+        endpoints = decisions.snapshot.endpoints.get(service.key)
         failing = frozenset(failed_interfaces(service, ips, eligibility)).union(
             node
             for node, faults in decisions.faults.items()

@@ -72,7 +72,13 @@ from ferrolb.platform.net.rejoin import REJOIN_S, Rejoin
 from ferrolb.platform.net.reply_rules import MAX_OWN_ROUTES, REPLY_TABLES, ReplyRules
 from ferrolb.platform.net.router_check import RouterCheck
 from ferrolb.platform.net.router_discovery import DiscoverySocket
-from ferrolb.platform.net.service_proxy import HEALTH_PORT, find_proxy, health_at, is_proxy_healthy
+from ferrolb.platform.net.service_proxy import (
+    HEALTH_PORT,
+    find_proxy,
+    health_at,
+    is_proxy_alive,
+    is_proxy_healthy,
+)
 from ferrolb.platform.net.service_proxy import METRICS_PORT as PROXY_METRICS_PORT
 from ferrolb.platform.net.socket_table import ForeignSocket, foreign_sockets
 from ferrolb.platform.net.status_socket import NoStatusError, read_status, serve_status
@@ -153,6 +159,7 @@ __all__ = [
     "interfaces_down",
     "interfaces_for",
     "is_listening",
+    "is_proxy_alive",
     "is_proxy_healthy",
     "is_wireless",
     "listening_addresses",

@@ -47,10 +47,28 @@ async def find_proxy(hosts: Iterable[str]) -> str | None:
 async def health_at(host: str, port: int) -> bool | None:
     """Return whether a health port answers with 200; None if it does not answer soon."""
     try:
-        async with timeout(TIMEOUT_S), aclosing(_get(host, port, "/healthz")) as answer:
-            status = await anext(answer, b"")
+        async with timeout(TIMEOUT_S):
+            return await _is_ok(host, port, "/healthz")
     except OSError:  # includes the time-out
         return None
+
+
+async def is_proxy_alive(host: str, *, limit_s: float = TIMEOUT_S) -> bool | None:
+    """Return whether the proxy reports that it works; None if it does not answer in time.
+
+    kube-proxy also fails `/healthz` while the autoscaler has tainted its Node, but not `/livez`.
+    """
+    try:
+        async with timeout(limit_s):
+            is_ok = await _is_ok(host, HEALTH_PORT, "/healthz")
+            return bool(await _is_ok(host, HEALTH_PORT, "/livez")) if is_ok is False else is_ok
+    except OSError:  # includes the time-out
+        return None
+
+
+async def _is_ok(host: str, port: int, path: str) -> bool | None:
+    async with aclosing(_get(host, port, path)) as answer:
+        status = await anext(answer, b"")
     return bool(_IS_OK.match(status)) if status else None
 
 
@@ -67,9 +85,8 @@ async def is_proxy_healthy(
     """
     try:
         async with timeout(ANSWER_S):
-            async with aclosing(_get(host, HEALTH_PORT, "/healthz")) as answer:
-                if not _IS_OK.match(await anext(answer, b"")):
-                    return False
+            if not await is_proxy_alive(host, limit_s=ANSWER_S):
+                return False
             return await _has_rules(host, used=used, of_node=of_node)
     except OSError:  # includes the time-out
         return False

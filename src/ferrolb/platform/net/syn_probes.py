@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.net import bpf
 from ferrolb.platform.telemetry import get_logger
-from ferrolb.protocols.syn import HEADER_BYTES, Attempt, read_acceptance
+from ferrolb.protocols.syn import HEADER_BYTES, Attempt, Reply, read_acceptance
 
 if TYPE_CHECKING:
     from ferrolb.decisions.forwarding import Syn
@@ -34,7 +34,7 @@ class SynProbes:
         self._ports: dict[tuple[IPAddress, int], socket.socket] = {}
         self._counts: Counter[IPAddress] = Counter()
         self._sent: dict[Attempt, tuple[int, Syn]] = {}
-        self._accepted: set[int] = set()
+        self._replies: dict[int, Reply] = {}
         self._logged: set[int | None] = set()
 
     def send(self, number: int, syn: Syn) -> None:
@@ -49,16 +49,17 @@ class SynProbes:
                 self._logged.add(error.errno)
                 get_logger().info("cannot send a probe", interface=syn.interface, error=str(error))
 
-    def end_round(self) -> set[int]:
-        """Return the numbers of the probes that the node they went to has accepted."""
+    def end_round(self) -> dict[int, Reply]:
+        """Return the replies that have arrived, by the number of their probe."""
         for version in self._sockets if self._sent else ():
             self._read(version)
         while self._ports:
             self._ports.popitem()[1].close()
         self._sent.clear()
         self._counts.clear()
-        accepted, self._accepted = self._accepted, set()
-        return accepted
+        replies = self._replies
+        self._replies = {}
+        return replies
 
     def close(self) -> None:
         """Close the sockets."""
@@ -93,8 +94,7 @@ class SynProbes:
                 packet, (*_, sender) = self._sockets[version].recvfrom(64)
                 if (attempt := read_acceptance(packet, version)) and attempt in self._sent:
                     number, syn = self._sent.pop(attempt)
-                    if sender == syn.mac:  # a node without rules may route the SYN to the owner
-                        self._accepted.add(number)
+                    self._replies[number] = Reply.PASSED if sender == syn.mac else Reply.ELSEWHERE
                     self._write(attempt.reset(), syn)
 
     def _open(self, version: int) -> socket.socket:

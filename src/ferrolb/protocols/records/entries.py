@@ -59,7 +59,8 @@ class Record:
     elected_as: IPAddress | None = None
     """The `election_key`, unless that is `ip`."""
     is_pinned: bool = False
-    """Whether it does not fail back: on this node, it has had siblings or outlasted a rollout."""
+    """Whether it does not fail back: on this node, it has had siblings, or outlasted a rollout
+    or another node's fault."""
 
     @property
     def election_key(self) -> IPAddress:
@@ -129,9 +130,11 @@ class Reached:
 
 @dataclass(frozen=True, slots=True)
 class Stopped:
-    """Tells another speaker that a node's kubelet has stopped along with its speaker."""
+    """Tells another speaker that more than a node's speaker has stopped, which ends its grace."""
 
     node: NodeName
+    fails_probes: bool = False
+    """Whether probes through the node get no answer. Otherwise its kubelet has stopped."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,7 +222,7 @@ _READERS: Final[dict[int, Callable[[Reader], Entry]]] = {
     8: lambda _: Complete(),
     9: lambda reader: Reached(_read_node(reader)),
     10: lambda _: Ping(),
-    11: lambda reader: Stopped(_read_node(reader)),
+    11: lambda reader: Stopped(_read_node(reader), bool(reader.remaining and reader.u8())),
 }
 
 _KINDS: Final = {
@@ -259,7 +262,7 @@ def _write_record(record: Record, writer: Writer) -> None:
         writer.u8(1)
 
 
-def _write_fields(entry: Entry, writer: Writer) -> None:
+def _write_fields(entry: Entry, writer: Writer) -> None:  # noqa: C901, PLR0912 - a case for each
     match entry:
         case Record():
             _write_record(entry, writer)
@@ -279,8 +282,11 @@ def _write_fields(entry: Entry, writer: Writer) -> None:
             writer.u64(term)
         case Withdrawn(ip):
             write_address(ip, writer)
-        case Silent(node) | Reached(node) | Stopped(node):
+        case Silent(node) | Reached(node):
             write_name(node, writer)
+        case Stopped(node, fails_probes):
+            write_name(node, writer)
+            writer.put(b"\x01" if fails_probes else b"")
         case Digest(sums, wants_digest):
             for checksum in sums:
                 writer.u32(checksum)

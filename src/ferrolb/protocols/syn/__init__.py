@@ -2,6 +2,6 @@
 
 from __future__ import annotations
 
-from ferrolb.protocols.syn.packets import HEADER_BYTES, Attempt, read_acceptance
+from ferrolb.protocols.syn.packets import HEADER_BYTES, Attempt, Reply, read_acceptance
 
-__all__ = ["HEADER_BYTES", "Attempt", "read_acceptance"]
+__all__ = ["HEADER_BYTES", "Attempt", "Reply", "read_acceptance"]

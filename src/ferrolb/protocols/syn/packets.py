@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import struct
+from enum import Enum, auto
 from typing import Final, NamedTuple
 
 HEADER_BYTES: Final = {4: 20, 6: 40}
@@ -63,3 +64,12 @@ def read_acceptance(packet: bytes, version: int) -> Attempt | None:
 
 def _checksum(data: bytes) -> int:
     return -int.from_bytes(data) % 0xFFFF  # RFC 1071: 65536 is 1 modulo 65535
+
+
+class Reply(Enum):
+    """What a probe has got in time."""
+
+    NONE = auto()
+    PASSED = auto()
+    ELSEWHERE = auto()
+    """A SYN-ACK from another MAC address than the SYN went to."""

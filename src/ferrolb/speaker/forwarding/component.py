@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import closing
-from itertools import compress, starmap
 from math import inf
 from typing import TYPE_CHECKING, Final, assert_never
 
@@ -14,24 +13,22 @@ from ferrolb.decisions.forwarding import (
     ForwardingCheck,
     HostQuery,
     Peer,
-    PodQuery,
     Sign,
     Syn,
     faults_to_relay,
     not_serving,
 )
-from ferrolb.model import Fault, FaultCause, NodeName
+from ferrolb.model import Fault, FaultCause, NodeName, ProbeOutcome
 from ferrolb.platform.net import (
     SynProbes,
     forwards_ipv4,
     forwards_ipv6,
-    is_listening,
-    without_own_route,
 )
 from ferrolb.platform.telemetry import follow_not_serving, get_logger
+from ferrolb.protocols.syn import Reply
 from ferrolb.speaker.forwarding.targets import Targets
-from ferrolb.speaker.layer2.pod_network import sample_endpoints, without_echo
 from ferrolb.speaker.maintenance import node_subject
+from ferrolb.speaker.node_health import read_pod_routes, sample_endpoints
 from ferrolb.speaker.options import CheckMode
 
 if TYPE_CHECKING:
@@ -50,7 +47,8 @@ if TYPE_CHECKING:
 SIGNS_S: Final = 1.9
 """The least time between two readings of the sysctls and routes, while no node has a fault."""
 
-BURST, BURST_S = 16, 0.002
+BURST: Final = 16
+BURST_S: Final = 0.002
 """Queries pause after so many for so long. Meanwhile resets empty the Pods' queues of SYNs."""
 
 
@@ -70,17 +68,22 @@ class Forwarding:
         self._shared = shared
         self._interfaces = interfaces
         self._members = members
+        self._failover = failover
         self._machine = failover.machine
         self._fitness = fitness
         self._check = ForwardingCheck(
-            shared.node, announced=announced, hosts_of=self._hosts_of, budget=interfaces.budget
+            shared.node,
+            announced=announced,
+            hosts_of=self._hosts_of,
+            budget=interfaces.budget,
+            is_restarting=failover.machine.is_restarting,
         )
         self._targets = Targets(shared, interfaces.announcer.reach)
         self._view: View | None = None
         self._sysctls: set[Sign] = set()
-        self._pods: dict[Sign, IPAddress] = {}
+        self._pods: set[IPAddress] = set()
         self._signs_at = -inf
-        self._unanswered: set[Query] = set()
+        self._unanswered: set[HostQuery] = set()
         self._published = self._check.findings
         self.relayed: list[tuple[NodeName, Fault]] = []
         """The faults of other nodes that this speaker writes to the API server."""
@@ -95,13 +98,18 @@ class Forwarding:
 
     def on_members(self) -> None:
         """Read the other speakers' findings and interfaces."""
-        members, facts, node = self._members, self._machine.facts, self._shared.node
-        reports, peers = members.metadata.reports, {}
+        members = self._members
+        facts = self._machine.facts
+        node = self._shared.node
+        reports = members.metadata.reports
+        peers = {}
         for name, report in reports.items():
             if name != node and not report.is_starting and members.is_present(name):
                 known = facts.get(name)
                 interfaces = known.interfaces if known and not known.is_returning else ()
-                peers[name] = Peer(interfaces, report.findings, report.knows_serving)
+                peers[name] = Peer(
+                    interfaces, report.findings, report.knows_serving, report.knows_lanes
+                )
         all_know = sum(report.knows_serving for report in reports.values()) == members.count()
         may_move = all_know and members.check_mode is CheckMode.MOVE
         self._check.set_cluster(facts[node].interfaces, peers, may_move=may_move)
@@ -114,22 +122,26 @@ class Forwarding:
     def facts(self) -> tuple[ProbeFacts, ...]:
         """Return what this speaker's probes show, for `ferrolb status`."""
         return tuple(
-            ProbeFacts(node=node, pool=pool, passes=passes)
-            for (node, pool), passes in sorted(self._check.by_pool().items())
+            ProbeFacts(node=node, pool=pool, passes=seen is ProbeOutcome.PASSING, seen=seen.value)
+            for (node, pool), seen in sorted(self._check.by_pool().items())
         )
 
     async def run(self) -> None:
         """Check until cancelled."""
-        check, answers = self._check, list[bool]()
+        check = self._check
+        replies: list[Reply] = []
         with closing(SynProbes()) as syns:
             while True:
                 await self._read_targets()
                 if self._shared.now() >= self._signs_at + SIGNS_S or check.has_trouble:
                     await self._read_signs()
-                queries = check.step(answers, now=self._shared.now())
+                queries = check.step(replies, now=self._shared.now())
                 self._publish()
-                answers = await self._send(queries, syns)
-                if all(answers) and check.is_resting:
+                for node in check.deserted():
+                    self._machine.on_not_serving(node, now=self._shared.now())
+                    self._failover.act()
+                replies = await self._send(queries, syns)
+                if all(reply is Reply.PASSED for reply in replies) and check.is_resting:
                     await asyncio.sleep(ROUND_S)
 
     async def _read_targets(self) -> None:
@@ -141,15 +153,13 @@ class Forwarding:
         targets = await self._targets.read(self._view)
         self._check.set_targets(targets)
         self.on_members()
-        subnets = {(ip.version, each.interface) for ip, each in targets.items() if each.interface}
-        self._sysctls = {Sign(FaultCause.FORWARDING, *subnet) for subnet in subnets}
-        samples = sample_endpoints(shared, skipped={shared.node, *self._members.dead})
-        self._pods = {
-            Sign(FaultCause.PODS, ip.version, home=home): ip for ip, home in samples.items()
-        }
+        entrances = {target.entrance for target in targets.values() if target.interface}
+        self._sysctls = {Sign(FaultCause.FORWARDING, *entrance) for entrance in entrances}
+        self._pods = sample_endpoints(shared, skipped={shared.node, *self._members.dead})
 
     async def _read_signs(self) -> None:
-        signs, self._signs_at = self._check.signs, self._shared.now()
+        signs = self._check.signs
+        self._signs_at = self._shared.now()
         sysctls = {
             sign: (forwards_ipv4 if sign.version == 4 else forwards_ipv6)(sign.interface)
             for sign in self._sysctls
@@ -157,36 +167,33 @@ class Forwarding:
         signs.on_readings(FaultCause.FORWARDING, sysctls)
         if (proxy := self._fitness.proxy_works) is not None:
             signs.on_readings(FaultCause.PROXY, {Sign(FaultCause.PROXY): proxy})
-        lost = without_own_route(self._pods.values()) if self._pods else set()
-        if lost and any(sign.cause is FaultCause.PODS for sign in signs.known):
-            lost = await without_echo(lost)
-        routes = {sign: ip not in lost for sign, ip in self._pods.items()}
-        for version in {sign.version for sign in routes}:  # for the nodes beyond the sample
-            found = (is_good for sign, is_good in routes.items() if sign.version == version)
-            routes[Sign(FaultCause.PODS, version)] = any(found)
-        signs.on_readings(FaultCause.PODS, routes)
+        has_had_routes = any(sign.cause is FaultCause.PODS for sign in signs.known)
+        routes = await read_pod_routes(self._pods, sends_echoes=has_had_routes)
+        reached = routes.reaches_any()
+        signs.on_readings(
+            FaultCause.PODS,
+            {Sign(FaultCause.PODS, version): reached[version] for version in reached},
+        )
 
-    async def _send(self, queries: Sequence[Query], syns: SynProbes) -> list[bool]:
-        """Send a round's queries, and return for each whether it was answered in time."""
-        self._unanswered, pods = set(queries), []
+    async def _send(self, queries: Sequence[Query], syns: SynProbes) -> list[Reply]:
+        """Send a round's queries, and return what each has got in time."""
+        self._unanswered = {query for query in queries if isinstance(query, HostQuery)}
         for number, query in enumerate(queries):
             match query:
                 case Syn():
                     syns.send(number, query)
                 case HostQuery(name, ip):
                     self._interfaces.frames.probe_through(name, ip, None, is_ordinary=True)
-                case PodQuery():
-                    pods.append(query)
                 case _:
                     assert_never(query)
             if number % BURST == BURST - 1:
                 await asyncio.sleep(BURST_S)
-        if pods:
-            results = await asyncio.gather(*starmap(is_listening, pods))
-            self._unanswered.difference_update(compress(pods, results))
         await asyncio.sleep(ROUND_S)
-        accepted = syns.end_round()
-        return [n in accepted or query not in self._unanswered for n, query in enumerate(queries)]
+        replies = syns.end_round()
+        for number, query in enumerate(queries):
+            if isinstance(query, HostQuery) and query not in self._unanswered:
+                replies[number] = Reply.PASSED
+        return [replies.get(number, Reply.NONE) for number in range(len(queries))]
 
     def _publish(self) -> None:
         if (findings := self._check.findings) != self._published:

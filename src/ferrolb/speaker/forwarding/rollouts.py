@@ -40,7 +40,8 @@ class Rollouts:
         service, node = self._shared.watches.services.get(key), self._shared.node
         if service is None or not service.is_local or node not in after.nodes:
             return
-        arrived = after.ready - before.ready if before.nodes and service.health_port else ()
+        routed = before.nodes - before.terminating  # includes Pods that are published unready
+        arrived = after.ready - routed if before.nodes and service.health_port else ()
         if key not in self._rollouts and (arrived or node in after.terminating):
             self._rollouts[key] = Rollout(node)
             self._begun.put_nowait(key)

@@ -14,7 +14,6 @@ from ferrolb.decisions.announce import (
     HEAD_START_S,
     Awaited,
     Pods,
-    Proxy,
     Reporter,
     pods_not_reached,
     proxy_not_healthy,
@@ -23,19 +22,14 @@ from ferrolb.decisions.election import Findings
 from ferrolb.platform.net import (
     HEALTH_PORT,
     KUBELET_PORT,
-    find_proxy,
-    health_at,
     is_listening,
-    is_proxy_healthy,
 )
 from ferrolb.platform.telemetry import get_logger
 from ferrolb.platform.timeouts import timeout
-from ferrolb.speaker.layer2.pod_network import sample_endpoints, way_to
 from ferrolb.speaker.maintenance import node_subject
+from ferrolb.speaker.node_health import ProxyReader, read_pod_routes, sample_endpoints
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from ferrolb.decisions.announce import View
     from ferrolb.model import FailedInterface
     from ferrolb.platform.kube import NodeObject
@@ -76,10 +70,9 @@ class FitnessReporter:
         interfaces: Interfaces,
         speakers: OtherSpeakers,
     ) -> None:
-        self._has_kubelet = self._has_had_proxy = False
+        self._has_kubelet = False
         self._pods = Pods.ROUTED
         self._shared = shared
-        self._interfaces = interfaces
         self._speakers = speakers
         self._reporter = Reporter(shared.node, interfaces.announcer.reach)
         self._view: View | None = None
@@ -87,11 +80,12 @@ class FitnessReporter:
         self._failed: tuple[FailedInterface, ...] = ()
         self._logged: Awaited | None = None
         self._findings = Findings()
-        self.proxy_works: bool | None = None
-        """The service proxy's sign for the forwarding check; None until there is one.
+        self._proxy = ProxyReader(shared, interfaces)
 
-        A closed port alone is an update. Together with a Node that is not ready, k3s has stopped.
-        """
+    @property
+    def proxy_works(self) -> bool | None:
+        """The service proxy's sign for the forwarding check; None while there is none."""
+        return self._proxy.history.works
 
     @property
     def awaited(self) -> Awaited | None:
@@ -128,6 +122,7 @@ class FitnessReporter:
                 has_api=members.metadata.report.has_api,
                 has_kubelet=self._has_kubelet,
                 knows_serving=True,
+                knows_lanes=True,
                 keeps_connections=self._shared.options.keeps_connections,
                 findings=self._findings,
             )
@@ -170,7 +165,7 @@ class FitnessReporter:
     async def _look(self, *, is_at_rest: bool = False) -> None:
         reporter, node = self._reporter, self._shared.watches.nodes.get(("", self._shared.node))
         self._speakers.failover.follow_interfaces()  # the gateway may have changed
-        proxy = await self._proxy(node)
+        proxy = await self._proxy.read(node, needs_rules=self._is_decisive(Awaited.PROXY))
         self._has_kubelet = self._has_kubelet or await self._find_kubelet()
         if not is_at_rest or self._is_decisive(Awaited.PODS):
             self._pods = await self._way_to_pods()
@@ -202,12 +197,11 @@ class FitnessReporter:
         if not (endpoints := sample_endpoints(self._shared, skipped=skipped | own)):
             # nothing to wait for, but the node's own Pods show whether this network has routes
             endpoints = sample_endpoints(self._shared, skipped=skipped - own)
-            is_routed = await way_to(endpoints, sends_echoes=False) is Pods.ROUTED
-            return Pods.ROUTED if is_routed else Pods.ANSWERING
-        return await way_to(
-            endpoints,
-            sends_echoes=self._is_decisive(Awaited.PODS) and self._reporter.expects_pod_routes,
-        )
+            routes = await read_pod_routes(endpoints, sends_echoes=False)
+            return Pods.ANSWERING if routes.unrouted else Pods.ROUTED
+        sends_echoes = self._is_decisive(Awaited.PODS) and self._reporter.expects_pod_routes
+        routes = await read_pod_routes(endpoints, sends_echoes=sends_echoes)
+        return routes.worst()
 
     async def _find_kubelet(self) -> bool:
         """Return whether this node's kubelet accepts connections at the node's gossip address."""
@@ -215,34 +209,9 @@ class FitnessReporter:
         own = members.address_of(self._shared.node) if members and members.grace_s else None
         return own is not None and bool(await is_listening(own.ip, KUBELET_PORT))
 
-    async def _proxy(self, node: NodeObject | None) -> Proxy:
-        """Return the health of the service proxy, sought on loopback and the Node's addresses."""
-        own = {
-            str(ip)
-            for interface in self._interfaces.by_index.values()
-            for ip in interface.addresses
-        }
-        hosts = ["127.0.0.1", "::1", *(own.intersection(node.addresses) if node else ())]
-        if (host := await find_proxy(hosts)) is None:
-            is_ready = node is None or node.is_ready
-            self.proxy_works = is_ready if self._has_had_proxy else (None if is_ready else False)
-            return Proxy.ABSENT
-        self._has_had_proxy, self.proxy_works = True, await health_at(host, HEALTH_PORT)
-        services = self._shared.watches.services
-        is_healthy = not self._is_decisive(Awaited.PROXY) or await is_proxy_healthy(
-            host,
-            used=_versions(entry.ip for obj in services.values() for entry in obj.ingress),
-            of_node=_versions(node.addresses if node else ()),
-        )
-        return Proxy.HEALTHY if is_healthy else Proxy.UNHEALTHY
-
     def _warn(self, node: NodeObject) -> None:
         events = {
             note: text for awaited, note, text in _WARNINGS if awaited in self._reporter.given_up
         }
         for note in self._shared.recorder.keep(self, node_subject(node), [*events]):
             get_logger().warning(events[note], message=note.message)
-
-
-def _versions(addresses: Iterable[str]) -> set[int]:
-    return {6 if ":" in text else 4 for text in addresses if text}

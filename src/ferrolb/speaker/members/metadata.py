@@ -80,6 +80,7 @@ class GossipMetadata:
             is_starting=True,
             protocol=PROTOCOL if gossip.is_fast else 0,
             knows_serving=True,
+            knows_lanes=True,
             keeps_connections=options.keeps_connections,
         )
         """What this speaker gossips about its node's readiness and failed interfaces."""

@@ -8,14 +8,17 @@ from tests.unit.diagnostics.explain.test_gossip import COMMANDS, text_of
 run = test_checks.run
 
 
-def report(node, fault="", *, probed=None, **fields):
+def report(node, fault="", *, probed=None, seen="", **fields):
     words = f" *{fault}:eth0:0.100000000:" if fault else ""
     gossip = {
         "port": 7946,
         "forwardingCheck": "move",
         "mark": f"ferrolb/1 #3 +report +serve{words}",
     }
-    probes = [{"node": name, "pool": "lan", "passes": ok} for name, ok in (probed or {}).items()]
+    probes = [
+        {"node": name, "pool": "lan", "passes": ok, "seen": seen}
+        for name, ok in (probed or {}).items()
+    ]
     return facts(node, gossip=gossip, probes=probes, **fields)
 
 
@@ -40,6 +43,17 @@ def test_the_node_the_sign_and_the_cure_are_named(run, words):
 def test_only_a_probe_that_passes_shows_that_a_failover_would_work(run, of_n2, passes, line):
     of_n1 = report("n1", probed={} if passes is None else {"n2": passes})
     assert f"failover lan: {line}" in text_of(run([*OURS, of_n1, of_n2], "status"))
+
+
+def test_status_says_what_the_probes_have_seen(run):
+    of_n1 = report("n1", probed={"n2": False}, seen="some probes get no answer")
+    assert "n2 (some probes get no answer)" in text_of(run([*OURS, of_n1, report("n2")], "status"))
+
+
+@pytest.mark.parametrize("of_n2", ["reported:pods", ""])
+def test_what_most_failing_nodes_have_in_common_is_named(run, of_n2):
+    text = text_of(run([*OURS, report("n1", "reported:pods"), report("n2", of_n2)], "status"))
+    assert ("most nodes fail: n1, n2 fail for the Service" in text) is bool(of_n2)
 
 
 @pytest.mark.parametrize("is_reached", [True, False])

@@ -107,13 +107,18 @@ NOT_SERVING = Entry(
     meaning="The [forwarding check](forwarding.md) has found a node that does not serve.",
     remedy="Repair what the finding names.",
 )
+MOST_NOT_SERVING = NOT_SERVING.variant(
+    "node {node} does not serve: {symptom}. Nothing moves, because most nodes fail: {common}",
+    "look for one cause: the Pods' nodes, a NetworkPolicy, or a setting that these nodes share",
+    *NOT_SERVING.do,
+)
 
 RECOVERING = Entry(
     "nodeRecovering",
     Severity.WARNING,
     (Kind.NODE,),
-    "node {node} serves again, and waits before it takes its addresses back",
-    meaning="A node passes the forwarding check again, but its addresses have not returned.",
+    "node {node} serves again, but other nodes are preferred for a while",
+    meaning="A node passes the forwarding check again, but has not done so for long.",
     remedy="Wait [a minute or more](forwarding.md#when-the-node-is-repaired).",
 )
 

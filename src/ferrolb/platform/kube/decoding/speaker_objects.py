@@ -171,17 +171,16 @@ _MAX_PORTS: Final = 8
 
 
 class _Port(msgspec.Struct, frozen=True, gc=False):
-    name: str | None = None
     port: int | None = None
     protocol: str | None = None
 
 
 @lru_cache(maxsize=256)  # so that objects with the same ports share the result
-def _tcp_ports(ports: tuple[_Port, ...]) -> tuple[tuple[str, int], ...]:
-    return tuple((port.name or "", port.port) for port in ports if port.port)
+def _tcp_ports(ports: tuple[_Port, ...]) -> tuple[int, ...]:
+    return tuple(port.port for port in ports if port.port)
 
 
-def _first_tcp(ports: tuple[_Port, ...] | None) -> tuple[tuple[str, int], ...]:
+def _first_tcp(ports: tuple[_Port, ...] | None) -> tuple[int, ...]:
     tcp = (port for port in ports or () if port.protocol in (None, "TCP"))
     return _tcp_ports(tuple(port for port in tcp if 0 < (port.port or 0) < 2**16)[:_MAX_PORTS])
 
@@ -232,17 +231,13 @@ class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
     """The nodes that have usable endpoints, but no ready one."""
     samples: str = ""
     """An endpoint's address on each of `nodes`, separated by spaces."""
-    tcp_ports: tuple[tuple[str, int], ...] = ()
-    """The name and number of the first few."""
+    tcp_ports: tuple[int, ...] = ()
+    """The first few."""
     draining: tuple[tuple[str, str], ...] = ()
     """The node and address of each usable endpoint that terminates, unless it has only UDP."""
     has_several: bool = False
     has_hints: bool = False
     """Whether topology hints make nodes choose different endpoints."""
-
-    def sample_on(self, node: str) -> str:
-        """Return the address of a usable endpoint on a node; empty if it has none."""
-        return dict(zip(self.nodes, self.samples.split(" "), strict=False)).get(node, "")
 
     @property
     def key(self) -> ServiceKey | None:
@@ -426,6 +421,9 @@ class _AnnouncedAnnotations(msgspec.Struct, frozen=True, gc=False):
         default=None, name=Annotation.IP_ALLOCATED_FROM_POOL.stable
     )
     probes: str | None = msgspec.field(default=None, name=PROBES_ANNOTATION)
+    source_ranges: str | None = msgspec.field(
+        default=None, name="service.beta.kubernetes.io/load-balancer-source-ranges"
+    )
 
     def to_mapping(self) -> dict[str, str]:
         """Return the annotations that are set, by their full names."""
@@ -452,6 +450,7 @@ class _AnnouncedSpec(msgspec.Struct, frozen=True, gc=False):
     externalTrafficPolicy: str = ""
     healthCheckNodePort: int = 0
     sessionAffinity: str = ""
+    loadBalancerSourceRanges: tuple[str, ...] | None = None
     ports: tuple[_Port, ...] | None = None
 
 
@@ -489,9 +488,9 @@ class AnnouncedServiceObject(msgspec.Struct, frozen=True, gc=False):
     """
     health_port: int = 0
     has_affinity: bool = False
-    port_name: str = ""
+    has_source_ranges: bool = False
     probe_port: int = 0
-    """The first TCP port, which has that name; 0 if there is none, or the Service is exempt."""
+    """The first TCP port; 0 if there is none, or the Service is exempt."""
 
 
 class _Age(msgspec.Struct, frozen=True, gc=False):
@@ -518,7 +517,6 @@ def decode_announced_service(data: bytes | msgspec.Raw) -> AnnouncedServiceObjec
     needs_age = spec.loadBalancerClass or wire.metadata.has_sharing_key
     probes = wire.metadata.annotations.probes if wire.metadata.annotations else None
     ports = _first_tcp(spec.ports) if probes is None or read_boolean(probes) else ()
-    port_name, probe_port = next(iter(ports), ("", 0))
     return AnnouncedServiceObject(
         metadata=wire.metadata,
         is_load_balancer=spec.type == "LoadBalancer",
@@ -528,9 +526,16 @@ def decode_announced_service(data: bytes | msgspec.Raw) -> AnnouncedServiceObjec
         created=_age_decoder.decode(data).metadata.creationTimestamp if needs_age else None,
         health_port=spec.healthCheckNodePort,
         has_affinity=spec.sessionAffinity == "ClientIP",
-        port_name=port_name,
-        probe_port=probe_port,
+        has_source_ranges=_has_source_ranges(spec, wire.metadata.annotations),
+        probe_port=next(iter(ports), 0),
     )
+
+
+def _has_source_ranges(spec: _AnnouncedSpec, annotations: _AnnouncedAnnotations | None) -> bool:
+    """Return whether a Service shuts out some clients. Many charts write 0.0.0.0/0."""
+    annotated = annotations.source_ranges if annotations else None
+    ranges = spec.loadBalancerSourceRanges or (annotated or "").replace(",", " ").split()
+    return not all(cidr.strip().endswith("/0") for cidr in ranges)
 
 
 def announced_service_from(obj: AnnouncedServiceObject) -> Service:

@@ -102,7 +102,7 @@ class EndpointIndex:
         for found in self._slices.get(key):
             for name, text in found.draining:
                 if name == node and not isinstance(ip := parse_address(text), BadAddress):
-                    yield from ((ip, port) for _, port in found.tcp_ports)
+                    yield from ((ip, port) for port in found.tcp_ports)
 
     def samples(self, key: ServiceKey) -> Iterator[tuple[str, str]]:
         """Yield the node name and the unparsed IP of a usable endpoint on each node."""

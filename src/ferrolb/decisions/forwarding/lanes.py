@@ -1,0 +1,92 @@
+"""The addresses that the forwarding check looks at, and their ways through a node."""
+
+from __future__ import annotations
+
+from enum import IntEnum, auto
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ferrolb.model import IPAddress, NodeName, PoolName
+
+
+class Path(IntEnum):
+    """Where the Pods are to which a node forwards an address. The longest path comes first."""
+
+    REMOTE = auto()
+    BOTH = auto()
+    LOCAL = auto()
+
+
+class Entrance(NamedTuple):
+    """Where traffic enters a node."""
+
+    version: int
+    interface: str
+
+
+class Lane(NamedTuple):
+    """A way through a node. All addresses that take it work or fail together."""
+
+    path: Path
+    is_on_host: bool
+    entrance: Entrance
+
+    def shorter(self) -> list[Lane]:
+        """Return the lanes that need only a part of what this one needs."""
+        return [self._replace(path=path) for path in Path if path > self.path]
+
+
+def with_shorter(lanes: Iterable[Lane]) -> set[Lane]:
+    """Return the lanes that work if these do."""
+    return {each for lane in lanes for each in (lane, *lane.shorter())}
+
+
+class Target(NamedTuple):
+    """An address of a Service that has endpoints."""
+
+    ip: IPAddress
+    pool: PoolName
+    interface: str
+    """Where its clients would reach this node; empty if nowhere."""
+    port: int
+    """The TCP port for probes; 0 if it gets none."""
+    homes: frozenset[NodeName]
+    """The nodes with an endpoint."""
+    is_local: bool = False
+    nodes: frozenset[NodeName] | None = None
+    """The nodes that its advertisements allow; None for all."""
+    is_selective: bool = False
+    """Whether source ranges, session affinity or topology hints can single out the probes."""
+    namespace: str = ""
+    is_on_host: bool = False
+    """Whether its endpoints are outside the Pod network."""
+
+    @property
+    def counts(self) -> bool:
+        """Whether a node treats its probes like its clients, so that a failure can be a fault."""
+        return bool(self.port) and not (self.is_local or self.is_selective)
+
+    @property
+    def entrance(self) -> Entrance:
+        """Where its traffic would enter this node."""
+        return Entrance(self.ip.version, self.interface)
+
+    def passes(self, node: NodeName) -> bool:
+        """Return whether a healthy node forwards the address."""
+        return not self.is_local or node in self.homes
+
+    def admits(self, node: NodeName) -> bool:
+        """Return whether a node may announce the address."""
+        return self.passes(node) and (self.nodes is None or node in self.nodes)
+
+    def path(self, node: NodeName) -> Path:
+        """Return where a node sends the address's traffic."""
+        if node not in self.homes:
+            return Path.REMOTE
+        return Path.LOCAL if self.is_local or len(self.homes) == 1 else Path.BOTH
+
+    def lane(self, node: NodeName) -> Lane:
+        """Return the address's way through a node."""
+        return Lane(self.path(node), self.is_on_host, self.entrance)

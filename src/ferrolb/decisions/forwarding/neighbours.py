@@ -1,0 +1,91 @@
+"""Which nodes this speaker probes, and how its SYNs reach them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import islice
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.decisions.forwarding.jobs import Syn
+from ferrolb.decisions.forwarding.lanes import Path
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ferrolb.decisions.forwarding.context import Context
+    from ferrolb.decisions.forwarding.lanes import Entrance, Target
+    from ferrolb.model import IPAddress, NodeName
+    from ferrolb.protocols.records import NodeInterface
+
+PROBERS: Final = 2
+"""How many speakers probe a node. One of them may be the only possible control."""
+
+MAX_CONTROLS: Final = 4
+
+
+class Neighbour(NamedTuple):
+    """Another node on one of this node's subnets."""
+
+    source: IPAddress
+    """This node's address there."""
+    interface: NodeInterface
+    """The other node's interface there."""
+    all_interfaces: Sequence[NodeInterface]
+
+    def syn(self, target: Target) -> Syn:
+        """Return a probe through that node."""
+        return Syn(target.interface, self.source, self.interface.mac, target.ip, target.port)
+
+    def receives(self, ip: IPAddress) -> bool:
+        """Return False if an address belongs to the subnet of another of that node's interfaces."""
+        if self.interface.address_beside(ip):
+            return True
+        return not any(other.address_beside(ip) for other in self.all_interfaces)
+
+
+class Neighbours:
+    """The nodes with a running speaker on each subnet that serves addresses."""
+
+    def __init__(self, ctx: Context) -> None:
+        self._ctx = ctx
+        entrances = {target.entrance for target in ctx.targets.values()}
+        self._by_entrance = {entrance: self._find(entrance) for entrance in sorted(entrances)}
+
+    def probed(self) -> dict[NodeName, dict[Entrance, Neighbour]]:
+        """Return the nodes to probe: on each subnet, those that follow this one by name."""
+        found: dict[NodeName, dict[Entrance, Neighbour]] = defaultdict(dict)
+        for entrance, neighbours in self._by_entrance.items():
+            ring = (name for name in neighbours if self._ctx.peers[name].knows_check)
+            for name in islice(ring, PROBERS):
+                found[name][entrance] = neighbours[name]
+        return dict(found)
+
+    def controls(self, target: Target, probed: NodeName) -> list[Syn]:
+        """Return the same probe through a few other nodes, for comparison."""
+        syns = (
+            neighbour.syn(target)
+            for name, neighbour in self._by_entrance[target.entrance].items()
+            if name != probed and _is_control(name, target)
+        )
+        return [*islice(syns, MAX_CONTROLS)]
+
+    def _find(self, entrance: Entrance) -> dict[NodeName, Neighbour]:
+        if (own := self._ctx.interfaces.get(entrance.interface)) is None:
+            return {}
+        sources = [address.ip for address in own.addresses if address.version == entrance.version]
+        found = {}
+        for name, peer in self._ctx.peers.items():
+            matches = (
+                Neighbour(source, other, peer.interfaces)
+                for other in peer.interfaces
+                for source in sources
+                if other.address_beside(source) not in (None, source)
+            )
+            if neighbour := next(matches, None):
+                found[name] = neighbour
+        return found
+
+
+def _is_control(node: NodeName, target: Target) -> bool:
+    """Return whether a node is a fair comparison. One with all the Pods needs no Pod network."""
+    return node in target.homes if target.is_local else target.path(node) is not Path.LOCAL

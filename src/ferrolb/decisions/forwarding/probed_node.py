@@ -1,0 +1,264 @@
+"""What this speaker's probes show about one other node.
+
+The node is *examined* while it reports a fault, a lane of it fails, or it keeps addresses without
+a speaker. Then all its lanes are probed, and the results go into the gossip.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.election import ProbeResults, node_id
+from ferrolb.decisions.forwarding.lanes import with_shorter
+from ferrolb.decisions.forwarding.samples import REVIEW_ROUNDS, Sample
+from ferrolb.decisions.forwarding.trials import PROOF
+from ferrolb.model import AddressRanges, FaultCause, ProbeOutcome
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from ferrolb.decisions.forwarding.context import Context
+    from ferrolb.decisions.forwarding.jobs import Syn
+    from ferrolb.decisions.forwarding.lanes import Entrance, Lane, Target
+    from ferrolb.decisions.forwarding.neighbours import Neighbour, Neighbours
+    from ferrolb.decisions.forwarding.trials import Batch, Trial
+    from ferrolb.model import Fault, NodeName, PoolName
+
+SURVEY_ROUNDS: Final = 2
+"""An examination has results after so many rounds. By then, a Service can have gone silent."""
+
+REPEATED_LANES: Final = 2
+"""How many lanes an examination probes in a round, besides those whose result is in doubt."""
+
+UNSERVED_S: Final = 2.9
+"""A node without a speaker loses its addresses once a lane has failed for so long."""
+
+RECENT_S: Final = 10.0
+"""That lane must have worked at most so long before the speaker ended."""
+
+
+@dataclass(slots=True)
+class _Examination:
+    rounds: int = 0
+    proven: Trial | None = None
+
+
+class ProbedNode:
+    """The samples of a node's lanes."""
+
+    def __init__(self, ctx: Context, name: NodeName, neighbours: Neighbours) -> None:
+        self._ctx = ctx
+        self._neighbours = neighbours
+        self._lanes_by_pool: dict[PoolName, set[Lane]] = {}
+        self._examination: _Examination | None = None
+        self._absent_since = inf
+        self.name = name
+        self.entrances: Mapping[Entrance, Neighbour] = {}
+        self.samples: dict[Lane, Sample] = {}
+
+    def plan(self, neighbours: Neighbours) -> None:
+        """Follow a change of the addresses, speakers or interfaces."""
+        ctx = self._ctx
+        self._neighbours = neighbours
+        self._absent_since = inf if self.name in ctx.peers else min(self._absent_since, ctx.now)
+        self._lanes_by_pool = defaultdict(set)
+        probed: dict[Lane, list[Target]] = defaultdict(list)
+        for target in self._targets():
+            lane = target.lane(self.name)
+            self._lanes_by_pool[target.pool].add(lane)
+            if target.port:
+                probed[lane].append(target)
+        self.samples = {
+            lane: self.samples.get(lane) or Sample(lane, self._addressing)
+            for lane in sorted(probed)
+        }
+        for lane, sample in self.samples.items():
+            sample.set_targets(probed[lane], now=ctx.now)
+
+    def resume(self) -> None:
+        """Take all results for outdated, after a time without probes."""
+        self._examination = None
+        self._review_all()
+
+    # Which probes to send
+
+    def needs_turn(self, lane: Lane) -> bool:
+        """Return False if all is well in a lane, and a longer one would show a fault as well."""
+        if not all(trial.is_steady for trial in self.samples[lane].trials):
+            return True
+        return not any(
+            lane in sample.lane.shorter()
+            for sample, trial in self._trials()
+            if trial.is_steady and trial.is_witness
+        )
+
+    def begin_round(self) -> None:
+        """Begin, continue or end the examination."""
+        self._trust_earlier_probers()
+        is_wanted = bool(self._faults()) or self.name not in self._ctx.peers
+        if self._examination is None:
+            if not (is_wanted or any(map(_is_suspect, self.samples.values()))):
+                return
+            self._examination = _Examination()
+            self._review_all()
+        examination = self._examination
+        proven = next((trial for trial in self._failing() if trial.is_proven), None)
+        if examination.proven and not proven:
+            self._review_all()
+        examination.proven = proven
+        if examination.rounds >= REVIEW_ROUNDS and not (is_wanted or proven or self.proofs()):
+            self._examination = None
+
+    def on_round_sent(self) -> None:
+        """Count a round in which the rate limit has held nothing back."""
+        if self._examination:
+            self._examination.rounds += 1
+        for sample in self.samples.values():
+            sample.review_rounds = max(sample.review_rounds - 1, 0)
+
+    def rechecks(self) -> list[Batch]:
+        """Return the probes that show whether the evidence against the node still holds."""
+        proven = self._examination.proven if self._examination else None
+        return [proven.follow_up() or proven.repetition()] if proven else []
+
+    def follow_ups(self) -> list[Batch]:
+        """Return the probes for the results that are in doubt."""
+        samples = (
+            each for each in self.samples.values() if self._examination or each.review_rounds
+        )
+        return [batch for sample in samples for batch in sample.follow_ups()]
+
+    def proofs(self) -> list[Batch]:
+        """Return the probes for a proof, if one is needed. One is enough for all lanes."""
+        if self._examination is None or self._examination.proven:
+            return []
+        suspect = next((trial for trial in self._failing() if trial.needs_proof), None)
+        return [suspect.batch(PROOF, controls=PROOF)] if suspect else []
+
+    def repetitions(self) -> list[Batch]:
+        """Return the probes that keep an examination's results current."""
+        if self._examination is None:
+            return []
+        oldest = sorted(self.samples.values(), key=lambda sample: sample.probed_at)
+        return [sample.next_trial().repetition() for sample in oldest[:REPEATED_LANES]]
+
+    # What they show
+
+    def results(self) -> ProbeResults | None:
+        """Return what to gossip about the node."""
+        if self._examination is None or self._examination.rounds < SURVEY_ROUNDS:
+            return None
+        peer = self._ctx.peers.get(self.name)
+        if peer and not peer.knows_lanes:
+            return self._results_for_each_address()
+        failed = self._failing() if self._examination.proven else []
+        return ProbeResults(
+            node_id(self.name),
+            failed=AddressRanges.exactly(trial.target.ip for trial in failed),
+            served=AddressRanges.exactly(target.ip for target in self._served()),
+        )
+
+    def is_deserted(self) -> bool:
+        """Return whether the node has no speaker, and a lane that worked fails for all probers."""
+        lapsed = {
+            lane
+            for lane, sample in self.samples.items()
+            if sample.lapsed_at > self._absent_since - RECENT_S
+            and self._ctx.now >= max(sample.lapsed_at, self._absent_since) + UNSERVED_S
+        }
+        if not lapsed:
+            return False
+        served = self._served()
+        for results in self._ctx.results_about(self.name):
+            served += (target for target in self._targets() if target.ip in results.served)
+        return not lapsed <= with_shorter(target.lane(self.name) for target in served)
+
+    def by_pool(self) -> Iterator[tuple[PoolName, ProbeOutcome]]:
+        """Yield the worst outcome among each pool's lanes, as far as it is known."""
+        cleared = with_shorter(lane for lane, sample in self.samples.items() if sample.is_cleared)
+        for pool, lanes in self._lanes_by_pool.items():
+            others = [self.samples[lane] for lane in lanes - cleared if lane in self.samples]
+            trials = [trial for sample in others for trial in sample.trials]
+            is_answering = bool(lanes & cleared) or any(trial.is_answering for trial in trials)
+            if lanes <= cleared:
+                yield pool, ProbeOutcome.PASSING
+            elif any(trial.recent_misses for trial in trials):
+                yield pool, ProbeOutcome.LOSSY if is_answering else ProbeOutcome.SILENT
+            elif is_answering and not trials:
+                yield pool, ProbeOutcome.INCOMPLETE
+
+    def _results_for_each_address(self) -> ProbeResults:
+        """Return results for a speaker of 0.7, which would take a sample for all addresses."""
+        lanes = with_shorter(target.lane(self.name) for target in self._served())
+        served = {target.ip for target in self._targets() if target.lane(self.name) in lanes}
+        return ProbeResults(
+            node_id(self.name),
+            failed=AddressRanges(),
+            served=AddressRanges.of(served, among=self._ctx.targets, with_excess=True),
+        )
+
+    def _served(self) -> list[Target]:
+        """Return the sampled addresses whose probes contradict a fault."""
+        return [
+            trial.target
+            for sample, trial in self._trials()
+            if sample.vouches(trial)
+            and all(self._can_refute(trial, fault) for fault in self._faults())
+        ]
+
+    def _can_refute(self, trial: Trial, fault: Fault) -> bool:
+        if trial.target.ip not in fault.addresses:
+            return True
+        if fault.cause is FaultCause.PROXY:  # its old rules may lead to some of today's Pods
+            return trial.is_steady
+        own_segments = self._ctx.segments_of(trial.target.interface)
+        return not fault.segments or bool(fault.segments & own_segments)
+
+    def _failing(self) -> list[Trial]:
+        """Return the trials that fail only through this node, in lanes where nothing passes."""
+        passing = with_shorter(lane for lane, sample in self.samples.items() if sample.is_passing)
+        return [
+            trial
+            for sample, trial in self._trials()
+            if trial.fails_alone and sample.lane not in passing
+        ]
+
+    def _trust_earlier_probers(self) -> None:
+        """Conclude from a verdict that probes have passed once, which a new speaker cannot know."""
+        peer = self._ctx.peers.get(self.name)
+        for fault in peer.findings.faults if peer else ():
+            if fault.cause is FaultCause.PROBES:
+                for _, trial in self._trials():
+                    trial.has_passed |= trial.target.ip in fault.addresses
+
+    def _review_all(self) -> None:
+        for sample in self.samples.values():
+            sample.review(now=self._ctx.now)
+
+    def _faults(self) -> list[Fault]:
+        peer = self._ctx.peers.get(self.name)
+        return peer.faults if peer else []
+
+    def _trials(self) -> Iterator[tuple[Sample, Trial]]:
+        return ((sample, trial) for sample in self.samples.values() for trial in sample.trials)
+
+    def _targets(self) -> Iterator[Target]:
+        """Yield the addresses that the node may announce on a segment which this one is on."""
+        for target in self._ctx.targets.values():
+            neighbour = self.entrances.get(target.entrance)
+            if neighbour and target.admits(self.name) and neighbour.receives(target.ip):
+                yield target
+
+    def _addressing(self, target: Target) -> tuple[Syn, list[Syn]]:
+        syn = self.entrances[target.entrance].syn(target)
+        return syn, self._neighbours.controls(target, self.name)
+
+
+def _is_suspect(sample: Sample) -> bool:
+    """Return whether a review has found a lane in which nothing passes, unlike elsewhere."""
+    if not sample.review_rounds or sample.is_passing:
+        return False
+    return any(trial.needs_proof for trial in sample.trials)

@@ -1,0 +1,203 @@
+"""The few Services by which one lane of another node is judged.
+
+At rest, a lane gets a single probe when it has its turn. An unexpected result begins a *review*:
+for some rounds, the whole sample is probed until each result is certain.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
+
+from ferrolb.decisions.forwarding.lanes import Path
+from ferrolb.decisions.forwarding.trials import SILENT, STEADY, Trial
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from ferrolb.decisions.forwarding.jobs import Syn
+    from ferrolb.decisions.forwarding.lanes import Lane, Target
+    from ferrolb.decisions.forwarding.trials import Batch
+    from ferrolb.model import IPAddress
+    from ferrolb.protocols.syn import Reply
+
+SIZE: Final = 3
+
+REVIEW_ROUNDS: Final = 5
+
+REVIEW_PAUSE_S: Final = 10.0
+"""A lane that has worked, and is not cleared, is reviewed so often."""
+
+SILENT_TURN: Final = 4
+"""Beside Services that answer, silent ones get only one in so many turns."""
+
+REPLACED_S: Final = 600.0
+"""How long a Service that has failed through all nodes stays out of the sample."""
+
+Addressing: TypeAlias = "Callable[[Target], tuple[Syn, Sequence[Syn]]]"
+"""Returns a Service's probe through the node, and its probes through the controls."""
+
+
+class _Key(NamedTuple):
+    """If one of these changes, earlier results are void: the nodes follow at different times."""
+
+    ip: IPAddress
+    port: int
+    is_local: bool
+    is_selective: bool
+
+
+def _key(target: Target) -> _Key:
+    return _Key(target.ip, target.port, target.is_local, target.is_selective)
+
+
+class Sample:
+    """Chooses the Services of a lane that are probed, and sums up their trials."""
+
+    def __init__(self, lane: Lane, addressing: Addressing) -> None:
+        self.lane = lane
+        self._addressing = addressing
+        self._targets: dict[_Key, Target] = {}
+        self._replaced_at: dict[_Key, float] = {}
+        self._lapsed_at: dict[Trial, float] = {}
+        self._turns = 0
+        self._reviewed_at = -inf
+        self.trials: list[Trial] = []
+        self.review_rounds = 0
+        """How many rounds of a review are left."""
+
+    @property
+    def is_cleared(self) -> bool:
+        """Whether some Service passes steadily."""
+        return any(trial.is_steady for trial in self.trials)
+
+    @property
+    def is_passing(self) -> bool:
+        """Whether the last probe for some Service has passed."""
+        return any(trial.passes for trial in self.trials)
+
+    @property
+    def probed_at(self) -> float:
+        """When the last probe was sent."""
+        return max(trial.probed_at for trial in self.trials)
+
+    @property
+    def lapsed_at(self) -> float:
+        """When the last Service stopped vouching for the lane; infinity if none has stopped."""
+        times = (at for trial, at in self._lapsed_at.items() if not trial.has_direct_return)
+        return max(times, default=inf)
+
+    def vouches(self, trial: Trial) -> bool:
+        """Return whether a Service shows that the lane forwards, even if it loses packets.
+
+        If the Pods are both here and elsewhere, the local ones could explain a few passes.
+        """
+        return trial.is_steady if self.lane.path is Path.BOTH else trial.is_answering
+
+    def set_targets(self, targets: Iterable[Target], *, now: float) -> None:
+        """Set the lane's Services that can be probed; there must be one."""
+        before = set(self.trials)
+        self._targets = {_key(target): target for target in targets}
+        self.trials = [trial for trial in self.trials if _key(trial.target) in self._targets]
+        self._choose()
+        if not before.issuperset(self.trials):
+            self.review(now=now)
+
+    def review(self, *, now: float) -> None:
+        """Begin a review."""
+        self.review_rounds = REVIEW_ROUNDS
+        self._reviewed_at = now
+        for trial in self.trials:
+            trial.reopen()
+
+    def next_trial(self) -> Trial:
+        """Return the trial that gets the lane's next single probe."""
+        self._turns += 1
+        answering = [trial for trial in self.trials if trial.is_answering]
+        choice = answering if answering and self._turns % SILENT_TURN else self.trials
+        return min(choice, key=lambda trial: trial.probed_at)
+
+    def take_turn(self, *, now: float) -> Batch:
+        """Return a single probe, after replacing the Services that show nothing."""
+        if not self.review_rounds:
+            self._replace_silent(now)
+            has_worked = any(trial.is_witness or trial.passes for trial in self.trials)
+            if has_worked and not self.is_cleared and now >= self._reviewed_at + REVIEW_PAUSE_S:
+                self.review(now=now)
+        return self.next_trial().batch(1)
+
+    def follow_ups(self) -> list[Batch]:
+        """Return the probes for a round of a review."""
+        batches = {trial: trial.follow_up() for trial in self.trials}
+        best = max(self.trials, key=lambda trial: trial.passes)
+        if best.passes and not self.is_cleared:
+            batches[best] = best.batch(STEADY - best.passes)
+        return [*filter(None, batches.values())]
+
+    def record(self, batch: Batch, replies: Sequence[Reply], *, sent_at: float) -> None:
+        """Take the replies to a batch. Begin a review if they are unexpected."""
+        trial = batch.trial
+        was_answering = trial.is_answering
+        has_vouched = self.vouches(trial)
+        trial.record(batch, replies, sent_at=sent_at)
+        if has_vouched and not self.vouches(trial):
+            self._lapsed_at[trial] = min(trial.failing_since, sent_at)
+        has_failed = was_answering and trial.misses and not trial.has_direct_return
+        has_returned = trial.passes and not (was_answering or self.is_cleared)
+        if (has_failed or has_returned) and not self.review_rounds:
+            self.review(now=sent_at)
+
+    def _replace_silent(self, now: float) -> None:
+        before = self._replaced_at
+        self._replaced_at = {key: at for key, at in before.items() if now < at + REPLACED_S}
+        for trial in self.trials if len(self._targets) > SIZE else ():
+            if trial.is_answering:
+                self._replaced_at.pop(_key(trial.target), None)
+            elif trial.misses >= SILENT and not (trial.fails_alone or trial is self._kept()):
+                self._replaced_at[_key(trial.target)] = now
+        if self._replaced_at != before:
+            self._choose()
+
+    def _kept(self) -> Trial | None:
+        """Return the trial that is never replaced, since only one that has passed can fail."""
+        return max(
+            (trial for trial in self.trials if trial.has_passed),
+            key=lambda trial: (trial.is_proven, trial.is_witness, trial.is_answering),
+            default=None,
+        )
+
+    def _choose(self) -> None:
+        known = {_key(trial.target): trial for trial in self.trials}
+        chosen = [_key(kept.target)] if (kept := self._kept()) else []
+        while len(chosen) < min(SIZE, len(self._targets)):
+            chosen.append(self._best_addition(chosen))
+        self.trials = []
+        for key in chosen:
+            target = self._targets[key]
+            if trial := known.get(key):
+                trial.update(target, *self._addressing(target))
+            self.trials.append(trial or Trial(target, *self._addressing(target)))
+        self._lapsed_at = {
+            trial: at for trial, at in self._lapsed_at.items() if trial in self.trials
+        }
+
+    def _best_addition(self, chosen: Sequence[_Key]) -> _Key:
+        """Return the Service that is likeliest to pass, and least like the chosen ones."""
+        policies = {key.is_local for key in chosen}
+        namespaces = {self._targets[key].namespace for key in chosen}
+        homes = {self._targets[key].homes for key in chosen}
+        current = {_key(trial.target) for trial in self.trials}
+
+        def drawbacks(key: _Key) -> tuple[float, ...]:
+            target = self._targets[key]
+            return (
+                key in chosen,
+                self._replaced_at.get(key, -inf),
+                target.is_selective,
+                target.is_local in policies,
+                target.namespace in namespaces,
+                target.homes in homes,
+                key not in current,
+            )
+
+        return min(self._targets, key=drawbacks)

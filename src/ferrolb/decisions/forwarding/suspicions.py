@@ -1,0 +1,80 @@
+"""Weighs this node's signs against the other speakers' probes through it, lane by lane."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from ferrolb.decisions.forwarding.lanes import Path, with_shorter
+from ferrolb.model import FaultCause
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from ferrolb.decisions.forwarding.context import Context
+    from ferrolb.decisions.forwarding.lanes import Entrance, Target
+    from ferrolb.decisions.forwarding.signs import Sign
+    from ferrolb.model import Fault, IPAddress
+
+
+class Suspicion(NamedTuple):
+    """Why this node may not serve an address."""
+
+    cause: FaultCause
+    is_refuted: bool
+
+
+def suspicions(
+    ctx: Context, signs: Collection[Sign], inherited: Collection[Fault]
+) -> dict[IPAddress, Suspicion]:
+    """Return the addresses in doubt, each with the most specific cause that is not refuted."""
+    own = [target for target in ctx.targets.values() if target.admits(ctx.node)]
+    evidence = _Evidence(ctx, own)
+
+    def causes(target: Target) -> Iterator[FaultCause]:
+        lane = target.lane(ctx.node)
+        yield from (sign.cause for sign in signs if sign.concerns(lane))
+        yield from (fault.cause for fault in inherited if target.ip in fault.addresses)
+        if evidence.condemns(target):
+            yield FaultCause.PROBES
+
+    found = {}
+    for target in own:
+        if every := [Suspicion(cause, evidence.refutes(cause, target)) for cause in causes(target)]:
+            found[target.ip] = min(every, key=lambda suspicion: suspicion.is_refuted)
+    return found
+
+
+class _Evidence:
+    """What the other speakers' samples say about this node's lanes."""
+
+    def __init__(self, ctx: Context, own: Collection[Target]) -> None:
+        self._node = ctx.node
+        reports = ctx.results_about(ctx.node)
+        self._served = {each for results in reports for each in own if each.ip in results.served}
+        self._cleared = with_shorter(target.lane(ctx.node) for target in self._served)
+        failed = (each for results in reports for each in own if each.ip in results.failed)
+        self._failed = {target for target in failed if not self._is_cleared(target)}
+        self._broken = {target.entrance for target in self._failed if target.counts}
+        self._namespaces: dict[Entrance, set[str]] = defaultdict(set)
+        for target in self._failed:
+            self._namespaces[target.entrance].add(target.namespace)
+
+    def condemns(self, target: Target) -> bool:
+        """Return whether failed probes, its own or other Services', speak against an address."""
+        if target.entrance not in self._broken or self._is_cleared(target):
+            return False
+        # The failures of a single namespace may be its NetworkPolicy.
+        is_widespread = len(self._namespaces[target.entrance]) > 1
+        return target.counts or target in self._failed or is_widespread
+
+    def refutes(self, cause: FaultCause, target: Target) -> bool:
+        """Return whether probes that pass rule out a cause for an address."""
+        if cause is FaultCause.PROXY:  # a stopped proxy keeps the rules of unchanged Services
+            return target in self._served
+        if cause is FaultCause.PODS:  # the node's own Pods would still answer
+            return target.lane(self._node)._replace(path=Path.REMOTE) in self._cleared
+        return self._is_cleared(target)
+
+    def _is_cleared(self, target: Target) -> bool:
+        return target.lane(self._node) in self._cleared

@@ -1,0 +1,188 @@
+"""What the probes for one Service through one node have shown, and which to send next."""
+
+from __future__ import annotations
+
+from collections import deque
+from math import inf
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.protocols.syn import Reply
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ferrolb.decisions.forwarding.jobs import Syn
+    from ferrolb.decisions.forwarding.lanes import Target
+
+STEADY: Final = 8
+"""A Service is *steady* from so many passes in a row, until half of so many probes fail."""
+
+SILENT: Final = 4
+"""A Service is *silent* after so many failures in a row."""
+
+CONTROL_STEPS: Final = (2, 4, 12)
+"""Failing controls are probed up to each of these totals in turn. After the last, they fail too."""
+
+PROOF: Final = 32
+PROOF_CONTROL: Final = 10
+"""A *proof* is `PROOF` probes that all fail, of which so many pass through the control.
+
+Half of those may fail too, since the node's own Pods may be out of reach. If half of a Service's
+Pods hang instead, chance gives that result once in 10^10 times.
+"""
+
+
+class Batch(NamedTuple):
+    """One round's probes for a trial."""
+
+    trial: Trial
+    through_node: list[Syn]
+    through_controls: list[Syn]
+
+    @property
+    def syns(self) -> list[Syn]:
+        """All of them, in the order in which they are sent."""
+        return self.through_node + self.through_controls
+
+
+class Trial:
+    """The probes for one Service through one node, and through its controls."""
+
+    def __init__(self, target: Target, syn: Syn, controls: Sequence[Syn]) -> None:
+        self.target = target
+        self._syn = syn
+        self._controls = controls
+        self._latest: deque[Reply] = deque(maxlen=STEADY)
+        self._control: Syn | None = None  # one that has passed since the node last did
+        self._control_misses = 0
+        self._is_due = True
+        self._may_prove = True
+        self._has_proof = False
+        self.passes = 0
+        """How many of the latest probes in a row have passed."""
+        self.misses = 0
+        """How many have failed."""
+        self.failing_since = inf
+        self.probed_at = -inf
+        self.has_passed = False
+        self.is_steady = False
+        self.has_direct_return = False
+        """Whether the Pod's node sends the replies, so that only local Pods seem to pass."""
+
+    @property
+    def is_answering(self) -> bool:
+        """Whether one of the last few probes has passed."""
+        return self.misses < min(SILENT, len(self._latest))
+
+    @property
+    def recent_misses(self) -> int:
+        """How many of the last `STEADY` probes have failed."""
+        return len(self._latest) - self._latest.count(Reply.PASSED)
+
+    @property
+    def is_witness(self) -> bool:
+        """Whether a failure of this Service can count against the node."""
+        return self.has_passed and self.target.counts and not self.has_direct_return
+
+    @property
+    def fails_alone(self) -> bool:
+        """Whether the Service has gone silent through the node, but not through a control."""
+        has_gone_silent = self.has_passed and self.misses >= SILENT and not self.has_direct_return
+        return has_gone_silent and self._control is not None
+
+    @property
+    def is_proven(self) -> bool:
+        """Whether it fails alone, and a proof has ruled out chance."""
+        return self._has_proof and self.fails_alone
+
+    @property
+    def needs_proof(self) -> bool:
+        """Whether it fails alone, and no proof has been tried since `reopen`."""
+        is_current = self._may_prove and not self._is_due and self._control in self._controls
+        return is_current and self.is_witness and self.fails_alone
+
+    def update(self, target: Target, syn: Syn, controls: Sequence[Syn]) -> None:
+        """Follow a change of the Service's endpoints, or of the other nodes."""
+        if target.homes != self.target.homes and self._control not in controls:
+            self._drop_control()
+        self.target = target
+        self._syn = syn
+        self._controls = controls
+
+    def reopen(self) -> None:
+        """Take the results so far for outdated."""
+        self._is_due = True
+        self._may_prove = True
+
+    def batch(self, count: int, *, controls: int = 0) -> Batch:
+        """Return so many probes through the node, and so many through controls."""
+        choice = self._controls
+        if self._control and self._control in choice and self._control_misses < SILENT:
+            choice = [self._control]
+        places = range(self._control_misses, self._control_misses + controls) if choice else ()
+        return Batch(self, [self._syn] * count, [choice[place % len(choice)] for place in places])
+
+    def repetition(self) -> Batch:
+        """Return the fewest probes that show whether the result still holds."""
+        return self.batch(1, controls=int(self.has_passed and self.misses > 0))
+
+    def follow_up(self) -> Batch | None:
+        """Return the probes that tell a lost packet from a failure; None if that is known."""
+        if self.has_passed and self.misses and not self.has_direct_return:
+            controls = self._missing_controls()
+            if controls or self.misses < SILENT:
+                return self.batch(max(SILENT - self.misses, 1), controls=controls)
+        return self.repetition() if self._is_due else None
+
+    def record(self, batch: Batch, replies: Sequence[Reply], *, sent_at: float) -> None:
+        """Take the replies to a batch."""
+        count = len(batch.through_node)
+        self._is_due = False
+        self.probed_at = sent_at
+        self._record_controls([*zip(batch.through_controls, replies[count:], strict=True)])
+        for reply in replies[:count]:
+            self._record_probe(reply)
+        if count == PROOF:
+            self._may_prove = False
+            has_control = replies[count:].count(Reply.PASSED) >= PROOF_CONTROL
+            self._has_proof = self.misses >= PROOF and has_control
+
+    def _missing_controls(self) -> int:
+        is_passing = self._control is not None and not self._control_misses
+        if is_passing or not self._controls:
+            return 0
+        missing = (total - self._control_misses for total in CONTROL_STEPS)
+        return next((count for count in missing if count > 0), 0)
+
+    def _record_controls(self, results: list[tuple[Syn, Reply]]) -> None:
+        passed = next((syn for syn, reply in results if reply is Reply.PASSED), None)
+        if passed:
+            self._control = passed
+            self._control_misses = 0
+            self.has_direct_return |= (passed, Reply.ELSEWHERE) in results
+            return
+        self._control_misses += len(results)
+        if self._control_misses >= CONTROL_STEPS[-1]:
+            self._drop_control()
+
+    def _record_probe(self, reply: Reply) -> None:
+        self._latest.append(reply)
+        if reply is not Reply.PASSED:
+            self.passes = 0
+            self.misses += 1
+            self.failing_since = min(self.failing_since, self.probed_at)
+            self.is_steady &= 2 * self.recent_misses < STEADY
+            return
+        self.passes += 1
+        self.misses = 0
+        self.failing_since = inf
+        self.has_passed = True
+        self.is_steady |= self.passes >= STEADY
+        # A node without proxy rules routes the SYN to another node, but then none passes.
+        self.has_direct_return = Reply.ELSEWHERE in self._latest
+        self._control_misses = 0
+        self._drop_control()
+
+    def _drop_control(self) -> None:
+        self._control = None
+        self._has_proof = False

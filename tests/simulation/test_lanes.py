@@ -1,0 +1,240 @@
+"""The forwarding check tells a broken lane from one Service's trouble."""
+
+import pytest
+from tests.support.forwarding_world import FAULTS, World, settled
+from tests.support.repetitions import IS_LONG
+
+from ferrolb.model import FaultCause, ProbeOutcome
+
+pytestmark = pytest.mark.parametrize("seed", range(20 if IS_LONG else 1))
+
+ALL = ("n1", "n2", "n3")
+
+
+def on_n1(world, *homes, **fields):
+    """Add a Service whose address is on n1."""
+    while world.owners[(app := world.add(*homes, **fields)).ip] != "n1":
+        app.homes, app.port = ("n2",), 0  # it remains as one more bystander
+    return app
+
+
+def settle(world):
+    world.run(12 + 4 * world.random.random())
+    world.moves.clear()
+
+
+def outcomes(world, name):
+    probers = (node for node in world.nodes.values() if node.name != name)
+    return {node.check.by_pool()[name, "p"] for node in probers}
+
+
+class TestAHealthyCluster:
+    @pytest.mark.parametrize("lag_s", [3, 15])
+    def test_gets_and_loses_source_ranges_node_by_node(self, seed, lag_s):
+        world = World(3, seed=seed)
+        app = on_n1(world, *ALL)
+        settle(world)
+        for app.has_ranges, order in ((True, ALL), (False, ALL[::-1])):
+            world.update()
+            for name in order:
+                app.filtered_by ^= {name}
+                world.run(lag_s)
+        assert (world.moves, world.ever_named) == ({}, set())
+
+    def test_has_no_node_accused_once_a_filter_has_reached_all(self, seed):
+        world = World(3, seed=seed)
+        app = on_n1(world, *ALL)
+        settle(world)
+        app.filtered_by = {"n1"}
+        world.run(15)
+        assert world.named().keys() == {"n1"}
+        app.filtered_by = set(ALL)
+        world.run(4)
+        assert not world.named()
+
+    def test_keeps_other_addresses_when_one_team_closes_its_pods(self, seed):
+        world = World(3, seed=seed)
+        closed = on_n1(world, "n2", "n3")
+        on_n1(world, "n2", port=0)
+        on_n1(world, *ALL, is_local=True)
+        on_n1(world, *ALL, namespace="shop")
+        settle(world)
+        closed.isolated_on = set(ALL)
+        world.run(40)
+        assert world.moves.keys() <= {closed.ip}
+
+    def test_samples_another_namespace_beside_many_services_of_one(self, seed):
+        world = World(3, seed=seed)
+        world.add("n2", "n3", count=20)
+        closed = [*world.apps.values()]
+        world.run(5)
+        world.add("n2", "n3", namespace="shop")
+        settle(world)
+        for app in closed:
+            app.isolated_on = set(ALL)
+        world.run(40)
+        assert (world.moves, world.ever_named) == ({}, set())
+
+    def test_sends_few_probes_after_a_pod_has_crashed(self, seed):
+        world = World(3, seed=seed)
+        app = on_n1(world, *ALL, is_local=True)
+        world.add("n2", count=100)
+        settle(world)
+        world.queries.clear()
+        app.hung = {"n1"}
+        world.run(60)
+        assert max(world.queries.values()) <= 100
+        assert (world.moves, world.ever_named) == ({}, set())
+
+    def test_with_direct_server_return_keeps_a_node_that_has_few_pods(self, seed):
+        world = World(3, seed=seed)
+        world.has_direct_return = True
+        app = on_n1(world, *ALL)
+        settle(world)
+        app.homes += 50 * ("n2", "n3")
+        world.run(200)
+        assert (world.moves, world.ever_named) == ({}, set())
+
+    @pytest.mark.parametrize("loss", [0, 0.05])
+    @pytest.mark.parametrize("sign", ["no-forwarding", "no-overlay"])
+    def test_refutes_a_false_sign_for_services_without_probes_too(self, seed, sign, loss):
+        world = World(3, seed=seed)
+        world.add("n2")
+        on_n1(world, *ALL, port=0)
+        settle(world)
+        for node in world.nodes.values():
+            node.loss = loss
+        world.nodes["n1"].faults.add(f"seemingly {sign}")
+        world.run(120)
+        assert (world.moves, world.ever_named) == ({}, set())
+
+
+class TestABrokenNode:
+    def test_is_found_although_other_nodes_answer_its_probes(self, seed):
+        world, app, owner = settled(seed, 3)
+        world.has_bgp = True
+        for moves in (1, 3):
+            owner.faults.add("no-rules")
+            world.run(9)
+            assert world.moves == {app.ip: moves}
+            owner.faults.clear()
+            world.run(70)
+
+    def test_with_a_stopped_proxy_keeps_only_the_unchanged_service(self, seed):
+        world = World(2, seed=seed)
+        changed, unchanged = on_n1(world, "n2"), on_n1(world, "n2")
+        settle(world)
+        world.nodes["n1"].faults |= {"no-proxy", changed.ip}
+        world.run(9)
+        assert (world.owners[changed.ip], world.owners[unchanged.ip]) == ("n2", "n1")
+        assert world.named() == {"n1": {FaultCause.PROXY}}
+
+    def test_loses_a_local_ingress_beside_cluster_services_but_no_udp_service(self, seed):
+        world = World(3, seed=seed)
+        ingress, web = on_n1(world, *ALL, is_local=True), on_n1(world, "n2")
+        on_n1(world, "n2", port=0)
+        settle(world)
+        world.nodes["n1"].faults.add("no-rules")
+        world.run(9)
+        assert world.moves == {ingress.ip: 1, web.ip: 1}
+
+    def test_with_only_local_services_is_not_known(self, seed):
+        world, _, owner = settled(seed, 3, pods=3, is_local=True)
+        owner.faults.add("no-rules")
+        world.run(30)
+        assert (world.moves, outcomes(world, owner.name)) == ({}, {ProbeOutcome.SILENT})
+
+    @pytest.mark.parametrize("fault", FAULTS)
+    def test_with_every_kind_of_lane_is_left_in_time(self, seed, fault):
+        world = World(3, seed=seed)
+        for version in (4, 6):
+            for homes in (["n1"], ["n2"], ["n3"], ALL):
+                for namespace in "abc":
+                    world.add(*homes, version=version, namespace=namespace)
+        world.run(30)
+        settle(world)
+        world.nodes["n1"].faults.add(fault)
+        world.run(10)
+        remote = [ip for ip, app in world.apps.items() if "n1" not in app.homes]
+        assert "n1" not in map(world.owners.get, remote)
+        assert world.ever_named == {"n1"}
+
+    def test_is_found_after_the_sampled_services_have_failed_everywhere(self, seed):
+        world = World(3, seed=seed)
+        sampled = [world.add("n2") for _ in range(3)]
+        world.run(5)
+        app = on_n1(world, "n2")
+        for each in sampled:
+            each.hung = {"n2"}
+        world.run(30)
+        world.nodes["n1"].faults.add("no-rules")
+        world.run(10)
+        assert world.owners[app.ip] != "n1"
+
+    def test_that_reaches_only_its_own_pods_is_not_called_serving(self, seed):
+        world = World(3, seed=seed)
+        world.add(*ALL)
+        settle(world)
+        assert outcomes(world, "n3") == {ProbeOutcome.PASSING}
+        world.nodes["n3"].faults.add("no-tunnel")
+        world.run(20)
+        assert ProbeOutcome.PASSING not in outcomes(world, "n3")
+
+    def test_that_has_all_the_pods_is_no_control_for_the_others(self, seed):
+        world = World(3, seed=seed)
+        world.add("n3")
+        world.add("n1", port=0)
+        settle(world)
+        world.nodes["n3"].faults.add("no-tunnel")
+        world.run(30)
+        assert (world.ever_named, outcomes(world, "n3")) == (set(), {ProbeOutcome.INCOMPLETE})
+
+
+class TestAnOwnerWithoutASpeaker:
+    @pytest.mark.parametrize(("nodes", "pods", "after_s"), [(2, 1, 0), (3, 3, 20)])
+    @pytest.mark.parametrize("fault", FAULTS)
+    def test_loses_its_grace_when_it_stops_serving(self, seed, fault, nodes, pods, after_s):
+        world, _, owner = settled(seed, nodes, pods=pods)
+        world.stop(owner.name)
+        world.run(after_s)
+        owner.faults.add(fault)
+        world.run(2.5)
+        assert not world.deserted
+        world.run(3)
+        assert world.deserted == {owner.name}
+
+    def test_keeps_it_while_one_prober_gets_through(self, seed):
+        world, app, owner = settled(seed, 3)
+        app.refused = {app.homes[0]}
+        world.stop(owner.name)
+        world.run(60)
+        assert not world.deserted
+
+    def test_keeps_it_beside_an_application_that_failed_long_before(self, seed):
+        world, app, owner = settled(seed, 3)
+        app.hung = set(app.homes)
+        world.run(20)
+        world.stop(owner.name)
+        world.run(60)
+        assert not world.deserted
+
+    def test_keeps_it_while_the_check_only_reports(self, seed):
+        world, _, owner = settled(seed, 3, may_move=False)
+        world.stop(owner.name)
+        owner.faults.add("no-rules")
+        world.run(10)
+        assert not world.deserted
+
+
+@pytest.mark.parametrize(("fault", "served"), [("no-rules", 0), ("seemingly no-forwarding", 20)])
+def test_a_speaker_of_0_7_is_told_about_all_addresses_or_none(seed, fault, served):
+    world = World(3, seed=seed)
+    world.add("n2", count=20)
+    world.nodes["n1"].knows_lanes = False
+    world.start("n1")
+    settle(world)
+    world.nodes["n1"].faults.add(fault)
+    world.run(10)
+    [results] = world.nodes["n2"].check.findings.results
+    assert not results.failed
+    assert sum(ip in results.served for ip in world.apps) == served

@@ -87,7 +87,8 @@ class ProbedNode:
 
     def needs_turn(self, lane: Lane) -> bool:
         """Return False if all is well in a lane, and a longer one would show a fault as well."""
-        if not all(trial.is_steady for trial in self.samples[lane].trials):
+        own = self.samples[lane]
+        if not (own.is_cleared and all(trial.passes for trial in own.trials)):
             return True
         return not any(
             lane in sample.lane.shorter()
@@ -213,7 +214,7 @@ class ProbedNode:
         if trial.target.ip not in fault.addresses:
             return True
         if fault.cause is FaultCause.PROXY:  # its old rules may lead to some of today's Pods
-            return trial.is_steady
+            return trial.is_steady or not trial.recent_misses
         own_segments = self._ctx.segments_of(trial.target.interface)
         return not fault.segments or bool(fault.segments & own_segments)
 

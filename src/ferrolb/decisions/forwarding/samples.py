@@ -10,7 +10,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from ferrolb.decisions.forwarding.lanes import Path
-from ferrolb.decisions.forwarding.trials import SILENT, STEADY, Trial
+from ferrolb.decisions.forwarding.trials import CONTROL_TRIES, FIRST_CONTROLS, SILENT, STEADY, Trial
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -128,7 +128,9 @@ class Sample:
 
     def follow_ups(self) -> list[Batch]:
         """Return the probes for a round of a review."""
-        batches = {trial: trial.follow_up() for trial in self.trials}
+        witnesses = sum(trial.is_witness for trial in self.trials)
+        tries = CONTROL_TRIES // witnesses if witnesses and not self.is_passing else FIRST_CONTROLS
+        batches = {trial: trial.follow_up(control_tries=tries) for trial in self.trials}
         best = max(self.trials, key=lambda trial: trial.passes)
         if best.passes and not self.is_cleared:
             batches[best] = best.batch(STEADY - best.passes)

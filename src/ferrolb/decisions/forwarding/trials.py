@@ -20,8 +20,9 @@ STEADY: Final = 8
 SILENT: Final = 4
 """A Service is *silent* after so many failures in a row."""
 
-CONTROL_STEPS: Final = (2, 4, 12)
-"""Failing controls are probed up to each of these totals in turn. After the last, they fail too."""
+FIRST_CONTROLS: Final = 2
+CONTROL_TRIES: Final = 12
+"""After so many failures in a row, the controls fail too."""
 
 PROOF: Final = 32
 PROOF_CONTROL: Final = 10
@@ -126,10 +127,13 @@ class Trial:
         """Return the fewest probes that show whether the result still holds."""
         return self.batch(1, controls=int(self.has_passed and self.misses > 0))
 
-    def follow_up(self) -> Batch | None:
-        """Return the probes that tell a lost packet from a failure; None if that is known."""
+    def follow_up(self, *, control_tries: int = CONTROL_TRIES) -> Batch | None:
+        """Return the probes that tell a lost packet from a failure; None if that is known.
+
+        At most `control_tries` probes go into the search for a control that passes.
+        """
         if self.has_passed and self.misses and not self.has_direct_return:
-            controls = self._missing_controls()
+            controls = self._missing_controls(control_tries)
             if controls or self.misses < SILENT:
                 return self.batch(max(SILENT - self.misses, 1), controls=controls)
         return self.repetition() if self._is_due else None
@@ -147,11 +151,14 @@ class Trial:
             has_control = replies[count:].count(Reply.PASSED) >= PROOF_CONTROL
             self._has_proof = self.misses >= PROOF and has_control
 
-    def _missing_controls(self) -> int:
+    def _missing_controls(self, tries: int) -> int:
+        """Return how many probes the controls get next: few at first, since one usually passes."""
         is_passing = self._control is not None and not self._control_misses
         if is_passing or not self._controls:
             return 0
-        missing = (total - self._control_misses for total in CONTROL_STEPS)
+        limit = CONTROL_TRIES if self._control else tries
+        totals = (min(total, limit) for total in (FIRST_CONTROLS, SILENT, CONTROL_TRIES))
+        missing = (total - self._control_misses for total in totals)
         return next((count for count in missing if count > 0), 0)
 
     def _record_controls(self, results: list[tuple[Syn, Reply]]) -> None:
@@ -162,7 +169,7 @@ class Trial:
             self.has_direct_return |= (passed, Reply.ELSEWHERE) in results
             return
         self._control_misses += len(results)
-        if self._control_misses >= CONTROL_STEPS[-1]:
+        if self._control_misses >= CONTROL_TRIES:
             self._drop_control()
 
     def _record_probe(self, reply: Reply) -> None:

@@ -4,12 +4,13 @@ from functools import cache
 from pathlib import Path
 
 import pytest
-from tests.support.ownership.generator import story_at
+from tests.support.ownership.events import FILTERS
+from tests.support.ownership.generator import KINDS, story_at
 from tests.support.ownership.judge import Trial
 from tests.support.ownership.planted import FAULTS
 from tests.support.ownership.run import Harm, total
 from tests.support.ownership.shrinker import shrink
-from tests.support.ownership.stored import outcome, read
+from tests.support.ownership.stored import SEEDS, outcome, read
 from tests.support.ownership.story import parse_story
 
 MANUAL = Path(__file__).parents[2] / "docs" / "failover.md"
@@ -44,6 +45,29 @@ def test_an_exception_fails_as_listed_and_is_in_the_manual(stored):
     assert stored.faults
     assert outcome(Trial(stored.story)) == stored.figures
     assert f"| {stored.title} |" in MANUAL.read_text()
+
+
+def test_the_generated_stories_are_those_of_todays_generator():
+    stories = [each.story for each in read("generated")]
+    assert stories == [*map(story_at, SEEDS)], "see `make soak ARGS=--record`"
+
+
+def test_the_generated_stories_have_every_kind_of_event():
+    kinds = {step.kind for each in read("generated") for step in each.story.steps}
+    assert kinds >= {*KINDS, *FILTERS} - {"filter"}
+
+
+def test_a_speaker_that_never_starts_is_no_excuse():
+    with FAULTS["a speaker never starts"]:
+        assert "unserved" in Trial(parse_story("n6 n5; service a 10.20.128.131")).faults
+
+
+@pytest.mark.parametrize("fault", ["no-forwarding", "no-rules"])
+def test_the_plain_rule_has_the_forwarding_check_too(fault):
+    story = parse_story(f"n6 n5 n8 is_local=False; service a 10.20.128.131; at 0 {fault} n6")
+    plain = Trial(story).plain
+    assert all(each.machine.is_plain for each in plain.run.processes)
+    assert 0 < plain.harm.cached < 10
 
 
 def test_a_story_survives_being_written_down():

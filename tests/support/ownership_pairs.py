@@ -134,7 +134,7 @@ class Clients:
 
 def _works(node):
     process = node.process
-    is_running = process and process.has_decided and not (node.paused or process.is_leaving)
+    is_running = process and process.should_work
     return bool(is_running and node.is_reachable and not node.no_endpoint)
 
 

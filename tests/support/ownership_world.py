@@ -283,6 +283,8 @@ class World(Fabric):
                 )
                 process.failures[name] = _failures_of(node)
                 process.findings[name] = other.forwarding.findings
+                if self.setup.always_checks:  # it needs the interfaces, which travel with records
+                    process.machine.facts[name] = other.machine.facts[name]
         elif name in members:
             new = (self.now, self.random.uniform(1.0, 2.5))
             since, wait_s = process.unheard_since.setdefault(name, new)

@@ -37,8 +37,9 @@ class Trial:
 
     @cached_property
     def plain(self):
-        """The same story among speakers that keep no records, like MetalLB's."""
-        return Trial(replace(self.story, setup=replace(self.story.setup, protocol=0)))
+        """The same story with MetalLB's election and timing. The forwarding check stays."""
+        setup = replace(self.story.setup, protocol=0, always_checks=True)
+        return Trial(replace(self.story, setup=setup))
 
     @cached_property
     def faults(self):

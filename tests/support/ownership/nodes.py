@@ -47,6 +47,8 @@ class Setup:
     has_second_card: bool = False
     """The gossip and the API use another card than the clients, and that one never fails."""
     protocol: int = PROTOCOL
+    always_checks: bool = False
+    """Whether speakers of an older protocol have the forwarding check too, unlike real ones."""
     failover_s: float = 0.3
     grace_s: float = 60.0
     seed: int = 0

@@ -1,6 +1,7 @@
 """Faults to plant in the product, to see that the stored stories find them. Each is a patch."""
 
 from functools import partial
+from math import inf
 from unittest.mock import patch
 
 from tests.support.ownership.stored import read
@@ -58,6 +59,12 @@ def _only_owner_watched(real, ctx, ev, record, *args):
     return step
 
 
+def _without_records(real, machine, *, now):
+    machine._joined_at = machine._replica.enough_at = inf
+    machine._replica.is_complete = False
+    return real(machine, now=now)
+
+
 FAULTS = {
     "the owner consents to anyone": _around(rules, "consent", lambda real, *args: real(*args[:2])),
     "a successor takes without consent": _around(as_successor, "_ask", lambda *_: Owning()),
@@ -77,6 +84,7 @@ FAULTS = {
         as_successor, "_is_overdue", lambda real, *args: not args[-1].is_absent and real(*args)
     ),
     "a consent is not retracted": _ignoring(Channel, "retract", Consent),
+    "a speaker never starts": _around(Ownership, "take_actions", _without_records),
 }
 
 

@@ -45,6 +45,9 @@ from ferrolb.speaker.members.node_checks import CHECK_S, KUBELETS_S
 
 PASS_S = 0.0005
 
+START_S = 3.0
+"""So long after it has read the API, a speaker is expected to work, whether it says so or not."""
+
 
 class Process:
     """A speaker. It calls the machine as `speaker.program` and `speaker.members` do.
@@ -72,6 +75,7 @@ class Process:
         self.forwarding, self.findings = Forwarding(self, budget), {}
         self.api, self.api_heard_at = None, world.now
         self.ready_at = world.now + proxy_s
+        self.expected_at = inf
         self.makes_passes = self.has_decided = self.is_leaving = False
         self.is_starting = self.has_api = True
         self.queue, self.rechecks, self.backlog = {}, {}, []
@@ -81,12 +85,16 @@ class Process:
         self.tasks = {}
 
     @property
-    def is_working(self):
-        return self.has_decided and not (self.node.paused or self.is_leaving)
+    def should_work(self):
+        has_had_time = self.has_decided or self.world.now >= self.expected_at
+        return has_had_time and not (self.node.paused or self.is_leaving)
 
     @property
     def all_know_serving(self):
-        return all(member.protocol == PROTOCOL for member in self.members.values())
+        return all(self._has_check(member.protocol) for member in self.members.values())
+
+    def _has_check(self, protocol):
+        return protocol == PROTOCOL or self.world.setup.always_checks
 
     @property
     def answers_for(self):
@@ -143,6 +151,7 @@ class Process:
     def start(self):
         world, machine = self.world, self.machine
         yield from self._until(lambda: self.api)
+        self.expected_at = world.now + START_S
         yield from self._until(lambda: len(self.members) > 1, JOIN_PATIENCE_S)
         machine.on_joined(now=world.now)
         yield from self._until(lambda: machine.has_records)
@@ -159,7 +168,7 @@ class Process:
                     assert_never(step)
         self.has_decided = True
         self.spawn(self._follow_kubelets)
-        if self.node.protocol == PROTOCOL:
+        if self._has_check(self.node.protocol):
             self.spawn(self.forwarding.run)
 
     def _recall_owners(self):

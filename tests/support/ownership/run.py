@@ -94,7 +94,7 @@ class Run(World):
         return [
             each.node
             for each in self.processes
-            if each.is_working
+            if each.should_work
             and all(self.delivers(each.node.name, other) for other in self.api.groups[ip])
             and ip in each.api.groups
             and (each.node.name in each.api.endpoints.nodes or not self.setup.is_local)

@@ -17,11 +17,15 @@ from math import inf
 from pathlib import Path
 from typing import NamedTuple
 
+from tests.support.ownership.generator import story_at
 from tests.support.ownership.judge import Trial
 from tests.support.ownership.run import Harm, total
 from tests.support.ownership.story import Story, parse_story
 
 FOLDER = Path(__file__).parents[2] / "simulation" / "stories"
+
+SEEDS = range(200)
+"""The seeds of `generated.txt`."""
 
 
 class Stored(NamedTuple):
@@ -86,7 +90,11 @@ def read(name):
 def record(name):
     """Replace the figures in a file with today's; return their former and their new sums."""
     path, before = FOLDER / f"{name}.txt", total(each.harm for each in read(name))
-    parts = (line.partition(" => ") for line in path.read_text().splitlines())
+    lines = path.read_text().splitlines()
+    if name == "generated":
+        lines = [line for line in lines if line.startswith("#")]
+        lines += (f"{story_at(seed)} => " for seed in SEEDS)
+    parts = (line.partition(" => ") for line in lines)
     lines = [
         text + (arrow and arrow + outcome(Trial(parse_story(text)))) for text, arrow, _ in parts
     ]

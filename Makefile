@@ -42,8 +42,9 @@ LONG := FERROLB_TEST_PROFILE=long
 NODES = can-run-nodes envtest-build manifests $(IMAGE)
 
 # The parts of test-all, each with what it needs (scripts/run_parts.py).
-PARTS := manifests test-programs:go,nodes test test-simulation test-lab:go,lab test-tools test-ui:browser \
-  test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubernetes:go,nodes test-kubeadm:go,nodes
+# Those that need Kubernetes come last, and wait for what is left of its build.
+PARTS := manifests lab-programs:go +kubernetes-programs:go,nodes test test-simulation test-lab:go,lab test-tools \
+  test-ui:browser test-kernel-short:guest envtest:go test-nodes:go,nodes test-kubernetes:go,nodes test-kubeadm:go,nodes
 
 HELP := awk -f scripts/help.awk
 SUITES := $(shell sed -nE '/@ Long suites$$/,$$s/^test-([a-z0-9-]+):.*/\1/p' Makefile)
@@ -140,8 +141,12 @@ test-kubeadm: $(NODES) ### kubeadm makes a cluster as the manual says, and the n
 	scripts/build_nodes.sh kubeadm
 	@$(IN_VENV) FERROLB_IMAGE=$(IMAGE) $(BIN)/pytest -qsx -rsf tests/kubeadm/test_short.py $(ARGS)
 
-test-programs: setup envtest-build ### build or fetch every program of others that test-all needs, once (needs Go)
+test-programs: lab-programs kubernetes-programs ### build or fetch every program of others that test-all needs, once (needs Go)
+
+kubernetes-programs: envtest-build
 	scripts/build_nodes.sh agnhost network.test kubeadm
+
+lab-programs: setup
 	$(BIN)/python -m tests.peers.build
 	scripts/fetch_tool.sh helm3
 	scripts/fetch_tool.sh helm4

@@ -37,13 +37,16 @@ def test_a_long_suite_is_its_earlier_target_and_an_unknown_one_lists_them():
     [
         ("good", "1", 0, "== passed\ngood"),
         ("bad", "", 1, "== FAILED\nbad"),
+        ("+waiting", "1", 0, "waiting: in the background"),
+        ("+bad", "", 1, "== FAILED\nbad"),
         ("bad:go", "", 0, "== left out\nbad: needs Go"),
         ("bad:go", "1", 1, "== left out\nbad: needs Go"),
     ],
 )
 def test_no_part_stops_the_next(tmp_path, first, strict, status, ending):
     (tmp_path / "make").symlink_to(shutil.which("make"))
-    (tmp_path / "Makefile").write_text("good: ; :\nbad: ; exit 1\nlast: ; : >ran\n")
+    waiting = "waiting: ; until [ -e ran ]; do :; done"
+    (tmp_path / "Makefile").write_text(f"good: ; :\nbad: ; exit 1\nlast: ; : >ran\n{waiting}\n")
     argv = sys.executable, ROOT / "scripts/run_parts.py", first, "last"
     done = run(*argv, cwd=tmp_path, path=tmp_path, FERROLB_TEST_STRICT=strict)
     assert (done.returncode, (tmp_path / "ran").exists()) == (status, True)

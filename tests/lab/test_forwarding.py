@@ -15,6 +15,7 @@ from tests.support.lab_forwarding import (
     NODES,
     ask,
     busy_cores,
+    is_served,
     move_client_to_second_network,
     running,
     seconds_until_served,
@@ -25,8 +26,9 @@ from tests.support.lab_forwarding import (
 from tests.support.repetitions import IS_LONG
 
 from ferrolb.decisions.election import elect
+from ferrolb.decisions.forwarding.probed_node import UNSERVED_S
 from ferrolb.sandbox.envtest import find_binaries
-from ferrolb.sandbox.lab import ProxyKind
+from ferrolb.sandbox.lab import ProxyKind, holding
 
 long = pytest.mark.skipif(not IS_LONG, reason="takes minutes; make test-long SUITE=forwarding")
 
@@ -71,6 +73,17 @@ def test_probes_move_what_a_firewall_drops_and_the_commands_say_why(tmp_path):
         answer = ask(cluster, "explain", "node", "n1")
         assert (answer["code"], "firewall" in answer["do"][0]) == ("nodeNotServing", True)
         assert warnings(cluster).keys() == {"n1"}
+
+
+def test_an_owner_without_a_speaker_keeps_its_addresses_only_while_it_serves(tmp_path):
+    with serving(tmp_path, speaker_arguments=("--restart-grace=5m",)) as cluster:
+        wait_all_serving(cluster)
+        with holding(cluster.lab, IPV4, 5) as held:
+            cluster.lab.fault("stop", "n1")
+            time.sleep(UNSERVED_S + 2)  # a wrong verdict would come by then
+        assert held.broken == 0
+        seconds_until_served(cluster, "no-rules", "n1", IPV4, IPV6)
+        assert is_served(cluster, IPV4)
 
 
 @long

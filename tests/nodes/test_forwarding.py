@@ -49,6 +49,8 @@ def test_an_address_leaves_a_node_that_stops_serving(tmp_path, mode):
         move_client_to_second_network(cluster)
         cluster.lab.add_pod("web", "n2", labels={"app": "web"})
         cluster.apply(pool("main", f"{IP}/32"), advertisement(), web("web", IP))
+        returning = ("l2advertisements", "--all", "ferrolb.io/failback=immediate")
+        cluster.kubectl("annotate", "-n=metallb-system", *returning)
         for fault in ("no-forwarding", "forward-drop", "no-pod-routes", "no-vlan", "no-rules"):
             cluster.wait_status("web", "n1")
             wait_all_serving(cluster)

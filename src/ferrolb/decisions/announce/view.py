@@ -141,6 +141,11 @@ class Eligibility:
         return frozenset(self.candidates)
 
     @cached_property
+    def allowed(self) -> frozenset[NodeName]:
+        """The `candidates`, and the nodes that would be candidates if their speaker ran."""
+        return self.eligible.union(self.by_rule[NodeRule.NOT_A_MEMBER])
+
+    @cached_property
     def _without_endpoints(self) -> Sequence[NodeVerdict]:
         lacking = (NodeVerdict(node, NodeRule.NO_ENDPOINT) for node in self.candidates)
         return sorted((*self.excluded, *lacking), key=_NODE)

@@ -7,7 +7,7 @@ from ferrolb.decisions.forwarding.context import Peer
 from ferrolb.decisions.forwarding.jobs import HostQuery, Query, Syn
 from ferrolb.decisions.forwarding.lanes import Target
 from ferrolb.decisions.forwarding.reporting import cure_of, faults_to_relay, not_serving, symptom_of
-from ferrolb.decisions.forwarding.rollout import Rollout
+from ferrolb.decisions.forwarding.rollout import Rollout, arrivals
 from ferrolb.decisions.forwarding.signs import Sign
 
 __all__ = [
@@ -20,6 +20,7 @@ __all__ = [
     "Sign",
     "Syn",
     "Target",
+    "arrivals",
     "cure_of",
     "faults_to_relay",
     "not_serving",

@@ -27,6 +27,14 @@ POLL_S, SLOW_POLL_S, SLOW_AFTER_S = 0.025, 0.5, 60.0
 """The pause between two looks, and that for a Pod which drains for a long time."""
 
 
+def arrivals(before: Endpoints, after: Endpoints) -> frozenset[NodeName]:
+    """Return the nodes that have got a new Pod, while others were serving.
+
+    A Pod that was published although it was not ready is not new: the proxy has its rules.
+    """
+    return after.ready - (before.nodes - before.terminating) if before.nodes else frozenset()
+
+
 class Rollout:
     """One speaker's knowledge of a Service's arriving nodes, and of its own draining Pods."""
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.forwarding import Rollout
+from ferrolb.decisions.forwarding import Rollout, arrivals
 from ferrolb.model import Endpoints, ServiceKey
 from ferrolb.platform.net import health_at, is_listening
 
@@ -40,8 +40,7 @@ class Rollouts:
         service, node = self._shared.watches.services.get(key), self._shared.node
         if service is None or not service.is_local or node not in after.nodes:
             return
-        routed = before.nodes - before.terminating  # includes Pods that are published unready
-        arrived = after.ready - routed if before.nodes and service.health_port else ()
+        arrived = arrivals(before, after) if service.health_port else ()
         if key not in self._rollouts and (arrived or node in after.terminating):
             self._rollouts[key] = Rollout(node)
             self._begun.put_nowait(key)

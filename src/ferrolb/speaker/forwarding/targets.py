@@ -66,7 +66,7 @@ class Targets:
         rule = InterfaceRule()
         if pool not in view.routed_pools:
             advertisements = view.advertisements_of(pool, service.labels)
-            if not (nodes := view.eligibility(advertisements).eligible):
+            if not (nodes := view.eligibility(advertisements).allowed):
                 return
             # A node that may not announce must probe on the segment of those that may.
             rule = interfaces_of(

@@ -21,7 +21,7 @@ from ferrolb.decisions.election import (
     read_report,
     with_report,
 )
-from ferrolb.decisions.forwarding import Rollout
+from ferrolb.decisions.forwarding import Rollout, arrivals
 from ferrolb.model import AddressRanges, Fault, FaultCause, FaultStage
 
 IP = ip_address("10.20.30.7")
@@ -121,6 +121,13 @@ def test_a_new_pod_is_awaited_until_its_proxy_is_healthy(node, other, healthy_at
     assert A in rollout.arriving
     rollout.end_waits(endpoints, now=until + 0.01)
     assert A not in rollout.arriving
+
+
+def test_a_published_pod_that_becomes_ready_is_not_awaited():
+    unready = replace(ends(A, B), unready=frozenset({A}))
+    assert not arrivals(unready, ends(A, B))
+    assert arrivals(replace(unready, terminating=frozenset({A})), ends(A, B)) == {A}
+    assert arrivals(ends(B), ends(A, B)) == {A}
 
 
 def test_maintenance_sends_no_address_to_a_draining_pod():

@@ -3,7 +3,7 @@
 from math import inf
 
 import pytest
-from tests.support.announcing import ad
+from tests.support.announcing import ad, make_view
 
 from ferrolb.decisions.config import (
     FAILBACK,
@@ -56,6 +56,13 @@ def test_a_misspelt_name_is_reported_and_has_no_effect(key, meant):
     [remark] = stray_annotations("L2Advertisement", [key])
     assert (is_spread, is_in_subnet) == (False, False)
     assert f'did you mean "{meant}"?' in remark.message
+
+
+@pytest.mark.parametrize("annotations", [{}, {FAILBACK: "immediate"}])
+def test_a_written_failback_differs_from_the_default(annotations):
+    objects = AdvertisementObjects(l2_advertisements=[annotated(annotations)])
+    view = make_view(*parse_advertisements(objects, accepted=AcceptedAdvertisements()).defaults)
+    assert view.eligibility(view.advertisements_of_pool("p")).has_failback_rule is bool(annotations)
 
 
 def test_only_a_written_failback_evens_out_a_spread():

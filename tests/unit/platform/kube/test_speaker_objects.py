@@ -326,3 +326,21 @@ def _big_service(number):
 def test_two_thousand_services_and_slices_cost_little():
     assert _bytes_each(decode_endpoint_slice, _big_slice) < 1000
     assert _bytes_each(decode_announced_service, _big_service) < 1500
+
+
+@pytest.mark.parametrize(
+    ("ranges", "annotated", "is_restricted"),
+    [
+        (None, "", False),
+        (["192.0.2.0/24"], "", True),
+        (["0.0.0.0/0 ", "::/0"], "192.0.2.0/24", False),
+        ([], "::/0, 192.0.2.0/24", True),
+    ],
+)
+def test_source_ranges_come_from_the_spec_or_the_annotation(ranges, annotated, is_restricted):
+    annotations = {"service.beta.kubernetes.io/load-balancer-source-ranges": annotated}
+    service = {
+        "metadata": {"annotations": annotations},
+        "spec": {"loadBalancerSourceRanges": ranges},
+    }
+    assert decode_announced_service(encode(service)).has_source_ranges is is_restricted

@@ -49,7 +49,7 @@ ENTRIES = st.one_of(
     st.builds(Withdrawn, IPS),
     st.builds(Silent, NAMES),
     st.builds(Reached, NAMES),
-    st.builds(Stopped, NAMES),
+    st.builds(Stopped, NAMES, st.booleans()),
     st.builds(Ping),
 )
 

@@ -19,6 +19,7 @@ from ferrolb.model import (
     CONTROL_PLANE_TAINT,
     MAINTENANCE_ANNOTATION,
     PROBES_ANNOTATION,
+    SOURCE_RANGES_ANNOTATION,
     Annotation,
     Endpoints,
     Ingress,
@@ -421,9 +422,7 @@ class _AnnouncedAnnotations(msgspec.Struct, frozen=True, gc=False):
         default=None, name=Annotation.IP_ALLOCATED_FROM_POOL.stable
     )
     probes: str | None = msgspec.field(default=None, name=PROBES_ANNOTATION)
-    source_ranges: str | None = msgspec.field(
-        default=None, name="service.beta.kubernetes.io/load-balancer-source-ranges"
-    )
+    source_ranges: str | None = msgspec.field(default=None, name=SOURCE_RANGES_ANNOTATION)
 
     def to_mapping(self) -> dict[str, str]:
         """Return the annotations that are set, by their full names."""

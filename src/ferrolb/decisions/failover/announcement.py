@@ -62,6 +62,8 @@ class Announcement:
     # The results of the last evaluation
     answering: Announce | None = None
     stand_in: StandIn | None = None
+    listens_on: tuple[str, ...] = ()
+    """Where this node must hear clients' requests, because no speaker can stand in."""
     has_candidates: bool = False
     able_since: float = inf
     """Since when this node has been eligible and fit. The failback delay starts then."""

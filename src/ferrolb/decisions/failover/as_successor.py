@@ -83,6 +83,10 @@ def as_successor(
         verdict = replace(verdict, grace_end=-inf, reason=f"the gossip has never reached {owner}")
     if ev.now < verdict.grace_end and verdict.kernel is not Health.SILENT:
         announcement.stand_in = _stand_in(ctx, ev, record, election, verdict)
+    if owner not in ctx.replica.facts:
+        rule = interfaces_of(election.advertisements, ctx.node)
+        interfaces = ctx.own_interfaces.admitted(rule, *announcement.addresses)
+        announcement.listens_on = tuple(interface.name for interface in interfaces)
     if _is_overdue(ctx, ev, election, verdict):
         reason = f"{verdict.reason or f'{owner} does not consent'}, and may not keep the address"
         is_eligible = owner in election.verdict.order

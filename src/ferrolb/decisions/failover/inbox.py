@@ -47,6 +47,7 @@ if TYPE_CHECKING:
     from ferrolb.protocols.records import Entry
 
 _UNHEARD = "a client gets no answer of the stand-ins"
+_NO_STAND_IN = "no speaker can answer a waiting client in its name"
 
 
 class Inbox:
@@ -93,8 +94,11 @@ class Inbox:
             return None
         since = self._speakers.absent_since(owner)
         asked = self._requests.on_broadcast(ip, client, since=since, now=now)
-        if asked.is_unheard and self._speakers.end_grace(owner, _UNHEARD):
-            self._pending.decide_again(self._dependencies.users(Owner(owner)))
+        if asked.is_repeated and owner not in self._ctx.replica.facts:
+            # All speakers that knew its MAC addresses have restarted, so no answer will come.
+            self._end_grace(owner, _NO_STAND_IN)
+        elif asked.is_unheard:
+            self._end_grace(owner, _UNHEARD)
         if since < inf:
             return mac
         request = ClientRequest(interface, ip, client, client_mac)
@@ -108,6 +112,10 @@ class Inbox:
         for request in self._requests.take_overdue(now=now):
             if mac := self._stand_in(request.interface, request.ip)[1]:
                 self._pending.add(Answer(*request, mac))
+
+    def _end_grace(self, owner: NodeName, reason: str) -> None:
+        if self._speakers.end_grace(owner, reason):
+            self._pending.decide_again(self._dependencies.users(Owner(owner)))
 
     def _stand_in(self, interface: str, ip: IPAddress) -> tuple[NodeName | None, MacAddress | None]:
         """Return the node that should answer a request, and its MAC if this node may stand in."""

@@ -30,6 +30,7 @@ node takes over a dead owner's address.
 **3. Some node answers for each address.** A former owner answers until the new one has the record.
 Two stand-ins answer while the owner's speaker is absent; they also answer a repeated request if
 that speaker ignores a ping. If a client keeps asking despite their answers, the grace ends early.
+It ends at the first repetition if no speaker knows the owner's MAC address.
 Two nodes ping each owner. When it is failing, its next three successors ping it and each other.
 If the node that should take an address does not, the next one does (`turns`).
 
@@ -307,6 +308,8 @@ class Ownership:
                 return addresses, interfaces
             case Announcement(stand_in=stand_in) if stand_in is not None:
                 return stand_in.addresses, stand_in.macs
+            case Announcement(addresses=addresses, listens_on=interfaces) if interfaces:
+                return addresses, interfaces
             case _:
                 return (), ()
 
@@ -363,7 +366,9 @@ class Ownership:
             return decide(service, endpoints, view, node=self._node, now=now)
         if not self.has_records:
             return Withhold(reason=WithholdReason.NOT_OWNER)
-        group, announcement.stand_in = self._groups.of(announcement), None
+        group = self._groups.of(announcement)
+        announcement.stand_in = None
+        announcement.listens_on = ()
         announcement.may_be_announced |= service.allocated_from in view.routed_pools
         election_group = self._groups.election_of(group)
         ev = Evaluation(announcement, group, election_group, service, endpoints, view, now)

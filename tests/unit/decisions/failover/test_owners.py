@@ -111,3 +111,12 @@ def test_a_node_without_a_carrier_takes_nothing_and_knows_that_it_is_cut_off():
     world.run(20)
     announced = [d for d in owner.process.decisions.values() if isinstance(d, Announce)]
     assert [(d.addresses, d.is_cut_off) for d in announced] == [((ip,), True)]
+
+
+def test_a_speaker_that_cannot_stand_in_listens_for_the_clients_of_a_missing_owner():
+    """A switch or card that filters multicast would else hide their NDP requests."""
+    world, ip, (owner, other) = started(nodes=2, addresses=1)
+    world.strike(owner, "stopped")
+    world.strike(other, "stopped", 1.0)
+    world.run(5)
+    assert other.process.machine.overheard(world.services[0].key) == ((ip,), ("eth0",))

@@ -383,7 +383,7 @@ class Process:
             name="eth0",
             mac=node.mac,
             link_local=None if node.no_ndp else IPv6Address(b"\xfe\x80" + bytes(8) + node.mac),
-            ipv4=node.port.addresses[0].ip,
+            ipv4=next((own.ip for own in node.port.addresses if own.version == 4), None),
             has_arp=True,
             has_ndp=not node.no_ndp,
         )

@@ -151,10 +151,6 @@ class Cluster:
             if address := next((ip for ip in found if ip is not None and ip not in local), None):
                 yield EchoTarget(name, address)
 
-    def neighbour(self, interface: NodeInterface) -> EchoTarget | None:
-        """Return the first of the `neighbours`, or None."""
-        return next(self.neighbours(interface), None)
-
     def watches(self, owner: NodeName) -> bool:
         """Return whether this speaker is one of the two that monitor `owner` by ICMP echoes."""
         return len(self.watchers(owner)) < NEIGHBOURS

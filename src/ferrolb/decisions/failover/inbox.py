@@ -67,7 +67,7 @@ class Inbox:
 
     def on_client(self, interface: str, client: IPAddress, *, now: float) -> None:
         """Note a host that asks for an address, and so can show that this node is connected."""
-        if self._ctx.own_interfaces.on_client(interface, client):
+        if self._ctx.own_interfaces.on_client(interface, client, now=now):
             self._pending.must_review = True
         for owner in self._ctx.takeovers.on_client(interface, now=now):
             self._pending.decide_again(self._dependencies.users(Takeover(owner)))

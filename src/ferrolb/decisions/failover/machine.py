@@ -47,7 +47,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
-from itertools import islice, starmap
+from itertools import starmap
 from math import inf
 from typing import TYPE_CHECKING, Final, assert_never
 
@@ -86,6 +86,7 @@ from ferrolb.decisions.failover.evidence import Evidence
 from ferrolb.decisions.failover.first_use import FirstUse
 from ferrolb.decisions.failover.groups import Groups
 from ferrolb.decisions.failover.inbox import Inbox
+from ferrolb.decisions.failover.known_hosts import KnownHosts
 from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
 from ferrolb.decisions.failover.pending import Pending
 from ferrolb.decisions.failover.plain_rule import by_plain_rule
@@ -174,9 +175,10 @@ class Ownership:
         )
         self._speakers = Speakers(node, grace_s=grace_s, shortens_hangs=shortens_hangs)
         self._cluster: Cluster = Cluster(node, self._speakers, self._replica.facts, node_at=node_at)
-        self._own_interfaces = OwnInterfaces()
         self._watch = EchoMonitor(failover_s=failover_s)
-        self._prober = Prober(budget, addresses_of=self._addresses_of)
+        self._prober = Prober(budget, addresses_of=self._addresses_of, may_repeat=self._may_repeat)
+        self._hosts = KnownHosts(self._prober, neighbours=self._cluster.neighbours)
+        self._own_interfaces = OwnInterfaces(self._hosts)
         self._plan = Plan()
         self._pending = Pending()
         self._oldest = OldestProtocol(grace_s=grace_s)
@@ -185,7 +187,7 @@ class Ownership:
         self._takeovers = Takeovers(
             node,
             cluster=self._cluster,
-            own_interfaces=self._own_interfaces,
+            hosts=self._hosts,
             evidence=evidence,
             watch=self._watch,
             prober=self._prober,
@@ -293,8 +295,7 @@ class Ownership:
         own = self._own_interfaces.by_name.get(name)
         if own is None or (unless_beside and own.address_beside(unless_beside)):
             return []
-        nodes = (each.address for each in islice(self._cluster.neighbours(own), NEIGHBOURS))
-        return [ip for ip in nodes if ip is not None] + self._own_interfaces.witnesses(name)
+        return self._hosts.on_segment(own, nodes=NEIGHBOURS)
 
     def stand_in(self, key: ServiceKey) -> StandIn | None:
         """Return how this node answers ARP or NDP for a Service on its owner's behalf, or None."""
@@ -645,11 +646,7 @@ class Ownership:
         Also update the set of interfaces on which it must not answer or announce for now.
         """
         was_catching_up = self._own_interfaces.is_catching_up
-        targets = self._own_interfaces.pending_probes(
-            is_answered=lambda target: self._prober[target].answer is not None,
-            neighbour=self._cluster.neighbour,
-            now=now,
-        )
+        targets = self._own_interfaces.pending_probes(now=now)
         if self._own_interfaces.is_catching_up and not was_catching_up:
             self._replica.catch_up(self._peers, now=now)
         self._publish(is_returning=bool(targets) or self._own_interfaces.is_catching_up, now=now)
@@ -737,6 +734,10 @@ class Ownership:
     def _addresses_of(self, target: ProbeTarget) -> list[IPAddress]:
         users = (self._groups.announcements[key] for key in self._dependencies.users(target))
         return [each.address_of(target.stranger_version) for each in users]
+
+    def _may_repeat(self, target: ProbeTarget) -> bool:
+        interface = self._own_interfaces.by_name.get(target.interface)
+        return interface is not None and self._hosts.may_repeat(interface, target, now=self._now)
 
     def _begin(self, dependency: Dependency) -> None:
         match dependency:

@@ -1,4 +1,4 @@
-"""Tracks this node's interfaces, and the hosts to probe to test their connectivity.
+"""Tracks this node's interfaces, and whether those that have lost their carrier work again.
 
 A link that regains its carrier may not work yet: with spanning tree or LACP, the switch forwards
 only many seconds later. And other nodes may have taken over its addresses meanwhile. So an
@@ -13,13 +13,14 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.failover.dependencies import EchoTarget, ProbeTarget
 from ferrolb.model import is_virtual_router
 from ferrolb.protocols.records import answering_interfaces
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Iterable, Mapping
 
+    from ferrolb.decisions.failover.dependencies import EchoTarget, ProbeTarget
+    from ferrolb.decisions.failover.known_hosts import KnownHosts
     from ferrolb.model import InterfaceRule, IPAddress, MacAddress
     from ferrolb.protocols.records import NodeInterface
 
@@ -43,10 +44,9 @@ class OwnInterfaces:
     `now` is monotonic seconds.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, hosts: KnownHosts) -> None:
+        self._hosts = hosts
         self.by_name: dict[str, NodeInterface] = {}
-        self.gateways: Mapping[str, IPAddress] = {}
-        self._clients: dict[str, IPAddress] = {}  # the last that has asked through each
         self._lost: dict[str, MacAddress] = {}
         self._heard: set[str] = set()  # returned ones through which a client has asked
         self._returned_at: dict[str, float] = {}
@@ -64,10 +64,11 @@ class OwnInterfaces:
             self.published(),
             {interface.name: interface for interface in interfaces},
         )
-        self.gateways = gateways
+        self._hosts.gateways = gateways
+        replaced = set()
         for name in self._lost.keys() & self.by_name:
             if self._lost[name] != self.by_name[name].mac:  # a new one, which may lead elsewhere
-                self._clients.pop(name, None)
+                replaced.add(name)
             if not any(twin.name in connected for twin in self._twins(name)):
                 self._returned_at[name] = now
         lost = self._lost | {interface.name: interface.mac for interface in before}
@@ -77,19 +78,16 @@ class OwnInterfaces:
         self._returned_at = {
             name: at for name, at in sorted(self._returned_at.items()) if name in self.by_name
         }
-        self._clients = {
-            name: ip for name, ip in self._clients.items() if name in self.by_name or name in lost
-        }
+        self._hosts.keep_clients({*self.by_name, *lost} - replaced)
 
-    def on_client(self, interface: str, ip: IPAddress) -> bool:
+    def on_client(self, interface: str, ip: IPAddress, *, now: float) -> bool:
         """Remember the sender of an ARP or NDP request as a host to probe on this interface.
 
         Return True if it is the interface's first known client, or if the request proves that the
         interface is connected after regaining its carrier.
         """
-        is_first = interface not in self._clients
-        if is_first or ip != self.gateways.get(interface):
-            self._clients[interface] = ip
+        is_first = not self._hosts.has_client(interface)
+        self._hosts.on_client(interface, ip, now=now)
         if interface in self._returned_at:
             self._heard.add(interface)
         return is_first or interface in self._heard
@@ -109,7 +107,7 @@ class OwnInterfaces:
         return tuple(
             interface
             for interface in interfaces
-            if interface.addresses or interface.group or interface.name in self._clients
+            if interface.addresses or interface.group or self._hosts.has_client(interface.name)
         )
 
     def admitted(self, rule: InterfaceRule, *ips: IPAddress) -> list[NodeInterface]:
@@ -121,33 +119,15 @@ class OwnInterfaces:
         )
         return [*{interface.name: interface for interface in interfaces}.values()]
 
-    def witnesses(self, interface: str) -> list[IPAddress]:
-        """Return the hosts to probe to test an interface: its gateway, and its latest client."""
-        known = (self.gateways, self._clients)
-        return list({hosts[interface]: None for hosts in known if interface in hosts})
-
-    def pending_probes(
-        self,
-        *,
-        is_answered: Callable[[ProbeTarget], bool],
-        neighbour: Callable[[NodeInterface], EchoTarget | None],
-        now: float,
-    ) -> list[ProbeTarget | EchoTarget]:
-        """Return the probes that test whether interfaces are connected after regaining carrier.
-
-        An interface's gateway is probed if it has one. Otherwise its last client is, and, since
-        that client may be gone, also another node on its segment, which `neighbour` returns. That
-        node gets echoes too, because isolated ports pass no ARP between nodes.
-        """
+    def pending_probes(self, *, now: float) -> list[ProbeTarget | EchoTarget]:
+        """Return the probes that test whether interfaces are connected after regaining carrier."""
         targets: dict[str, list[ProbeTarget | EchoTarget]] = {}
         for name, since in self._returned_at.items():
             if name in self._heard or name != self._asker(name):
                 continue
-            other = None if name in self.gateways else neighbour(self.by_name[name])
-            hosts = (*self.witnesses(name)[:1], other and other.address)
-            asked = [ProbeTarget(name, host, since) for host in hosts if host]
-            if asked and now < since + RETURN_S and not any(map(is_answered, asked)):
-                targets[name] = [*asked, *filter(None, [other])]
+            inquiry = self._hosts.ask_gateway(self.by_name[name], since=since)
+            if inquiry.probes and not inquiry.is_answered and now < since + RETURN_S:
+                targets[name] = inquiry.probes
         self._heard.clear()
         self._muted_until = {name: at for name, at in self._muted_until.items() if now < at}
         self._muted_until |= dict.fromkeys(self._returned_at.keys() - targets, now + CATCH_UP_S)

@@ -58,14 +58,20 @@ class Prober:
     """Schedules repeated ARP or NDP probes, and keeps who replied. `now` is monotonic seconds."""
 
     def __init__(
-        self, budget: ArpBudget, *, addresses_of: Callable[[ProbeTarget], list[IPAddress]]
+        self,
+        budget: ArpBudget,
+        *,
+        addresses_of: Callable[[ProbeTarget], list[IPAddress]],
+        may_repeat: Callable[[ProbeTarget], bool],
     ) -> None:
         """Create an idle prober that sends within the rate limit `budget`.
 
         `addresses_of` returns the IP addresses to ask for in unicast probes to a MAC address.
+        `may_repeat` says whether a target that has timed out may get another probe now.
         """
         self._budget = budget
         self._addresses_of = addresses_of
+        self._may_repeat = may_repeat
         self._results: dict[ProbeTarget, ProbeResult] = {}
         self._by_subject: dict[ProbeTarget, dict[ProbeTarget, None]] = {}  # without their times
         self._due: DueQueue[ProbeTarget] = DueQueue()
@@ -139,6 +145,9 @@ class Prober:
                     self._due.set(target, now + REPEAT_S)
                 continue
             probe = self._probe(target, result)
+            if not (is_open or self._may_repeat(target)):
+                self._due.set(target, now + REPEAT_S)
+                continue
             if (later := self._wait_until(probe, now)) is None:
                 result.misses += 1
                 result.asked.add(probe.ip)

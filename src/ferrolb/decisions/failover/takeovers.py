@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.cluster import Cluster
     from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.evidence import Evidence
-    from ferrolb.decisions.failover.own_interfaces import OwnInterfaces
+    from ferrolb.decisions.failover.known_hosts import KnownHosts
     from ferrolb.decisions.failover.prober import Prober
     from ferrolb.decisions.failover.watch import EchoMonitor
     from ferrolb.model import NodeName
@@ -96,7 +96,7 @@ class Takeovers:
         node: NodeName,
         *,
         cluster: Cluster,
-        own_interfaces: OwnInterfaces,
+        hosts: KnownHosts,
         evidence: Evidence,
         watch: EchoMonitor,
         prober: Prober,
@@ -104,7 +104,7 @@ class Takeovers:
         self._node = node
         self._cluster = cluster
         self._evidence = evidence
-        self._own_interfaces = own_interfaces
+        self._hosts = hosts
         self._watch = watch
         self._prober = prober
         self._checks: dict[NodeName, _Checks] = {}
@@ -198,9 +198,8 @@ class Takeovers:
         """Probe gateways and clients, and ping other nodes, to show that this one is connected."""
         checks, evidence, both = self._checks[owner], self._evidence, {self._node, owner}
         names = [interface.name for interface in interfaces]
-        hosts = ((name, host) for name in names for host in self._own_interfaces.witnesses(name))
-        probed = [ProbeTarget(name, host, checks.since) for name, host in hosts]
-        if any(self._prober[target].answer for target in probed):
+        inquiry = self._hosts.ask_any(interfaces, since=checks.since)
+        if inquiry.is_answered:
             self._on_witness(owner, ev.now)
             return
         others = evidence.working() - both
@@ -209,15 +208,14 @@ class Takeovers:
         pinged = [*islice((each for each in targets if each.node in others), WITNESSES)]
         # These nodes may be shutting down, so only an answer means something.
         unsure = set() if is_segment_alone else evidence.restarting(now=ev.now) - both
-        ev.dependencies += (*probed, *pinged, *map(EchoTarget, sorted(unsure)[:WITNESSES]))
-        failed = [not self._prober[target].is_pending for target in probed]
-        failed += (self._watch.health(target) is not Health.ANSWERING for target in pinged)
+        ev.dependencies += (*inquiry.probes, *pinged, *map(EchoTarget, sorted(unsure)[:WITNESSES]))
+        may_answer = inquiry.is_pending or Health.ANSWERING in map(self._watch.health, pinged)
         lost = ((evidence.silent - unsure) | evidence.unheard(now=ev.now)) - both
         checks.interfaces = checks.interfaces.union(names)
         checks.pinged = checks.pinged.union(pinged)
-        checks.counts_any_echo |= not (is_segment_alone and (probed or pinged))
-        checks.was_cut_off |= bool(failed or lost) and all(failed)
-        checks.knows_others |= bool(pinged or lost or self._own_interfaces.gateways.keys() & names)
+        checks.counts_any_echo |= not (is_segment_alone and (inquiry.probes or pinged))
+        checks.was_cut_off |= bool(inquiry.probes or pinged or lost) and not may_answer
+        checks.knows_others |= bool(pinged or lost or self._hosts.gateways.keys() & names)
 
     def _on_witness(self, owner: NodeName, now: float) -> None:
         checks = self._checks[owner]

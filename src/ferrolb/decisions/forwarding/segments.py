@@ -1,6 +1,9 @@
 """Finds out whether this node is cut off from a segment, although its interface has a carrier.
 
 It is if no known host answers there any more, while another node reaches one of them.
+
+`failover.known_hosts` names the hosts. These requests never end, so none may be an ARP probe from
+0.0.0.0: an interface without an IPv4 address asks only IPv6 hosts.
 """
 
 from __future__ import annotations
@@ -60,6 +63,8 @@ class Segments:
         for known in (self._heard_at, self._best, self._misses, self.missed):
             for name in known.keys() - self._ctx.interfaces.keys():
                 del known[name]
+        for name in [name for name in self.missed if not self._hosts(name)]:
+            del self.missed[name]  # no answer could ever clear it
         self.cut_off &= self.missed.keys()
 
     def on_findings(self) -> None:
@@ -125,7 +130,8 @@ class Segments:
         """Ask for a host that another node misses, with growing pauses."""
         pause = 0
         while host in self._wanted and all(host.beside != each.beside for each in self.reached):
-            if any((yield self._within_budget(name, [host.ip]))) and host in self._wanted:
+            hosts = [host.ip] if self._can_ask(name, host.ip) else []
+            if any((yield self._within_budget(name, hosts))) and host in self._wanted:
                 self.reached.add(host)
             for _ in range(pause):
                 yield []
@@ -133,7 +139,11 @@ class Segments:
 
     def _hosts(self, name: str) -> list[IPAddress]:
         hosts = (ip for ip in (self._best.get(name), *self._hosts_of(name)) if ip is not None)
-        return [*dict.fromkeys(hosts)][:MAX_HOSTS]
+        return [ip for ip in dict.fromkeys(hosts) if self._can_ask(name, ip)][:MAX_HOSTS]
+
+    def _can_ask(self, name: str, host: IPAddress) -> bool:
+        interface = self._ctx.interfaces.get(name)  # one without an address may be unlisted
+        return interface.has_sender_for(host) if interface else host.version == 6
 
     def _within_budget(self, name: str, hosts: list[IPAddress]) -> list[Query]:
         """Return the requests that the ARP rate limit allows. A takeover's probes go first."""

@@ -47,6 +47,13 @@ class NodeInterface:
         """Return the node's own address in the subnet of `ip`; None if it has none."""
         return next((own.ip for own in self.addresses if ip in own.network), None)
 
+    def has_sender_for(self, host: IPAddress) -> bool:
+        """Return whether a request for a host has a sender's IP, and so is no ARP probe.
+
+        NDP uses the link-local address.
+        """
+        return host.version == 6 or any(own.version == 4 for own in self.addresses)
+
 
 def answering_interfaces(
     interfaces: Iterable[NodeInterface], rule: InterfaceRule, ip: IPAddress

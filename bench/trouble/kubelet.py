@@ -1,25 +1,37 @@
-"""A script that answers at the ports of kubelet and service proxy, until its input ends."""
+"""A script that answers at the ports of kubelet and service proxy, until its input ends.
+
+Each line of input is the HTTP status of the following answers.
+"""
 
 import select
 import socket
 import sys
 import threading
 from contextlib import suppress
+from http import HTTPStatus
 
 
-def _answer(connection: socket.socket) -> None:
+def _answer(connection: socket.socket, status: HTTPStatus) -> None:
     with connection, suppress(OSError):
         if connection.recv(4096):
-            connection.sendall(b"HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n")
+            head = f"HTTP/1.0 {status.value} {status.phrase}\r\nContent-Length: 0\r\n\r\n"
+            connection.sendall(head.encode())
 
 
 def _main() -> None:
     listeners = [socket.create_server(("", port)) for port in (10250, 10256)]
     sys.stdout.write("ready\n")
     sys.stdout.flush()
-    while sys.stdin not in (readable := select.select([sys.stdin, *listeners], [], [])[0]):
-        for listener in readable:
-            threading.Thread(target=_answer, args=listener.accept()[:1], daemon=True).start()
+    status = HTTPStatus.OK
+    while True:
+        for readable in select.select([sys.stdin, *listeners], [], [])[0]:
+            if readable is not sys.stdin:
+                connection, _ = readable.accept()
+                threading.Thread(target=_answer, args=(connection, status), daemon=True).start()
+            elif line := sys.stdin.readline():
+                status = HTTPStatus(int(line))
+            else:
+                return
 
 
 if __name__ == "__main__":

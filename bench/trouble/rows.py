@@ -3,13 +3,14 @@
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from http import HTTPStatus
 from typing import Final
 
 from bench.trouble.scene import ALL, NEXT, OWNER, THIRD, Scene
 
 WATCH_S: Final = 20.0
 _NOTICED_S: Final = 10.0
-"""For the gossip to draw its conclusions from a firewall."""
+"""For the speakers to draw their conclusions from a firewall."""
 _GOSSIP_UDP: Final = "udp dport 7946"
 _GOSSIP_TCP: Final = "tcp dport 7946"
 _ICMP: Final = "meta l4proto icmp"
@@ -115,6 +116,34 @@ def _broken_standby(scene: Scene) -> None:
     _stop_serving(scene, "forward-drop", NEXT)
     time.sleep(15)
     scene.power_off(OWNER)
+
+
+@_row("the Service gets source ranges, which reach the other nodes 3 s later")
+def _source_ranges(scene: Scene) -> None:
+    _nothing(scene)
+    scene.restrict_sources(NEXT, THIRD, lag_s=3)
+
+
+@_row("the Service has source ranges, and another team adds a NetworkPolicy")
+def _other_policy(scene: Scene) -> None:
+    scene.add_other_team(NEXT, THIRD)
+    _serve_restricted(scene)
+    scene.isolate_other_team()
+
+
+def _serve_restricted(scene: Scene) -> None:
+    scene.serve()
+    scene.restrict_sources()
+    time.sleep(_NOTICED_S)
+    scene.start_clients()
+
+
+@_row("the Service has source ranges, and a restarting proxy is unhealthy for 15 s")
+def _proxy_restart(scene: Scene) -> None:
+    _serve_restricted(scene)
+    scene.set_proxy_health(OWNER, HTTPStatus.SERVICE_UNAVAILABLE)
+    time.sleep(15)
+    scene.set_proxy_health(OWNER, HTTPStatus.OK)
 
 
 @_row("all speakers restart in turn")
@@ -302,13 +331,7 @@ def _raised_time(scene: Scene) -> None:
     _death(scene)
 
 
-@_row(
-    "`k3s-killall.sh` runs, and port 10250 is filtered",
-    watch_s=70,
-    cause="The firewall hides the stopped kubelet from the other speakers. The address stays "
-    "until the [restart grace](failover.md#when-only-the-speaker-is-absent) ends or the Node "
-    "becomes `NotReady`.",
-)
+@_row("`k3s-killall.sh` runs, and port 10250 is filtered")
 def _filtered_killall(scene: Scene) -> None:
     scene.drop("tcp dport 10250", *ALL)
     _killall(scene)

@@ -8,6 +8,8 @@ import sys
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from http import HTTPStatus
+from ipaddress import IPv4Network, collapse_addresses
 from pathlib import Path
 from typing import Final
 
@@ -21,6 +23,7 @@ from ferrolb.platform.kube import (
     ENDPOINT_SLICES,
     IP_ADDRESS_POOLS,
     L2_ADVERTISEMENTS,
+    NAMESPACES,
     NODES,
     PODS,
     SERVICE_L2_STATUSES,
@@ -46,6 +49,10 @@ _NEW_CLIENTS: Final = {f"new{n}": (SEGMENT[0][n], f"02:fe:00:00:01:{n:x}") for n
 _SETTLE_S: Final = 6.0
 """A new owner repeats its gratuitous ARP for 5 s, which would hide an outage."""
 _LABELS: Final = {"app": "web"}
+_OTHER_ADDRESS: Final = "192.168.100.14"
+"""Of another team's Service. `OWNER` wins its election too."""
+_OTHER_NAMESPACE: Final = "other"
+_OTHER_PORT: Final = 9000
 
 
 class Scene:
@@ -56,9 +63,10 @@ class Scene:
         self._nodes = {node.name: node for node in lab.status().nodes}
         self._scripts: dict[str, subprocess.Popen[bytes]] = {}  # by host
         self._pods: dict[str, str] = {}  # their addresses by node
+        self._other_pods: list[str] = []
 
     def prepare(self) -> None:
-        """Add the new clients and the pool."""
+        """Add the new clients, the pool and the other team's namespace."""
         links, neighbours = "", ""
         for name, (ip, mac) in _NEW_CLIENTS.items():
             links += f"link add {name} link {INTERFACE} address {mac} up type macvlan\n"
@@ -70,10 +78,16 @@ class Scene:
         self._run(CLIENT, "ip -batch -", links)
         for node in ALL:
             self._run(node, "ip -batch -", neighbours)
-        pool = pool_object() | {"spec": {"addresses": [f"{ADDRESS}/32"]}}
+        pool = pool_object() | {"spec": {"addresses": [f"{ADDRESS}-{_OTHER_ADDRESS}"]}}
         advertisement = advertisement_object()
         self._ask(lambda api: api.create(IP_ADDRESS_POOLS.path(POOL_NAMESPACE), pool))
         self._ask(lambda api: api.create(L2_ADVERTISEMENTS.path(POOL_NAMESPACE), advertisement))
+        namespace: JsonObject = {
+            "apiVersion": "v1",
+            "kind": "Namespace",
+            "metadata": {"name": _OTHER_NAMESPACE},
+        }
+        self._ask(lambda api: api.create(NAMESPACES.path(None), namespace))
 
     def reset(self) -> None:
         """Undo all that a row can do, and start new speakers, which remember nothing."""
@@ -84,6 +98,8 @@ class Scene:
                 self.lab.heal(fault.kind, fault.target)
         for node in list(self._pods):
             self.delete_pod(node)
+        while self._other_pods:
+            self.lab.delete_pod(self._other_pods.pop(), namespace=_OTHER_NAMESPACE)
         self._ask(_clear_objects)
         self._run(CLIENT, "ip neighbour flush all")
         for node in ALL:
@@ -120,6 +136,44 @@ class Scene:
 
     def add_service(self, *, is_local: bool = False) -> None:
         """Create the Service, and give it the address."""
+        self._add_service("default", ADDRESS, port=8080, is_local=is_local)
+
+    def add_other_team(self, *nodes: str) -> None:
+        """Create a Service that no client uses, with Pods on these nodes."""
+        for node in nodes:
+            self.lab.add_pod(
+                node, node, labels=_LABELS, ports=[_OTHER_PORT], namespace=_OTHER_NAMESPACE
+            )
+            self._other_pods.append(node)
+        self._add_service(_OTHER_NAMESPACE, _OTHER_ADDRESS, port=_OTHER_PORT, is_local=False)
+
+    def isolate_other_team(self) -> None:
+        """Do as a NetworkPolicy that denies all: a Pod gets only what its own node masquerades."""
+        self.drop(f"tcp dport {_OTHER_PORT} ct status & dnat == 0", *ALL)
+
+    def restrict_sources(self, *late_nodes: str, lag_s: float = 0.0) -> None:
+        """Give the Service source ranges that admit the clients, but not the nodes.
+
+        The lab's proxy writes all nodes' rules at once, so the late nodes lose theirs for a time.
+        """
+        clients = (self.lab.status().client_ipv4, *(ip for ip, _ in _NEW_CLIENTS.values()))
+        ranges = collapse_addresses(IPv4Network(ip) for ip in clients)
+        patch: JsonObject = {"spec": {"loadBalancerSourceRanges": [str(each) for each in ranges]}}
+        self._ask(lambda api: api.patch(SERVICES.path("default", "web"), patch))
+        chain = f"chain inet {TABLE} admit"
+        take_out = f"until nft list {chain}; do sleep 0.02; done; nft flush {chain}"
+        rules = {node: self._run(node, "sh", take_out) for node in late_nodes}
+        time.sleep(lag_s)
+        for node in late_nodes:
+            self._run(node, "nft -f -", rules[node])
+
+    def set_proxy_health(self, node: str, status: HTTPStatus) -> None:
+        """Choose what the proxy's health port answers. Its rules stay."""
+        if pipe := self._scripts[node].stdin:
+            pipe.write(b"%d\n" % status)
+            pipe.flush()
+
+    def _add_service(self, namespace: str, address: str, *, port: int, is_local: bool) -> None:
         service: JsonObject = {
             "apiVersion": "v1",
             "kind": "Service",
@@ -128,12 +182,12 @@ class Scene:
                 "type": "LoadBalancer",
                 "externalTrafficPolicy": "Local" if is_local else "Cluster",
                 "selector": {**_LABELS},
-                "ports": [{"port": 80, "targetPort": 8080}],
+                "ports": [{"port": 80, "targetPort": port}],
             },
         }
-        status: JsonObject = {"status": {"loadBalancer": {"ingress": [{"ip": ADDRESS}]}}}
-        self._ask(lambda api: api.create(SERVICES.path("default"), service))
-        self._ask(lambda api: api.patch(SERVICES.path("default", "web", "status"), status))
+        status: JsonObject = {"status": {"loadBalancer": {"ingress": [{"ip": address}]}}}
+        self._ask(lambda api: api.create(SERVICES.path(namespace), service))
+        self._ask(lambda api: api.patch(SERVICES.path(namespace, "web", "status"), status))
 
     def start_clients(self, connections: int = CONNECTIONS) -> None:
         """Begin to measure."""
@@ -245,7 +299,8 @@ class Scene:
 
 
 async def _clear_objects(api: ApiClient) -> None:
-    for path in (SERVICES.path("default", "web"), SERVICE_L2_STATUSES.path(POOL_NAMESPACE)):
+    services = (SERVICES.path(namespace, "web") for namespace in ("default", _OTHER_NAMESPACE))
+    for path in (*services, SERVICE_L2_STATUSES.path(POOL_NAMESPACE)):
         with suppress(NotFoundError):
             await api.delete(path)
     for node in ALL:

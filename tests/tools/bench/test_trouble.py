@@ -71,9 +71,10 @@ def test_a_run_resumes_and_new_code_repeats_only_ferrolbs_half(measure, monkeypa
 @pytest.mark.alone
 @pytest.mark.skipif(not IS_LONG, reason="left to the long profile: it takes 40 s")
 def test_clients_see_an_outage_and_the_next_row_in_that_lab_has_none():
+    flags = ("--forwarding-check=off",)  # or it would end the outage
     with closing(ReusedLab()) as lab:
         struck, control = (
-            lab.measure(replace(ROWS[name], watch_s=3), Product.FERROLB)
+            lab.measure(replace(ROWS[name], watch_s=3, flags=flags), Product.FERROLB)
             for name in ("filtered-killall", "nothing")
         )
     assert (struck.new.lasts, struck.cached.lasts, struck.broken) == (True, True, 10)

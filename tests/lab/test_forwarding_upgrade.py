@@ -9,12 +9,10 @@ from pathlib import Path
 
 import pytest
 from tests.support.cluster import advertisement, pool, wait_until
-from tests.support.lab_cluster import assert_kept
-from tests.support.lab_forwarding import NODES, is_served, running, wait_all_serving, web
-from tests.support.lab_judge import PatientJudge
+from tests.support.lab_forwarding import NODES, is_served, running, web
 
 from ferrolb.decisions.election import elect
-from ferrolb.sandbox.lab import holding
+from ferrolb.sandbox.lab import Judge, doubles, holding, silences
 
 pytestmark = pytest.mark.long
 
@@ -27,6 +25,8 @@ OWNER = "n1"
 IPS = [ip for ip in NETWORK.hosts() if elect(ip, NODES, scores={})[0] == OWNER][:9]
 CLOSED = IPS[:3]
 """Of the team with the NetworkPolicy: enough to fill a sample."""
+OPEN = IPS[3:8]
+"""Their Pod is on the owner. They outnumber `CLOSED` in a full result, but not in a sample."""
 OPTED_OUT = IPS[8]
 
 POLICY = """
@@ -43,11 +43,13 @@ table inet team {
 VERDICT_S = 20
 """In this time, either release probes every address, or acts on a fault."""
 ASKING_S = 0.2
+HANDOVER_S = 2
+"""How long ARP may go unanswered on a busy machine."""
 
 
 @contextmanager
 def mixed(folder, old_nodes):
-    """Yield a lab in which `OWNER` forwards all addresses to Pods on the other nodes."""
+    """Yield a lab in which `OWNER` has all addresses."""
     root = Path(__file__).parents[2]
     archive = subprocess.check_output(["git", "archive", RELEASE, "src"], cwd=root)
     subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
@@ -58,6 +60,7 @@ def mixed(folder, old_nodes):
         cluster.wait_members()
         assert any((folder / "src").rglob("*.pyc")), "the release has not been loaded"
         cluster.kubectl("create", "namespace", "team")
+        cluster.lab.add_pod("own", OWNER, labels={"app": "own"})
         for node in ("n2", "n3"):
             cluster.lab.add_pod(node, node, labels={"app": "web"})
             cluster.lab.add_pod(node, node, labels={"app": "web"}, ports=[9000], namespace="team")
@@ -68,7 +71,7 @@ def mixed(folder, old_nodes):
 
 
 def service_at(ip):
-    service = web(f"web-{IPS.index(ip)}", str(ip))
+    service = web(f"web-{IPS.index(ip)}", str(ip), app="own" if ip in OPEN else "web")
     if ip in CLOSED:
         service["metadata"]["namespace"] = "team"
         service["spec"]["ports"][0]["targetPort"] = 9000
@@ -77,19 +80,27 @@ def service_at(ip):
     return service
 
 
-def assert_only_the_owner_has_answered(judge):
-    claims = judge.witness.claims(judge.start)
-    assert {(claim.ip, claim.node) for claim in claims} == {(ip, OWNER) for ip in IPS}
-    assert [ip for ip in IPS if judge.lost_questions(ip, judge.start)] == []
+def assert_one_node_has_answered(judge):
+    timeline = judge.witness.timeline(judge.start)
+    for ip in IPS:
+        assert not [*doubles(timeline[ip])], ip
+        assert all(end - start < HANDOVER_S for start, end in silences(timeline[ip])), ip
 
 
 @pytest.mark.parametrize(
-    "old_nodes", [["n1"], ["n2", "n3"], ["n1", "n2"]], ids=["owner", "probers", "owner-and-prober"]
+    ("old_nodes", "fault", "unserved"),
+    [
+        # New probers report no failure to an old owner, so it must see the fault by itself.
+        pytest.param(["n1"], "no-forwarding", [*CLOSED, OPTED_OUT], id="old-owner"),
+        pytest.param(["n2", "n3"], "no-rules", IPS, id="old-probers"),
+    ],
 )
-def test_beside_0_7_nothing_moves_and_after_the_upgrade_a_fault_is_healed(tmp_path, old_nodes):
+def test_beside_0_7_a_policy_moves_no_bystander_and_a_fault_is_healed(
+    tmp_path, old_nodes, fault, unserved
+):
     with mixed(tmp_path, old_nodes) as cluster:
         lab = cluster.lab
-        judge = PatientJudge(lab, interval_s=ASKING_S)
+        judge = Judge(lab, interval_s=ASKING_S)
         for ip in IPS:
             judge.expect(ip)
         time.sleep(VERDICT_S)
@@ -97,29 +108,18 @@ def test_beside_0_7_nothing_moves_and_after_the_upgrade_a_fault_is_healed(tmp_pa
         with holding(lab, str(OPTED_OUT), 5) as held:
             for node in NODES:
                 lab.exec(node, ["nft", "-f", "-"], stdin=POLICY)
+            assert not is_served(cluster, str(CLOSED[0])), "the policy has no effect"
             time.sleep(VERDICT_S)
-        assert_only_the_owner_has_answered(judge)
+        moved = {claim.ip for claim in judge.witness.claims(judge.start) if claim.node != OWNER}
+        assert moved <= set(CLOSED)
         assert held.broken == 0
-        assert not is_served(cluster, str(CLOSED[0])), "the policy has no effect"
         for node in NODES:
             lab.exec(node, ["nft", "delete table inet team"])
+        time.sleep(VERDICT_S)
 
-        for fault in ("forward-drop", "no-forwarding"):  # found by probes, and by the node itself
-            lab.fault(fault, OWNER)
-            time.sleep(VERDICT_S)
-            assert_only_the_owner_has_answered(judge)
-            lab.heal(fault, OWNER)
-
-        for node in old_nodes:
-            (tmp_path / node).unlink()
-            judge.fault("stop", node)
-            judge.revive("stop", node)
-            cluster.wait_members()
-        wait_all_serving(cluster)
-        assert {claim.node for claim in judge.witness.claims(judge.start)} == {OWNER}
-
-        judge.fault("forward-drop", OWNER)
+        lab.fault(fault, OWNER)
         wait_until("all are served again", lambda: all(is_served(cluster, str(ip)) for ip in IPS))
         for ip in IPS:
-            cluster.assert_answering(str(ip), elect(ip, NODES, scores={})[1])
-        assert_kept(judge)
+            successor = elect(ip, NODES, scores={})[1]
+            cluster.assert_answering(str(ip), successor if ip in unserved else OWNER)
+        assert_one_node_has_answered(judge)

@@ -269,7 +269,7 @@ clean: ### remove everything that make made
 test-cgroups: can-run-nodes envtest-build ; @unshare --mount --net $(BIN)/python -m tests.nodes.static_pod ## one node with a static Pod, on the cgroups of this machine (as root)
 test-churn: setup ; @$(LONG) $(RUN_PYTEST) -s tests/lab/test_churn.py ## memory and metric series while 14,000 Services come and go (as root); SPEAKERS=1
 test-connections: $(NODES) ; @$(LONG) $(RUN_PYTEST) -s tests/nodes/test_{connections,placement,busy_rollouts}.py ## open connections through restarts, upgrades and reboots, in both modes of kube-proxy (as root)
-test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/{simulation,lab,nodes}/test_forwarding.py ## nodes that do not serve, rollouts beside MetalLB, and an hour of routine (as root); MINUTES=60
+test-forwarding: $(NODES) ; @$(LONG) FERROLB_TRIAL_MINUTES=$(MINUTES) $(RUN_PYTEST) -s tests/simulation/test_lanes.py tests/{simulation,lab,nodes}/test_forwarding*.py ## nodes that do not serve, rollouts beside MetalLB, and an hour of routine (as root); MINUTES=60
 test-healthy: setup envtest-build ; @$(LONG) FERROLB_TEST_API=real FERROLB_TRIAL_MINUTES=$(or $(MINUTES),30) FERROLB_TRIAL_SEED=$(SEED) $(RUN_PYTEST) -s -m long tests/envtest/test_healthy.py ## everyday changes in generated clusters harm no other Service (needs Go); MINUTES=30 SEED=1
 test-manifests: $(NODES) ; @$(LONG) $(RUN_PYTEST) tests/nodes/test_{manifests,bgp,bfd,from_frr_k8s,last_valid}.py ## MetalLB's manifests with our images, on real nodes (as root)
 test-network-managers: setup ; @$(RUN_PYTEST) tests/network_managers ## vip and a speaker beside systemd-networkd, NetworkManager and firewalld (as root on Debian)

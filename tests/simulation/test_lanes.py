@@ -108,6 +108,35 @@ class TestAHealthyCluster:
         world.run(120)
         assert (world.moves, world.ever_named) == ({}, set())
 
+    def test_moves_no_bystander_while_one_teams_troubles_overlap(self, seed):
+        world = World(3 + seed % 3, seed=seed)
+        random = world.random
+
+        def some_nodes(least):
+            return random.sample([*world.nodes], random.randint(least, len(world.nodes)))
+
+        def add(namespace, count):
+            kinds = ({}, {}, {"is_local": True}, {"port": 0}, {"is_sticky": True})
+            return [
+                world.add(*some_nodes(1), namespace=namespace, **kind)
+                for kind in random.choices(kinds, k=count)
+            ]
+
+        team = add("team", random.randint(1, 6))
+        add("others", random.randint(1, 4))
+        settle(world)
+        for _ in range(30):
+            app = random.choice(team)
+            trouble = random.choice(("hung", "filtered_by", "isolated_on", "refused", "homes"))
+            setattr(app, trouble, some_nodes(1) if trouble == "homes" else {*some_nodes(0)})
+            world.update()
+            world.run(random.choice((0.5, 3, 10)))
+        for app in team:
+            app.filtered_by = app.isolated_on = set()
+        world.run(15)
+        assert world.moves.keys() <= {app.ip for app in team}
+        assert not world.named()
+
 
 class TestABrokenNode:
     def test_is_found_although_other_nodes_answer_its_probes(self, seed):

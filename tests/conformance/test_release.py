@@ -46,9 +46,8 @@ def test_deletion_wakes_only_services_that_wait_for_its_address():
         make_pool("two", "10.0.2.1/32", auto_assign=False),
         make_pool("wide", auto_assign=False),
     )
+    w.apply(make_service("in-one"), make_service("in-two", pool="two"))
     w.apply(
-        make_service("in-one"),
-        make_service("in-two", pool="two"),
         make_service("wants-one", pool="one"),
         make_service("wants-two", pool="two"),
         make_service("wants-ip", ip="10.0.2.1"),

@@ -53,6 +53,7 @@ class MemoryApi:
     settings = ClientSettings()
 
     def __init__(self):
+        self.event_messages = set()
         self.objects = defaultdict(dict)
         """By plural, then by namespace and name."""
         self.version = 1
@@ -105,6 +106,7 @@ class MemoryApi:
     async def create(self, path, body):
         plural, namespace, _ = _parse(path)
         if plural == "events":
+            self.event_messages.add(body["message"])
             return b"{}"
         return self.put(plural, merge(body, {"metadata": {"namespace": namespace}}))
 

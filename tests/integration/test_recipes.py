@@ -8,3 +8,5 @@ def test_the_recipes_for_addresses(tmp_path):
     with running_cluster(tmp_path) as cluster:
         cluster.start_controller()
         Reader(cluster).follow("docs/recipes/addresses.md")
+        cluster.kubectl("delete", "service", "mail")
+        Reader(cluster).follow("docs/recipes/one-address.md")

@@ -156,9 +156,7 @@ class Reference:
         for key, (ips, theirs) in self.held.items():
             if key == claim.key or ip not in ips:
                 continue
-            if not claim.terms.sharing or claim.terms.group != theirs.group:
-                return False
-            if set(claim.terms.ports) & set(theirs.ports):
+            if not may_share(claim.terms, theirs):
                 return False
         return True
 
@@ -342,7 +340,8 @@ def status(service: Service) -> frozenset[object]:
 
 
 def may_share(one: Terms, two: Terms) -> bool:
-    return bool(one.sharing) and one.group == two.group and not {*one.ports} & {*two.ports}
+    is_alike = (one.sharing, one.backend) == (two.sharing, two.backend)
+    return bool(one.sharing) and is_alike and not {*one.ports} & {*two.ports}
 
 
 class Cluster(RuleBasedStateMachine):
@@ -508,7 +507,8 @@ class Cluster(RuleBasedStateMachine):
         known = {ip: name for name, pool in self.pools.pools.items() for ip in pool_addresses(pool)}
         covered = {ip for pool in self.pools.pools.values() for p in pool.prefixes for ip in p}
         if self.pools.is_frozen and not set(ips) <= covered:
-            return True
+            origin = service.allocated_from
+            return origin in self.pools.invalid or origin not in self.pools.pools
         owners = {known.get(ip) for ip in ips}  # type: ignore[arg-type]
         owner = owners.pop()
         if owners or owner is None or not is_compatible(self.pools.pools[owner], claim):

@@ -33,6 +33,10 @@ def any_service(rng, name, now):
     )
 
 
+def requested(service):
+    return {service.load_balancer_ip, *map(str, service.external_ips)}
+
+
 @pytest.mark.parametrize("seed", range(60))
 def test_other_namespaces_keep_their_addresses(seed):
     rng = Random(seed)
@@ -42,10 +46,14 @@ def test_other_namespaces_keep_their_addresses(seed):
         key = make_key(name := rng.choice(NAMES))
         before = {other: set(w.ips(str(other))) for other in w.services}
         if key in w.services and rng.random() < 0.3:
+            own = requested(w.services[key])
             w.delete(name).wait(4.9)
             sharing = {other.namespace for other, ips in before.items() if ips & before[key]}
             strangers = [other for other in w.services if other.namespace not in sharing]
-            assert not any(before[key] & set(w.ips(str(other))) for other in strangers)
+            for ip in before[key]:
+                takers = [w.services[other] for other in strangers if ip in w.ips(str(other))]
+                is_by_request = ip not in own and any(ip in requested(one) for one in takers)
+                assert is_by_request or not takers
         else:
             w.apply(any_service(rng, name, w.now))
         (w.restart() if rng.random() < 0.1 else w).wait(6).wait(6)

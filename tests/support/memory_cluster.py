@@ -67,7 +67,8 @@ class MemoryCluster:
 
     def apply(self, obj):
         """Replace an object: every earlier version was applied too, so nothing is merged."""
-        plural, meta = obj["kind"].lower() + "s", obj["metadata"]
+        plural = "communities" if obj["kind"] == "Community" else obj["kind"].lower() + "s"
+        meta = obj["metadata"]
         old = self.api.objects[plural].get((meta.get("namespace", ""), meta["name"]), {})
         mark = old.get("metadata", {}).get("annotations", {}).get(MARK)
         annotations = {LAST_APPLIED: json.dumps(obj), MARK: mark}

@@ -273,7 +273,7 @@ async def session_breaks(night):
 
 async def routes_are_no_longer_advertised(night):
     night.api.remove("bgpadvertisements", (OWN, "bgp"))
-    yield "router", "noAdvertisement", "shop/routed was withdrawn from BGP on n1, n2, n3", 2
+    yield "router", "noAdvertisement", "shop/routed was withdrawn from BGP on n1, n2, n3", 4.5
     night.configure()
 
 

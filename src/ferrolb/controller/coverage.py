@@ -86,7 +86,7 @@ class CoverageReporter:
             turn=turn,
         )
         self._has_work = self._warner.has_work
-        self._versions = InForce(L2_ADVERTISEMENT_KIND)
+        self._versions = InForce(L2_ADVERTISEMENT_KIND, POOL_KIND)
         self._nodes = NodeIndex(watches.nodes, with_readiness=False, on_change=self._reload)
         self._view = view
         self._pools = PoolSet()
@@ -183,11 +183,12 @@ class CoverageReporter:
             self._warner.forget_all()
             return
         objects = watches.configuration_objects()
-        accepted = self._versions.prepare(objects.by_ref(), watches.saved_versions()).layer2
-        config = objects.load_advertisements(accepted, nodes={})
+        accepted = self._versions.prepare(objects.by_ref(), watches.saved_versions())
+        pools = objects.load_pools(accepted.pools)
+        config = objects.load_advertisements(accepted.layer2, nodes={}, pools=pools)
         nodes = self._nodes.nodes(config.node_labels)
         config = config.for_nodes(nodes)
-        self._versions.commit(Accepted(layer2=config.accepted))
+        self._versions.commit(Accepted(pools.accepted, config.accepted))
         self._view = replace(
             self._view,
             pools=self._pools,

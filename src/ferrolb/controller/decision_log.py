@@ -214,6 +214,7 @@ def _request(service: Service, *, has_terms: bool) -> dict[str, object]:
         ports=has_terms and [(port.protocol, port.port) for port in terms.ports[:_MAX_PORTS]],
         sharing=has_terms and zlib.crc32(terms.sharing.encode()),
         backend=has_terms and zlib.crc32(terms.backend.encode()),
+        otherPods=has_terms and service.shares_with_other_pods,
     )
 
 

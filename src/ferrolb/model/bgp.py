@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from typing_extensions import override
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
     from ipaddress import IPv4Address
 
     from ferrolb.model.address import IPAddress, IPNetwork
@@ -168,6 +168,12 @@ class BgpAdvertisement:
     """Each text of `spec.communities` with its value, so that an alias can be looked up again."""
     exceptions: tuple[RangeLength, ...] = ()
     """The ranges to which it cannot apply as written; sorted and disjoint."""
+    dropped_pools: frozenset[PoolName] = field(default=frozenset(), compare=False)
+    """The pools that only earlier versions selected; their replacement may yet arrive."""
+
+    def with_pools(self, names: Iterable[PoolName]) -> BgpAdvertisement:
+        """Return a copy that names these pools."""
+        return replace(self, pools=frozenset(names))
 
     def selects(self, labels: Mapping[str, str]) -> bool:
         """Return whether it applies to a Service with these labels."""

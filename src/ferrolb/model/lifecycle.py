@@ -15,16 +15,20 @@ object without such a version has no effect, but an invalid pool's Services keep
 | an object, but not the last of its kind | speakers use it | `NEXT_DELETION_S` |
 | the last object of a kind | speakers use it | `LAST_DELETION_S` |
 | a CRD with its objects | speakers use them | a new object, plus `TAKEAWAY_DELAY_S` |
-| an address's L2Advertisement | it is announced | `ADVERTISEMENT_HOLD_S` |
+| an address's advertisement | it is announced | `ADVERTISEMENT_HOLD_S` |
 | an address's pool | its Service keeps it | `TAKEAWAY_DELAY_S` |
-| | it is announced on layer 2 | `HOLD_S` |
+| | it is announced | `HOLD_S` |
 | either of those two | the rules for its replies | `HOLD_S` plus `TOGETHER_S` |
+| a BGPPeer, but not the last | its native session | `PEER_HOLD_S` after the first row |
 | a BFDProfile or a community's alias | its value | no version in force names it |
 
 The first three rows decide what the caches hold (`platform.reconcile.Retention`). They have no
 delay for L2Advertisements, which the fourth row bridges. The rows on addresses also cover an edit
 that takes one away: the controller's allocator delays that, and a speaker's `View` has the replaced
-configuration (`decisions.announce.Former`) until it expires.
+configuration (`decisions.announce.Former`) until it expires. By BGP, the routes themselves are held
+(`decisions.announce.held_routes`).
+
+An advertisement also keeps a pool whose replacement is not in force: `decisions.config.leftovers`.
 """
 
 from __future__ import annotations
@@ -47,8 +51,11 @@ address is reachable for as long as the status shows it.
 """
 
 ADVERTISEMENT_HOLD_S: Final = 2.5
-"""Seconds for which a node still announces an address that has lost its L2Advertisement. A
+"""Seconds for which a node still announces an address that has lost its advertisement. A
 forced replace takes about a second; MetalLB's own test expects silence after five."""
+
+PEER_HOLD_S: Final = 2.0
+"""Seconds for which a deleted BGPPeer's session waits for the rest of a file to be applied."""
 
 TOGETHER_S: Final = 1.0
 """Former configurations that were replaced within this many seconds of each other expire together.

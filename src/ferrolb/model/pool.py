@@ -41,6 +41,8 @@ class ServiceAllocation:
     namespaces: frozenset[Namespace] | None
     service_selectors: tuple[LabelSelector, ...]
     """Any one of them must match the Service's labels; empty: no restriction."""
+    has_namespace_selectors: bool = False
+    """If so, `namespaces` is complete only in a program that reads the namespaces' labels."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -98,8 +100,10 @@ class PoolSet:
     """The pools in force by name, sorted."""
     invalid: frozenset[PoolName] = frozenset()
     """Pool objects that exist and are invalid; one with a last good version is in `pools` too."""
+    conflicting: frozenset[PoolName] = frozenset()
+    """The invalid pools whose only fault is a conflict; `withheld` has all their addresses."""
     withheld: tuple[Withheld, ...] = ()
-    """Addresses in pool objects that cannot be assigned; used only to explain refusals."""
+    """Addresses in pool objects that cannot be assigned."""
     is_incomplete: bool = False
     """Whether pools may be missing only because the IPAddressPool CRD was deleted."""
     reserved: Mapping[ServiceKey, Reserved] = field(default_factory=lambda: MappingProxyType({}))
@@ -117,11 +121,26 @@ class PoolSet:
 
     @property
     def is_frozen(self) -> bool:
-        """Whether Services keep addresses that are in no pool, since pools are invalid or missing.
+        """Whether Services may keep addresses that are in no pool, as pools are invalid or missing.
 
         Missing means that the IPAddressPool CRD was deleted. See rule C-17 in tests/rules.toml.
         """
         return bool(self.invalid) or self.is_incomplete
+
+    def freezes(self, ips: Iterable[IPAddress], *, origin: str | None) -> bool:
+        """Return whether these addresses, which are in no pool in force, may be an invalid pool's.
+
+        `origin` is the pool that they came from, if known. If it is gone, a pool that cannot be
+        read may be the same one under a new name.
+        """
+        if self.is_incomplete or origin in self.invalid or self.invalid_pool_of(ips):
+            return True
+        return origin not in self.pools and bool(self.invalid - self.conflicting)
+
+    def invalid_pool_of(self, ips: Iterable[IPAddress]) -> PoolName | None:
+        """Return an invalid pool that lists one of these addresses, or seems meant to."""
+        listing = (entry.pool for ip in ips for entry in self.withheld if ip in entry.prefix)
+        return next((name for name in listing if name in self.invalid), None)
 
     def exists(self, name: PoolName) -> bool:
         """Return whether a pool object of that name exists, valid or not."""

@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Final
 
 from typing_extensions import override
 
+from ferrolb.model.text import read_boolean
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from datetime import datetime
@@ -32,6 +34,9 @@ ADDRESSES_ANNOTATION: Final = "ferrolb.io/addresses"
 
 PROBES_ANNOTATION: Final = "ferrolb.io/forwarding-probes"
 """Any value but true exempts a Service from the probes of the forwarding check."""
+
+OTHER_PODS_ANNOTATION: Final = "ferrolb.io/share-with-other-pods"
+"""If true on all of them, Services share an address whatever their traffic policies and Pods."""
 
 ADDRESS_ASSIGNED: Final = "ferrolb.io/addressAssigned"
 """The type of the condition that says whether a Service has its address."""
@@ -164,6 +169,12 @@ class Service:
         if name.stable in self.annotations:
             return self.annotations[name.stable]
         return self.annotations.get(name.legacy, "")
+
+    @property
+    def shares_with_other_pods(self) -> bool:
+        """Whether the Service has a sharing key, and `OTHER_PODS_ANNOTATION` is true."""
+        text = self.annotations.get(OTHER_PODS_ANNOTATION)
+        return bool(text and read_boolean(text) and self.annotation(Annotation.ALLOW_SHARED_IP))
 
     @property
     def allocated_from(self) -> str | None:

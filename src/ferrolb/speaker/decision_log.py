@@ -287,6 +287,7 @@ def _describe_routes(
     is_partial = (
         is_giving_way(service, endpoints, view, node=node)  # depends on all other nodes' sessions
         or len(bgp.peers) > _MAX_PEERS
+        or (isinstance(decision, Advertise) and decision.held is not None)
         or fields.get("reason") == WithholdReason.CONFLICTING_ADVERTISEMENTS
     )
     matching = (

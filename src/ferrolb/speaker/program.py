@@ -362,8 +362,8 @@ class _Speaker:
         """Decide what this node announces for one Service, on layer 2 and by BGP."""
         if self._shared.life.is_leaving:
             return None
-        again = await self._layer2.services.reconcile(key)
-        self._bgp.reconcile(ServiceKey(*key), self._layer2.services.view)
+        for_layer2 = await self._layer2.services.reconcile(key)
+        for_bgp = self._bgp.reconcile(ServiceKey(*key), self._layer2.services.view)
         if self._connections is not None:
             self._connections.reconcile(ServiceKey(*key), self._layer2.services.view)
         self._replies.reconcile(ServiceKey(*key))
@@ -371,7 +371,8 @@ class _Speaker:
             self._shared.recorder.forget("Service", *key)
         if self._forwarding is not None:
             self._forwarding.reconcile(ServiceKey(*key), self._layer2.services.view)
-        return again
+        delays = filter(None, (for_layer2, for_bgp))
+        return min(delays, key=lambda again: again.delay_s, default=None)
 
     async def _configure(self, key: str) -> RequeueAfter | None:
         """Reload the changed configuration, and report it in the ConfigurationState."""

@@ -60,6 +60,7 @@ class Speaker:
             node=node,
             options=SpeakerOptions(namespace="metallb-system", node_name=node),
             client=self,
+            now=asyncio.get_running_loop().time,
             watches=self.watches,
             sharers=Sharers(lambda _: self.endpoints),
             recorder=self.recorder,

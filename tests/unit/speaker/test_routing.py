@@ -51,7 +51,9 @@ class Speaker:
             status_changed=self.statuses.append,
             is_resumed=lambda _key: False,
         )
+        self.now = 0.0
         shared = SimpleNamespace(
+            now=lambda: self.now,
             node=NODE,
             watches=SimpleNamespace(services=self.services),
             sharers=Sharers(endpoints.endpoints),
@@ -99,6 +101,10 @@ class Speaker:
             self.routes.reconcile(key, make_view())
         return [*self.said]
 
+    def wait(self, seconds: float) -> list[ServiceKey]:
+        self.now += seconds
+        return self.work()
+
     def announced(self) -> list[str]:
         return sorted({text for routes in self._sent.values() for text in written(routes)})
 
@@ -122,6 +128,13 @@ def test_a_service_that_is_no_load_balancer_any_more_is_withdrawn() -> None:
     assert not speaker.reports.delivery_of(WEB).peers
 
 
+def test_a_held_route_goes_at_once_with_its_service() -> None:
+    speaker = Speaker(bgp_ad())
+    speaker.configure()
+    speaker.set_service(WEB, kind="ClusterIP")
+    assert speaker.work() == [WEB]
+
+
 @pytest.mark.rule("B-10")
 def test_labels_of_services_and_selectors_decide_anew_at_each_change() -> None:
     speaker = Speaker(bgp_ad(serviceSelectors=[match(app="a")]))
@@ -131,6 +144,8 @@ def test_labels_of_services_and_selectors_decide_anew_at_each_change() -> None:
     assert speaker.announced() == ["10.20.30.7/32"]
     speaker.set_service(DNS, app="b")
     speaker.configure(bgp_ad(serviceSelectors=[match(app="b")]))
+    assert speaker.announced() == ["10.20.30.7/32", "10.20.30.8/32"]
+    speaker.wait(2.5)
     assert speaker.announced() == ["10.20.30.8/32"]
 
 
@@ -146,7 +161,8 @@ def test_an_advertisement_that_selects_no_node_withdraws_its_own_services_only()
     speaker.configure(*objects("1"), labels={"rack": "1"})
     assert speaker.announced() == ["10.20.30.7/32", "10.20.30.8/32"]
     speaker.configure(*objects("none"), labels={"rack": "1"})
-    assert speaker.said == [WEB]
+    assert speaker.wait(2) == []
+    assert speaker.wait(0.5) == [WEB]
     assert speaker.announced() == ["10.20.30.8/32"]
     speaker.configure(*objects("none"), labels={"rack": "none"})
     assert speaker.said == [WEB]

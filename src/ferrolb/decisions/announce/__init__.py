@@ -38,6 +38,7 @@ from ferrolb.decisions.announce.events import (
 )
 from ferrolb.decisions.announce.former import MAX_FORMER, Former, remember
 from ferrolb.decisions.announce.guests import guests_of, has_guest_pools
+from ferrolb.decisions.announce.held_peers import HeldPeers
 from ferrolb.decisions.announce.node_health import PodRoutes, Pods, Proxy, ProxyHistory
 from ferrolb.decisions.announce.other_nodes import OtherNodes, Sessions, is_routing, session_id
 from ferrolb.decisions.announce.outages import Outages
@@ -62,7 +63,7 @@ from ferrolb.decisions.announce.routes import (
     is_giving_way,
     routes_by_peer,
 )
-from ferrolb.decisions.announce.sharers import Joint, Sharers
+from ferrolb.decisions.announce.sharers import NO_JOINT_ELECTION, Joint, Sharers
 from ferrolb.decisions.announce.subnets import attached_nodes
 from ferrolb.decisions.announce.unannounced import (
     DELAY_S,
@@ -83,6 +84,7 @@ __all__ = [
     "HOLD_S",
     "IPVS_INTERFACE",
     "MAX_FORMER",
+    "NO_JOINT_ELECTION",
     "PROXY_WAIT_S",
     "TOLD_AT_ONCE",
     "Advertise",
@@ -92,6 +94,7 @@ __all__ = [
     "ElectionGroup",
     "Eligibility",
     "Former",
+    "HeldPeers",
     "Joint",
     "Judgement",
     "NodeRule",

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from ipaddress import ip_network
 from itertools import combinations, compress
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.announce.decision import Withhold, WithholdReason, unfit_reason
+from ferrolb.decisions.announce.held_routes import HeldRoutes, lost_routes
 from ferrolb.decisions.announce.other_nodes import OtherNodes, Outlet, reluctance
 from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.view import Hindrance
-from ferrolb.model import Route
+from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S, Route
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -45,9 +46,18 @@ class Advertise:
     They are not filtered by the address families that each peer's session has negotiated.
     """
     answers_ping: bool = False
+    peers: tuple[BgpPeer, ...] = field(default=(), compare=False, repr=False)
+    """The node's BGPPeers at the time of the decision."""
+    held: HeldRoutes | None = field(default=None, compare=False, repr=False)
+    """Those of `routes` that the configuration no longer gives."""
+
+    @property
+    def recheck_at(self) -> float | None:
+        """When to decide again, because a held route is due to be withdrawn."""
+        return None if self.held is None else min(self.held.ends.values())
 
 
-def decide_routes(
+def decide_routes(  # noqa: PLR0913 - three have a default
     service: Service | None,
     endpoints: Endpoints,
     view: View,
@@ -55,17 +65,45 @@ def decide_routes(
     *,
     node: NodeName,
     sessions: Sessions = MappingProxyType({}),
+    previous: Advertise | None = None,
+    now: float = 0.0,
 ) -> Advertise | Withhold:
     """Return the routes that `node` announces for a Service; None is a deleted Service.
 
     `bgp` is that node's configuration. Of several reasons against announcing, the first in
-    MetalLB's order is returned.
+    MetalLB's order is returned. Routes of the `previous` decision that only the configuration
+    takes away stay for some seconds.
     """
     if service is None:
         return Withhold(reason=WithholdReason.SERVICE_DELETED)
     unfit = unfit_reason(service, view)
     if unfit is not None:
         return Withhold(reason=unfit)
+    wanted = _configured(service, view, bgp)
+    if previous is not None:
+        wanted = _with_held(wanted, previous, addresses=addresses_of(service), bgp=bgp, now=now)
+    if isinstance(wanted, Withhold):
+        return wanted
+    if reason := _node_reason(view, node) or _endpoint_reason(service, endpoints, node):
+        return Withhold(reason=reason)
+    if not wanted.routes:
+        return Withhold(reason=WithholdReason.NO_PEER)
+    if not is_giving_way(service, endpoints, view, node=node):
+        return wanted
+    others = OtherNodes(
+        node=node,
+        service=service,
+        pool=wanted.pool,
+        endpoints=endpoints,
+        view=view,
+        bgp=bgp,
+        sessions=sessions,
+    )
+    return _give_way(wanted, others)
+
+
+def _configured(service: Service, view: View, bgp: BgpConfig) -> Advertise | Withhold:
+    """Return the routes that the configuration gives; they are empty if no BGPPeer takes them."""
     addresses = addresses_of(service)
     pool = view.pool_of(service, addresses)
     if pool is None:
@@ -80,31 +118,45 @@ def decide_routes(
         for advertisement in pool_advertisements
         if advertisement.selects(service.labels)
     )
-    reason = _advertisement_reason(pool_advertisements, matching, addresses)
-    reason = reason or _node_reason(view, node) or _endpoint_reason(service, endpoints, node)
-    if reason is not None:
+    if reason := _advertisement_reason(pool_advertisements, matching, addresses):
         return Withhold(reason=reason)
-    routes = _by_peer(matching, addresses, bgp.peers)
-    if not routes:
-        return Withhold(reason=WithholdReason.NO_PEER)
-    wanted = Advertise(
+    return Advertise(
         addresses=addresses,
         pool=pool,
-        routes=routes,
+        routes=_by_peer(matching, addresses, bgp.peers),
         answers_ping=any(advertisement.answers_ping for advertisement in matching),
+        peers=bgp.peers,
     )
-    if not is_giving_way(service, endpoints, view, node=node):
+
+
+def _with_held(
+    wanted: Advertise | Withhold,
+    previous: Advertise,
+    *,
+    addresses: tuple[IPAddress, ...],
+    bgp: BgpConfig,
+    now: float,
+) -> Advertise | Withhold:
+    """Add the routes that the configuration has just taken from addresses that remain."""
+    if wanted == previous:
         return wanted
-    others = OtherNodes(
-        node=node,
-        service=service,
-        pool=pool,
-        endpoints=endpoints,
-        view=view,
-        bgp=bgp,
-        sessions=sessions,
+    routes = wanted.routes if isinstance(wanted, Advertise) else {}
+    remaining = tuple(ip for ip in addresses if ip in previous.addresses)
+    lost = lost_routes(
+        {peer.endpoint: previous.routes.get(peer.name, ()) for peer in previous.peers},
+        routes,
+        peers=bgp.peers,
+        addresses=remaining,
     )
-    return _give_way(wanted, others)
+    lacks_pool = isinstance(wanted, Withhold) and wanted.reason is WithholdReason.IP_NOT_ALLOWED
+    hold_s = HOLD_S if lacks_pool else ADVERTISEMENT_HOLD_S
+    held = (previous.held or HeldRoutes()).renewed(lost, now=now, hold_s=hold_s)
+    if not held.routes:
+        return wanted
+    if isinstance(wanted, Withhold):
+        wanted = replace(previous, addresses=remaining, peers=bgp.peers)
+    completed = {name: (*routes.get(name, ()), *kept) for name, kept in held.routes.items()}
+    return replace(wanted, routes={**routes, **completed}, held=held)
 
 
 def is_giving_way(service: Service, endpoints: Endpoints, view: View, *, node: NodeName) -> bool:

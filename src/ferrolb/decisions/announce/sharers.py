@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from math import inf
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.announce.other_nodes import is_routing
 from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.ranking import is_shared
-from ferrolb.model import Endpoints, is_served, quote
+from ferrolb.model import OTHER_PODS_ANNOTATION, Endpoints, is_served, quote
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -21,6 +21,13 @@ if TYPE_CHECKING:
     from ferrolb.decisions.announce.view import View
     from ferrolb.decisions.config import BgpConfig
     from ferrolb.model import IPAddress, NodeName, Service, ServiceKey
+
+NO_JOINT_ELECTION: Final = (
+    "the speakers cannot elect a node jointly for the Services that share the address by "
+    f"{OTHER_PODS_ANNOTATION}, so traffic may reach nodes that drop it: all speakers need gossip "
+    "(memberlist), --failover-profile=fast, and FerroLB 0.7 or later"
+)
+"""What to tell the owner of a Service for which `Sharers.lacks_joint_election` is true."""
 
 
 class Joint(NamedTuple):
@@ -40,7 +47,7 @@ class Joint(NamedTuple):
             "no node that may announce has endpoints of all Services that share the address, so it "
             f"follows the oldest, {quote(self.overruled_by)}. With externalTrafficPolicy Local, "
             "nodes without an endpoint drop this Service's traffic: run the Pods on the same "
-            "nodes, or request another address"
+            "nodes by Pod affinity, or request another address"
         )
 
 
@@ -94,6 +101,12 @@ class Sharers:
         """Return the other Services whose endpoints can decide where this one is announced."""
         group = self._group_of(key) if key in self._services else None
         return group.keys - {key} if group and group.has_local else frozenset()
+
+    def lacks_joint_election(self, service: Service, view: View) -> bool:
+        """Return whether a Service shares with other Pods, but is announced by its own alone."""
+        if view.fitness.elects_for_sharers or not service.shares_with_other_pods:
+            return False
+        return bool(self.partners(service.key))
 
     def joint(self, service: Service, view: View, bgp: BgpConfig | None = None) -> Joint:
         """Return how to announce a Service: on layer 2, or by the BGP configuration `bgp`.

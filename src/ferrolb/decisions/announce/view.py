@@ -283,16 +283,28 @@ class View:
     def pool_of(self, service: Service, addresses: Sequence[IPAddress]) -> PoolName | None:
         """Return the pool of a Service's addresses; None if they are not from one of our pools.
 
-        While any pool is invalid, a Service keeps addresses that lie in no valid pool. Its
-        annotation `ip-allocated-from-pool` then names the pool (C-17 in tests/rules.toml).
+        After an edit, no one pool may have all addresses that the controller has assigned. They
+        are frozen if they may be an invalid pool's (C-17 in tests/rules.toml). Otherwise the pool
+        with most of them counts, until the controller has replaced the rest.
         """
         pool = self.index.pool_of(addresses)
-        if pool is not None and self._is_foreign(service, pool):
+        if pool is not None:
+            return None if self._is_foreign(service, pool) else pool
+        if not service.allocated_from:
             return None
-        if pool is not None or not self.pools.is_frozen:
-            return pool
-        marked = service.allocated_from
-        return PoolName(marked) if marked else None
+        homes = {ip: self.index.pool_of([ip]) for ip in addresses}
+        outside = [ip for ip in addresses if homes[ip] is None]
+        if outside and self.pools.freezes(outside, origin=service.allocated_from):
+            return self._frozen_pool(outside, origin=PoolName(service.allocated_from))
+        remaining = [home for home in homes.values() if home]
+        return max(remaining, key=remaining.count, default=None)
+
+    def _frozen_pool(self, ips: Sequence[IPAddress], *, origin: PoolName) -> PoolName:
+        """Return the invalid pool that lists frozen addresses, if advertised, or their origin."""
+        heir = None if origin in self.pools.invalid else self.pools.invalid_pool_of(ips)
+        if heir and (self.advertisements_of_pool(heir) or heir in self.routed_pools):
+            return heir
+        return origin
 
     def _is_foreign(self, service: Service, pool: PoolName) -> bool:
         """Return whether another load balancer must have assigned the Service's address.
@@ -303,8 +315,9 @@ class View:
         pin = self.pools.pools[pool].allocation
         if pin is None or service.allocated_from is not None or service.legacy_pool_mark:
             return False
-        # speakers do not resolve namespace selectors, so an empty set excludes nothing
-        if pin.namespaces and service.key.namespace not in pin.namespaces:
+        # speakers do not resolve namespace selectors, which may admit any namespace
+        admitted = None if pin.has_namespace_selectors else pin.namespaces
+        if admitted and service.key.namespace not in admitted:
             return True
         selectors = pin.service_selectors
         return bool(selectors) and not any(

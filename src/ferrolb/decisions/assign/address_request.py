@@ -118,6 +118,8 @@ def address_request_of(
         return request
     is_count_open = not request.ips and ADDRESS_COUNT_ANNOTATION not in service.annotations
     reserved = _reserved(service, pools, request.pool)
+    if reserved and (error := _reserved_for_another(service, request, pools)):
+        return AddressRequest(pool=request.pool, error=error, source=_source_of(service, request))
     if is_count_open and not reserved:
         reserved = _perhaps_reserved(service, pools, is_patient=is_patient)
     if not reserved:
@@ -133,6 +135,31 @@ def _reserved(service: Service, pools: PoolSet, wanted: PoolName | None) -> tupl
         return ()
     versions = [ip.version for ip in service.cluster_ips if not isinstance(ip, BadAddress)]
     return tuple(ip for ip in reserved.ips if ip.version in versions)
+
+
+def _reserved_for_another(service: Service, request: AddressRequest, pools: PoolSet) -> str:
+    """Return an error if a Service asks to exchange its reserved address for another Service's.
+
+    Giving up its own would help nobody: no other Service may have it.
+    """
+    own = pools.reserved[service.key].ips
+    shown = service.addresses_in_status
+    new = set(request.ips).difference(own, shown)
+    if not new or request.is_several or not any(ip in shown for ip in own):
+        return ""
+    for key, reserved in pools.reserved.items():
+        for ip in filter(new.__contains__, reserved.ips):
+            return (
+                f"the requested {quote(ip)} is reserved for {quote(key)}, so the Service keeps its "
+                f"own address: change {PoolRule.RESERVE} of pool {quote(reserved.pool)} too"
+            )
+    return ""
+
+
+def _source_of(service: Service, request: AddressRequest) -> str:
+    if service.load_balancer_ip:
+        return "spec.loadBalancerIP"
+    return request.source or service.annotation_name(Annotation.LOAD_BALANCER_IPS)
 
 
 def _perhaps_reserved(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -37,6 +38,8 @@ class RequestAllocator:
     allocator: Allocator
     pools: PoolSet
     situation: Situation
+    ignores_holdbacks: bool = False
+    """Judge as if the seconds were over for which a deleted Service's address is held back."""
 
     def allocate(self) -> tuple[AddressRule | None, Assigned | Refused]:
         """Allocate by the first rule that applies, and return that rule with its result.
@@ -79,11 +82,17 @@ class RequestAllocator:
         return Refused(verdict.reason, text, (verdict,), "correct it; the pool's events say how")
 
     def move_to_reservation(self) -> Assigned | None:
-        """Replace a new Service's automatic, unshared addresses by available reserved ones."""
+        """Replace a new Service's automatic addresses by available reserved ones.
+
+        It leaves a shared address only if the other Services do so too.
+        """
         claim, allocator = self.request.claim, self.allocator
         reserved, held = self.request.requested.reserved, allocator.allocations[claim.key].ips
-        spare = [ip for ip in held if ip not in reserved and len(allocator.holders(ip)) == 1]
-        with allocator.replacing(claim.key, spare):
+        spare = [ip for ip in held if ip not in reserved and self._do_sharers_move(ip)]
+        with ExitStack() as stack:
+            for ip in spare:
+                for key in allocator.holders(ip):
+                    stack.enter_context(allocator.replacing(key, [ip]))
             free = tuple(ip for ip in reserved if ip not in held and not self.refusal_of([ip]))
         if not free:
             return None
@@ -101,6 +110,10 @@ class RequestAllocator:
             given = self._allocate_with(_first_of_each(free))
         return given if isinstance(given, Assigned) else None
 
+    def _do_sharers_move(self, ip: IPAddress) -> bool:
+        sharers = self.allocator.holders(ip) - {self.request.claim.key}
+        return all(map(self.situation.moves_too, sharers))
+
     def _allocate_with(self, ips: tuple[IPAddress, ...]) -> Assigned | Refused:
         """Assign these addresses, and one of their pool for a required family that they lack."""
         if refused := self.refusal_of(ips):
@@ -111,16 +124,16 @@ class RequestAllocator:
         for other in self.renumbered():
             if other.version != ips[0].version and self.refusal_of((*ips, other)) is None:
                 return self.allocator.assign(claim, (*ips, other))
-        return self.allocator.assign_with_other_family(
-            claim, ips[0], avoids=self.situation.is_promised
-        )
+        return self.allocator.assign_with_other_family(claim, ips[0])
 
     def renumbered(self) -> list[IPAddress]:
         """Return the Service's IPv6 addresses under its pool's new prefix, if it may have them."""
         return [
             ip
             for ip in self.allocator.earmarked(self.request.claim.key)
-            if self.request.has_family_of(ip) and self.is_unused(ip) and not self.refusal_of([ip])
+            if self.request.has_family_of(ip)
+            and self._is_unclaimed(ip)
+            and not self.refusal_of([ip])
         ]
 
     def _allocate_renumbered(self) -> Assigned | None:
@@ -218,7 +231,7 @@ class RequestAllocator:
         return (
             self.allocator.rule_conflict(claim, new)
             or self.allocator.foreign_conflict(claim, ips)
-            or self.allocator.holdback_conflict(claim.key, new)
+            or self.allocator.holdback_conflict(claim.key, () if self.ignores_holdbacks else new)
         )
 
     def is_unused(self, ip: IPAddress) -> bool:
@@ -226,9 +239,14 @@ class RequestAllocator:
         key, allocator = self.request.claim.key, self.allocator
         return not (allocator.rightful_uses(key, ip) or allocator.is_earmarked_for_others(key, ip))
 
+    def _is_unclaimed(self, ip: IPAddress) -> bool:
+        """Return whether the address is unused, and no waiting Service is about to get it."""
+        is_promised = self.request.claim.is_promised
+        return self.is_unused(ip) and not (is_promised and is_promised(ip))
+
     def may_return_to(self, ip: IPAddress) -> bool:
         """Return whether the Service may take a former address without requesting it."""
-        return self.is_unused(ip) and not self.allocator.needs_request(self.request.claim, ip)
+        return self._is_unclaimed(ip) and not self.allocator.needs_request(self.request.claim, ip)
 
     def _explain_family(self) -> str:
         if self.request.claim.family == Family.DUAL:

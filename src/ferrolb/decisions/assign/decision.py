@@ -87,7 +87,9 @@ class Pass:
         pools: PoolSet,
         situation: Situation = NOTHING_SPECIAL,
     ) -> None:
-        self._request = request_of(service, pools, is_patient=situation.is_patient)
+        self._request = request_of(
+            service, pools, is_patient=situation.is_patient, is_promised=situation.is_promised
+        )
         self._allocator = allocator
         self._pools = pools
         self._situation = situation
@@ -260,11 +262,10 @@ class Pass:
     def _wanted(self, ips: tuple[IPAddress, ...]) -> tuple[IPAddress, ...]:
         """Return those of `ips` that still match what the Service requests.
 
-        While the pool configuration is invalid or incomplete, addresses outside all valid pools are
-        kept even if the Service now requests another address (C-17).
+        Frozen addresses are kept even if the Service now requests another address (C-17).
         """
         request = self._request
-        is_frozen = self._pools.is_frozen and self._allocator.is_uncovered(ips)
+        is_frozen = self._validator.is_frozen(ips)
         if is_frozen and not request.requested.is_several and request.may_hold_family_of(ips):
             return ips
         return request.still_wanted(ips)
@@ -366,9 +367,7 @@ class Pass:
         if filler.has_destined(version) and request.requested.has_room((), version):
             extra = filler.add_other_family()
         elif not request.requested.ips:
-            extra = self._allocator.allocate_another(
-                request.claim, version, avoids=self._situation.is_promised
-            )
+            extra = self._allocator.allocate_another(request.claim, version)
         if extra is None:
             return ()
         if isinstance(extra, Refused) and extra.reason != Reason.NO_ADDRESS_OF_FAMILY:

@@ -141,6 +141,7 @@ class Engine:
             if allocation.pool in changed or before.reserved.get(key) != pools.reserved.get(key)
         )
         changed |= {name for name in names if before.exists(name) != pools.exists(name)}
+        changed |= {entry.pool for entry in set(before.withheld) ^ set(pools.withheld)}
         concerned.update(
             key
             for key, known in self._known.items()
@@ -359,7 +360,7 @@ class Engine:
         manifest = self._manifests.pop(key, None)
         if held is not None:
             self._former.put(key, held.ips, manifest)
-            self._hold_back(key, [ip for ip in held.ips if ip in had])
+            self._hold_back(key, [ip for ip in held.ips if ip in had], manifest)
         self._newcomers.forget(key)
         self._load_balancers.discard(key)
         self._precedence.forget(key)
@@ -375,6 +376,8 @@ class Engine:
         self._allocator.set_leaving(key, ())
         self.cooling.add(key, had, now=self._now)
         concerned = self._allocator.set_foreign(key, ()) | self._promises.note(key, None)
+        for ip in filter(self._promises.is_promised, had):
+            self._allocator.holdbacks.yield_to_request(ip)
         return (self._woken() | concerned) - {key}
 
     def current_events(self, key: ServiceKey) -> tuple[EventNote, ...]:
@@ -433,22 +436,31 @@ class Engine:
 
     def _note_holder(self, service: Service) -> None:
         self._precedence.note(service)
-        if self.has_address(service.key):
-            self._manifests[service.key] = manifest_of(service)
+        if held := self._allocator.allocations.get(service.key):
+            self._manifests[service.key] = manifest_of(service, held.ips)
         else:
             self._manifests.pop(service.key, None)
 
     def _is_replaced(self, service: Service, pools: PoolSet) -> bool:
-        """Return whether a Service was deleted and created differently between two passes."""
+        """Return whether a Service was deleted and created between two passes, and starts anew.
+
+        It does if its manifest has changed, or if another Service waits for its address.
+        """
         before = self._manifests.get(service.key)
         if before is None or before.uid == service.uid or service.ingress:
             return False
-        return not before.is_kept_by(service, pools)
+        is_awaited = any(map(self._promises.is_requested, self._in_use(service.key)))
+        return is_awaited or not before.is_kept_by(service, pools)
 
-    def _hold_back(self, key: ServiceKey, ips: Iterable[IPAddress]) -> None:
+    def _hold_back(
+        self, key: ServiceKey, ips: Iterable[IPAddress], manifest: Manifest | None
+    ) -> None:
         until = self._now + self._takeaway_delay_s
+        requested = manifest.requested if manifest else ()
         for ip in ips if self._takeaway_delay_s else ():
-            self._allocator.holdbacks.add(ip, key, sharers=self.holders(ip), until=until)
+            self._allocator.holdbacks.add(
+                ip, key, sharers=self.holders(ip), until=until, was_requested=ip in requested
+            )
 
     def _holdback_s(self, key: ServiceKey, decision: Decision) -> float | None:
         """Return the seconds until a deleted Service's address opens to this waiting one."""
@@ -499,12 +511,22 @@ class Engine:
             former=() if has_changed else self._former.get(key) or self.cooling.of(key),
             follows_reservation=self._newcomers.follows_reservation(service, wall),
             older_speakers=self._older_speakers,
-            is_promised=partial(self._promises.withholds, key),
+            is_promised=partial(self._promises.withholds, key) if self._promises else None,
+            moves_too=partial(self._follows_reservation, wall=wall),
             unwritten=self._unconfirmed.get(key),
             written=self._written.get(key),
             reports_missing_pool=not is_unreported,
             namespace=self._namespace,
         )
+
+    def _follows_reservation(self, key: ServiceKey, *, wall: datetime | None) -> bool:
+        """Return whether a Service with a sharing key is new, and will move to a reservation."""
+        service = self._precedence.sharer(key)
+        if service is None or not self._newcomers.follows_reservation(service, wall):
+            return False
+        requested = address_request_of(service, self._pools)
+        lacks_reserved = any(key not in self.holders(ip) for ip in requested.reserved)
+        return lacks_reserved and not requested.ips
 
     def _look_again_s(self, key: ServiceKey, decision: Decision, now: float) -> float | None:
         """Return the seconds until the Service must be reconciled again; None if it need not.

@@ -121,10 +121,7 @@ class Filler:
         return given if isinstance(given, Refused) else None
 
     def _is_requested(self, ip: IPAddress) -> bool:
-        return (
-            ip in self.request_allocator.request.requested.ips
-            or self.request_allocator.situation.is_promised(ip)
-        )
+        return ip in self.request_allocator.request.requested.ips
 
     def _older_speakers(self, version: int) -> Refused | None:
         nodes = self.request_allocator.situation.older_speakers

@@ -12,6 +12,7 @@ from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
     ANNOTATION_PREFIXES,
+    OTHER_PODS_ANNOTATION,
     PROBES_ANNOTATION,
     Annotation,
     describe_classes,
@@ -19,6 +20,7 @@ from ferrolb.model import (
     parse_address,
     quote,
     quote_short,
+    read_boolean,
     served_classes,
 )
 
@@ -38,6 +40,7 @@ _OURS: Final = {
     "addresscount": ADDRESS_COUNT_ANNOTATION,
     "addresses": ADDRESSES_ANNOTATION,
     "forwardingprobes": PROBES_ANNOTATION,
+    "sharewithotherpods": OTHER_PODS_ANNOTATION,
 }
 
 _NAMES: Final = {
@@ -48,7 +51,12 @@ _NAMES: Final = {
 def ignored_annotations(service: Service, pool: PoolName | None) -> list[str]:
     """Return a sentence for each ignored annotation; `pool` is that of the Service's address."""
     unknown = filter(None, map(_explain_unknown, service.unknown_annotations))
-    return [*unknown, *_overridden(service), *_written_as_labels(service, pool)]
+    return [
+        *unknown,
+        *_overridden(service),
+        *_written_as_labels(service, pool),
+        *_ineffective_opt_in(service),
+    ]
 
 
 def explain_other_class(service: Service, lb_class: str) -> str | None:
@@ -104,6 +112,15 @@ def _explain_unknown(name: str) -> str:
     if own is None:
         return ""
     return f"{text}: remove it, or write one of {', '.join(own + known for known in _REQUESTS)}"
+
+
+def _ineffective_opt_in(service: Service) -> list[str]:
+    text = service.annotations.get(OTHER_PODS_ANNOTATION)
+    if text is None or service.shares_with_other_pods or read_boolean(text) is False:
+        return []
+    key = service.annotation_name(Annotation.ALLOW_SHARED_IP)
+    remedy = f"also set {key}" if read_boolean(text) else 'write "true" or "false"'
+    return [f"the annotation {OTHER_PODS_ANNOTATION} has no effect: {remedy}"]
 
 
 def _overridden(service: Service) -> list[str]:

@@ -64,6 +64,7 @@ def known_after(service: Service, decision: Decision) -> Known:
     if verdict.reason in (Reason.NOT_LOAD_BALANCER, Reason.NO_CLUSTER_IP):
         return NOTHING_KNOWN
     is_complete = verdict.is_assigned and lack is None and verdict.reason not in AS_MARKED
+    is_complete &= verdict.reason is not Reason.BAD_REQUEST
     return Known(
         wanted_pool=decision.wanted_pool,
         depends_on_config=not is_complete or bool(service.external_ips),

@@ -10,10 +10,10 @@ from ferrolb.decisions.ipam import claim_of, is_compatible
 from ferrolb.model import Annotation
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from ferrolb.decisions.ipam import Claim
-    from ferrolb.model import PoolName, PoolSet, Service
+    from ferrolb.model import IPAddress, PoolName, PoolSet, Service
 
 
 _MAX_LABELS: Final = 64
@@ -29,6 +29,8 @@ class Manifest(NamedTuple):
     labels: Mapping[str, str] | None
     """None if there are too many to remember; they then count as unchanged."""
     load_balancer_class: str
+    requested: tuple[IPAddress, ...] = ()
+    """Those of its addresses that it asks for itself."""
 
     def is_kept_by(self, service: Service, pools: PoolSet) -> bool:
         """Return whether a Service has the same sharing key, requests and matching pools.
@@ -45,10 +47,14 @@ class Manifest(NamedTuple):
         return _matching(before, pools) == _matching(claim, pools)
 
 
-def manifest_of(service: Service) -> Manifest:
-    """Return what to remember of a Service's manifest."""
+def manifest_of(service: Service, held: Sequence[IPAddress] = ()) -> Manifest:
+    """Return what to remember of the manifest of a Service that holds these addresses."""
+    named = address_request_of(service).ips or service.external_ips
+    requested = tuple(ip for ip in held if ip in named)
     labels = service.labels if len(service.labels) <= _MAX_LABELS else None
-    return Manifest(service.uid, _wishes(service), labels, service.load_balancer_class or "")
+    return Manifest(
+        service.uid, _wishes(service), labels, service.load_balancer_class or "", requested
+    )
 
 
 def _wishes(service: Service) -> int:

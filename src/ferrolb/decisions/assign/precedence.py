@@ -58,6 +58,10 @@ class Precedence:
         """Forget a deleted Service."""
         self._sharers.pop(key, None)
 
+    def sharer(self, key: ServiceKey) -> Service | None:
+        """Return a Service that holds an address and has a sharing key."""
+        return self._sharers[key].service if key in self._sharers else None
+
     def displace_for(self, service: Service, pools: PoolSet) -> frozenset[ServiceKey]:
         """Make the addresses of those provisional that must yield to a Service; return them."""
         key, allocator = service.key, self._allocator

@@ -2,6 +2,7 @@
 
 Reconciling the Services with such requests first is not enough. They too may need automatically
 chosen addresses, such as one of a second IP family, and could take what the next one requests.
+A deleted Service's address is also held back from other namespaces for some seconds.
 """
 
 from __future__ import annotations
@@ -30,6 +31,9 @@ class Promises:
         # for each requester: the Services that have passed over an address for its sake
         self._passed_over: dict[ServiceKey, dict[IPAddress, set[ServiceKey]]] = {}
 
+    def __bool__(self) -> bool:
+        return bool(self._open)
+
     def note(self, key: ServiceKey, service: Service | None) -> frozenset[ServiceKey]:
         """Reserve the specific addresses that a Service requests; None removes its reservation.
 
@@ -56,6 +60,14 @@ class Promises:
         """Return whether the Service requests specific IPs, and lacked one at its last `note`."""
         return key in self._open and bool(address_request_of(self._open[key][0], self.pools).ips)
 
+    def is_requested(self, ip: IPAddress) -> bool:
+        """Return whether a Service lacks this address and asks for it, with or without a right."""
+        return ip in self._by_address
+
+    def is_promised(self, ip: IPAddress) -> bool:
+        """Return whether a waiting Service requests this address and may have it."""
+        return any(self._would_get(key, ip) for key in self._by_address.get(ip, ()))
+
     def withholds(self, chooser: ServiceKey, ip: IPAddress) -> bool:
         """Return whether an address is reserved for a Service other than `chooser`.
 
@@ -71,5 +83,7 @@ class Promises:
         if key not in self._open or self._allocator.is_user(key, ip):
             return False
         request = request_of(self._open[key][0], self.pools)
-        allocator = RequestAllocator(request, self._allocator, self.pools, NOTHING_SPECIAL)
+        allocator = RequestAllocator(
+            request, self._allocator, self.pools, NOTHING_SPECIAL, ignores_holdbacks=True
+        )
         return not request.lacks_cluster_ip and allocator.would_give(ip)

@@ -10,7 +10,7 @@ from ferrolb.decisions.ipam import claim_of
 from ferrolb.model import BadAddress, Family, IPFamilyPolicy, families_of, family_of
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ferrolb.decisions.assign.address_request import AddressRequest
     from ferrolb.decisions.ipam import Claim
@@ -69,13 +69,19 @@ class Request:
 
 
 def request_of(
-    service: Service, pools: PoolSet | None = None, *, is_patient: bool = False
+    service: Service,
+    pools: PoolSet | None = None,
+    *,
+    is_patient: bool = False,
+    is_promised: Callable[[IPAddress], bool] | None = None,
 ) -> Request:
     """Parse a Service's IP families, requested addresses and status for address assignment."""
     claim, requested = claim_of(service), address_request_of(service, pools, is_patient=is_patient)
+    if requested.is_several or is_promised:
+        claim = replace(claim, takes_several=requested.is_several, is_promised=is_promised)
     return Request(
         service=service,
-        claim=replace(claim, takes_several=True) if requested.is_several else claim,
+        claim=claim,
         requested=requested,
         status=service.addresses_in_status,
     )

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ferrolb.model import IPAddress, NodeName, PoolName
+    from ferrolb.model import IPAddress, NodeName, PoolName, ServiceKey
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,6 +30,8 @@ class Situation:
     """
     follows_reservation: bool = False
     """The Service is so new that a reservation still replaces the address chosen for it."""
+    moves_too: Callable[[ServiceKey], bool] = frozenset[object]().__contains__
+    """Returns whether a Service that shares its address is also about to follow a reservation."""
     unwritten: frozenset[IPAddress] = frozenset()
     """Addresses that were assigned to the Service and are not in its status yet."""
     written: Mapping[IPAddress, int] = field(default_factory=lambda: MappingProxyType({}))
@@ -39,10 +41,10 @@ class Situation:
     `kubectl apply` may be about to create the pool."""
     older_speakers: frozenset[NodeName] = frozenset()
     """Nodes whose speakers cannot announce several addresses of one family for a Service."""
-    is_promised: Callable[[IPAddress], bool] = frozenset[object]().__contains__
+    is_promised: Callable[[IPAddress], bool] | None = None
     """Returns whether an address should be left free for another Service that requests it.
 
-    That Service gets the address when it is next reconciled.
+    That Service gets the address when it is next reconciled. None if no Service waits for one.
     """
     namespace: str = ""
     """The namespace of the IPAddressPools, for advice in Events on how to fix a failed assignment.

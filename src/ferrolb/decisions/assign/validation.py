@@ -61,14 +61,21 @@ class Validator:
         addresses = addresses_in(ips)
         checked = allocator.check(request.claim, addresses)
         if isinstance(checked, Refused):
-            is_frozen = self.pools.is_frozen and allocator.is_uncovered(addresses)
-            if checked.reason != Reason.NOT_IN_POOL or not is_frozen:
+            if checked.reason != Reason.NOT_IN_POOL or not self.is_frozen(addresses):
                 return Illegal(checked)
             conflict = allocator.conflict(request.claim, addresses)
             return Legal(None) if conflict is None else Illegal(conflict)
         if self.was_written_first_elsewhere(addresses):
             return Illegal(allocator.foreign_conflict(request.claim, addresses))
         return Legal(checked) if self._suits_request(checked, addresses) else Illegal()
+
+    def is_frozen(self, ips: Sequence[IPAddress]) -> bool:
+        """Return whether one of the addresses is in no pool, but may be an invalid pool's."""
+        if not self.pools.is_frozen:
+            return False
+        outside = [ip for ip in ips if self.allocator.is_uncovered([ip])]
+        origin = self.request.service.allocated_from
+        return bool(outside) and self.pools.freezes(outside, origin=origin)
 
     def legal_parts(self, ips: Sequence[IPAddress]) -> list[tuple[IPAddress, ...]]:
         """Return the addresses that the Service may keep and still wants, grouped by pool.
@@ -93,6 +100,8 @@ class Validator:
     def _suits_request(self, pool: PoolName, ips: Sequence[IPAddress]) -> bool:
         requested = self.request.requested
         is_elsewhere = requested.pool in self.pools.pools and requested.pool != pool
+        # the requested pool may be about to take the addresses over from a leftover one
+        is_elsewhere = is_elsewhere and requested.pool != self.pools.invalid_pool_of(ips)
         return bool(requested.error) or not (is_elsewhere or self._names_another_pool(ips))
 
     def _names_another_pool(self, ips: Sequence[IPAddress]) -> bool:
@@ -114,9 +123,11 @@ class Validator:
         changes that belong together.
         """
         request, situation = self.request, self.situation
+        wanted = request.requested.pool
+        may_be_renamed = bool(wanted and situation.wanted_pool) and wanted not in self.pools.pools
         return (
             situation.is_patient
-            and request.requested.pool == situation.wanted_pool
+            and (wanted == situation.wanted_pool or may_be_renamed)
             and not self._names_another_pool(ips)
             # no Service loses an address that no status has ever shown
             and any(ip in request.status or ip in situation.written for ip in ips)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.config.reading import Reader, object_name
@@ -10,7 +10,7 @@ from ferrolb.decisions.config.selectors import ParsedSelectors, parse_selectors
 from ferrolb.model import IPInterface, Json, JsonObject, LabelSelector, PoolName, quote
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
 
     from ferrolb.decisions.config.errors import Issue
 
@@ -35,6 +35,12 @@ class AdvertisementDraft:
     is_in_subnet: bool = False
     reply_via: tuple[IPInterface, ...] = ()
     answers_ping: bool = False
+    dropped_pools: frozenset[PoolName] = field(default=frozenset(), compare=False)
+    """The pools that only earlier versions selected; their replacement may yet arrive."""
+
+    def with_pools(self, names: Iterable[PoolName]) -> AdvertisementDraft:
+        """Return a copy that names these pools."""
+        return replace(self, pools=tuple(sorted(names)))
 
     @property
     def selects_every_pool(self) -> bool:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.config.advertisement_drafts import AdvertisementDraft, read_l2_advertisement
 from ferrolb.decisions.config.errors import ConfigError, errors_of
 from ferrolb.decisions.config.failback import asks_for_failback, read_failback
+from ferrolb.decisions.config.leftovers import Leftovers
 from ferrolb.decisions.config.placement import read_placement
 from ferrolb.decisions.config.pool_selection import PoolSelection
 from ferrolb.decisions.config.reading import object_name
@@ -55,6 +56,7 @@ class AdvertisementObjects:
     nodes: Mapping[NodeName, Node] = field(default_factory=lambda: MappingProxyType({}))
     pool_drafts: Iterable[PoolDraft] = ()
     """The pools in force; an invalid AddressPool keeps the protocol that it has here."""
+    leftovers: Leftovers = field(default_factory=Leftovers)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,12 +126,16 @@ def parse_advertisements(
     """
     l2: dict[ObjectRef, AdvertisementDraft] = {}
     errors: list[ConfigError] = []
+    selection = PoolSelection(objects.pools)
     for raw in sorted(objects.l2_advertisements, key=_sort_key):
         ref = ObjectRef(L2_ADVERTISEMENT_KIND, *object_name(raw))
         draft, issues = read_l2_advertisement(raw)
         errors += errors_of(ref, issues)
         if not issues:
-            l2[ref] = _annotated(draft, raw, before=accepted.l2.get(ref, draft))
+            before = accepted.l2.get(ref, draft)
+            draft = _annotated(draft, raw, before=before)
+            l2[ref], kept = objects.leftovers.keep(draft, before, selection)
+            errors += errors_of(ref, kept)
         elif ref in accepted.l2:
             l2[ref] = accepted.l2[ref]
     protocols = _legacy_protocols(objects.legacy_pools, accepted.legacy_protocols)
@@ -142,7 +148,7 @@ def parse_advertisements(
         accepted=AcceptedAdvertisements(
             l2=MappingProxyType(l2), legacy_protocols=MappingProxyType(protocols)
         ),
-        drafts_by_pool=MappingProxyType(_drafts_by_pool(drafts, objects.pools, protocols)),
+        drafts_by_pool=MappingProxyType(_drafts_by_pool(drafts, selection, protocols)),
         default_drafts=tuple(draft for draft in drafts if draft.selects_every_pool),
     )
     return config.for_nodes(objects.nodes)
@@ -192,10 +198,9 @@ def _legacy_protocols(
 
 
 def _drafts_by_pool(
-    drafts: _Drafts, pools: Sequence[Json], protocols: Mapping[PoolName, str]
+    drafts: _Drafts, selection: PoolSelection, protocols: Mapping[PoolName, str]
 ) -> dict[PoolName, _Drafts]:
     """Return for each pool its advertisements, in name order."""
-    selection = PoolSelection(pools)
     # an advertisement never applies to an AddressPool, which brings its own
     return selection.group(drafts) | {
         name: (AdvertisementDraft(name=name),) if protocol == _LAYER2 else ()

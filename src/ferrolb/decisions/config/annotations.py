@@ -15,6 +15,7 @@ from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
     MAINTENANCE_ANNOTATION,
+    OTHER_PODS_ANNOTATION,
     PROBES_ANNOTATION,
     PoolRule,
     quote,
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 
 ANNOTATED_KINDS: Final[Mapping[str, str]] = {
     **dict.fromkeys((ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION, PROBES_ANNOTATION), "Service"),
+    OTHER_PODS_ANNOTATION: "Service",
     **dict.fromkeys(PoolRule, "IPAddressPool"),
     **dict.fromkeys((FAILBACK, PLACEMENT, NODES, REPLY_VIA), "L2Advertisement"),
     **dict.fromkeys((MED, PREPEND), "BGPAdvertisement"),

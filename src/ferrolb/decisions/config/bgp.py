@@ -81,10 +81,11 @@ def parse_bgp(objects: BgpObjects, *, accepted: AcceptedBgp) -> BgpConfig:
     """
     labels = objects.node_labels
     peers = peers_in_force(objects, accepted)
-    routes = routes_in_force(objects, accepted, peers.twins)
+    aliases = {**peers.twins, **peers.stand_ins}
+    routes = routes_in_force(objects, accepted, aliases)
     sessions = [peer for peer in peers.peers.values() if peer.name not in peers.twins]
     sessions = _with_older_defaults(sessions, objects)
-    advertisements = [for_sessions(one, peers.twins) for one in routes.advertisements.values()]
+    advertisements = [for_sessions(one, aliases) for one in routes.advertisements.values()]
     here = [one for one in advertisements if one.is_at(labels)]
     elsewhere = [one for one in advertisements if not one.is_at(labels)]
     return BgpConfig(

@@ -60,7 +60,7 @@ def preference_issue(
         "existing BGP advertisements with common pools and aggregation lengths"
     )
     cause = f"{BGP_ADVERTISEMENT_KIND} {other.name} has it, for pool {pool}"
-    return Issue("spec.localPref", text, cause=cause)
+    return Issue("spec.localPref", text, cause=cause, rival=other.name)
 
 
 def selects_pool(

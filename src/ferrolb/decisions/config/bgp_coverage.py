@@ -20,11 +20,17 @@ _BGP: Final = "bgp"
 def pools_with_bgp(
     advertisements: Sequence[Json], *, pools: Sequence[Json], legacy_pools: Sequence[Json]
 ) -> frozenset[PoolName]:
-    """Return the pools that may be announced to routers.
+    """Return the pools that may be announced to routers."""
+    legacy = {PoolName(object_name(raw)[1]) for raw in legacy_pools if _protocol(raw) == _BGP}
+    return selected_pools(advertisements, pools) | legacy
+
+
+def selected_pools(advertisements: Sequence[Json], pools: Sequence[Json]) -> frozenset[PoolName]:
+    """Return the IPAddressPools that these advertisements, of either kind, select as written.
 
     An advertisement that cannot be read is assumed to select every pool.
     """
-    found = {PoolName(object_name(raw)[1]) for raw in legacy_pools if _protocol(raw) == _BGP}
+    found: set[PoolName] = set()
     named: set[str] = set()
     selectors: list[LabelSelector] = []
     is_everywhere = False

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.config.errors import Issue
 from ferrolb.decisions.config.names import explain_name
-from ferrolb.decisions.config.reading import Reader
+from ferrolb.decisions.config.reading import Reader, object_name
 from ferrolb.model import Community, Json, quote
 
 if TYPE_CHECKING:
@@ -38,6 +38,7 @@ class CommunityDraft:
     aliases: tuple[tuple[str, Community], ...] = ()
     lines: tuple[int, ...] = field(default=(), compare=False)
     """For each alias its index in `spec.communities`."""
+    name: str = field(default="", compare=False)
 
 
 def parse_community(text: str) -> Community | BadCommunity:
@@ -105,7 +106,8 @@ def read_community(raw: Json) -> tuple[CommunityDraft, list[Issue]]:
         else:
             aliases[name] = value
             lines.append(index)
-    return CommunityDraft(tuple(aliases.items()), tuple(lines)), reader.issues
+    draft = CommunityDraft(tuple(aliases.items()), tuple(lines), name=object_name(raw)[1])
+    return draft, reader.issues
 
 
 def duplicate_alias(name: str) -> str:
@@ -137,12 +139,12 @@ class CommunityLedger:
     """Collects the accepted BGP community aliases, to detect names that are defined twice."""
 
     def __init__(self) -> None:
-        self._names: set[str] = set()
+        self._names: dict[str, str] = {}  # the object that defines each alias
 
     def conflicts(self, draft: CommunityDraft) -> list[Issue]:
         """Return an error for each alias of a Community object that another one already defines."""
         return [
-            Issue(f"spec.communities[{line}].name", duplicate_alias(name))
+            Issue(f"spec.communities[{line}].name", duplicate_alias(name), rival=self._names[name])
             for line, (name, _) in zip(draft.lines, draft.aliases, strict=True)
             if name in self._names
         ]
@@ -150,7 +152,7 @@ class CommunityLedger:
     def add(self, draft: CommunityDraft, place: int) -> None:
         """Record a Community object's alias names, so that later duplicates are detected."""
         del place
-        self._names.update(name for name, _ in draft.aliases)
+        self._names.update((name, draft.name) for name, _ in draft.aliases)
 
     def covers(self, draft: CommunityDraft) -> bool:
         """Return whether every alias name of this Community object has been recorded by `add`."""

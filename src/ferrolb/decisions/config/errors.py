@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from ferrolb.model import ObjectRef, clip, quote
@@ -34,6 +34,7 @@ class Issue:
     message: str
     transient: bool = False
     cause: str = ""
+    rival: str = field(default="", compare=False)
 
     @property
     def text(self) -> str:
@@ -55,11 +56,18 @@ class ConfigError:
     message: str
     transient: bool = False
     cause: str = ""
+    rival: str = field(default="", compare=False)
+    """The name of the object of the same kind with which it conflicts, if any."""
 
     @property
     def text(self) -> str:
         """The message followed by the cause; if that is too long, the message is shortened."""
         return _text(self.message, self.cause)
+
+    @property
+    def line(self) -> str:
+        """The text in one line; some of MetalLB's messages have several."""
+        return self.text.replace("\n", "; ")
 
     @property
     def summary(self) -> str:
@@ -87,6 +95,7 @@ def errors_of(ref: ObjectRef, issues: list[Issue]) -> tuple[ConfigError, ...]:
             path=clip(issue.path, MAX_PATH_CHARS),
             message=clip(issue.message, MAX_MESSAGE_CHARS),
             transient=issue.transient,
+            rival=issue.rival,
             cause=clip(issue.cause, MAX_CAUSE_CHARS),
         )
         for issue in issues[:MAX_ERRORS_PER_OBJECT]

@@ -19,8 +19,9 @@ from ferrolb.decisions.config.advertisements import (
 from ferrolb.decisions.config.bfd_profiles import BFD_PROFILE_KIND
 from ferrolb.decisions.config.bgp import parse_bgp
 from ferrolb.decisions.config.bgp_advertisements import BGP_ADVERTISEMENT_KIND
-from ferrolb.decisions.config.bgp_coverage import pools_with_bgp
+from ferrolb.decisions.config.bgp_coverage import pools_with_bgp, selected_pools
 from ferrolb.decisions.config.bgp_objects import AcceptedBgp, BgpObjects
+from ferrolb.decisions.config.leftovers import Leftovers
 from ferrolb.decisions.config.parse import COMMUNITY_KIND, AcceptedPools, PoolObjects, parse_pools
 from ferrolb.decisions.config.peers import PEER_KIND
 from ferrolb.decisions.config.pool_selection import PoolSelection
@@ -112,6 +113,7 @@ class ConfigurationObjects:
             legacy_pools=self.legacy_pools,
             nodes=nodes,
             pool_drafts=pools.accepted.pools.values() if pools else (),
+            leftovers=self._leftovers(pools) if pools else Leftovers(),
         )
         return parse_advertisements(objects, accepted=accepted or AcceptedAdvertisements())
 
@@ -159,7 +161,16 @@ class ConfigurationObjects:
             legacy_pools=self.legacy_pools,
             pool_drafts=pools.accepted.pools,
             communities=pools.communities,
+            leftovers=self._leftovers(pools),
         )
+
+    def _leftovers(self, pools: PoolConfig) -> Leftovers:
+        found = pools.leftovers
+        if not found.superseded:
+            return found
+        advertised = selected_pools([*self.l2_advertisements, *self.bgp_advertisements], self.pools)
+        legacy = {pool.name for pool in pools.pools.pools.values() if pool.legacy}
+        return replace(found, orphaned=found.superseded - advertised - legacy)
 
     def routed_pools(
         self, accepted: AcceptedBgp | None = None, pools: PoolConfig | None = None

@@ -16,6 +16,7 @@ from ferrolb.decisions.config.communities import (
 from ferrolb.decisions.config.conflicts import Candidate, DraftT, Resolution, resolve_conflicts
 from ferrolb.decisions.config.diagnosis import explain_line, intended_prefixes
 from ferrolb.decisions.config.errors import ConfigError, ConfigRemark, errors_of, remarks_of
+from ferrolb.decisions.config.leftovers import Leftovers, find_leftovers
 from ferrolb.decisions.config.path_annotations import own_annotations
 from ferrolb.decisions.config.pool_rules import exclusion_remarks, folding_remarks, read_pool_rules
 from ferrolb.decisions.config.pools import (
@@ -99,6 +100,7 @@ class PoolConfig:
     """The last valid version of each object; pass it to the next parse."""
     remarks: tuple[ConfigRemark, ...] = ()
     """Warnings about valid but surprising configuration."""
+    leftovers: Leftovers = field(default_factory=Leftovers)
 
     @property
     def is_valid(self) -> bool:
@@ -126,11 +128,15 @@ def parse_pools(objects: PoolObjects, *, accepted: AcceptedPools) -> PoolConfig:
     candidates = _pool_candidates(objects, aliases)
     pools = resolve_conflicts(candidates, accepted.pools, PoolLedger)
     in_force, rule_errors = _with_rules(pools.in_force, objects, accepted)
+    invalid = _invalid(candidates, pools)
+    malformed = {candidate.draft.name for candidate in candidates if candidate.issues}
+    withheld = tuple(islice(_withheld(candidates, pools), MAX_WITHHELD))
     pool_set, named_twice, outside = with_reservations(
         PoolSet(
             pools=MappingProxyType(_resolved(in_force.values(), objects.namespaces)),
-            invalid=_invalid(candidates, pools),
-            withheld=tuple(islice(_withheld(candidates, pools), MAX_WITHHELD)),
+            invalid=invalid,
+            conflicting=invalid - malformed if len(withheld) < MAX_WITHHELD else frozenset(),
+            withheld=withheld,
         ),
         objects.pools,
     )
@@ -148,6 +154,7 @@ def parse_pools(objects: PoolObjects, *, accepted: AcceptedPools) -> PoolConfig:
             communities=MappingProxyType(dict(communities.in_force)),
         ),
         remarks=(*_remarks(objects, candidates, in_force, pool_set), *outside),
+        leftovers=find_leftovers(pool_set),
     )
 
 

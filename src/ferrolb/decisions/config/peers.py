@@ -124,7 +124,7 @@ def conflicting_peer(
                 "selecting the same node"
             )
             path = "spec.interface" if peer.address is None else "spec.peerAddress"
-            return Issue(path, text, cause=f"it is that of BGPPeer {other.name}")
+            return Issue(path, text, cause=f"it is that of BGPPeer {other.name}", rival=other.name)
     return None
 
 

@@ -1,7 +1,8 @@
 """Chooses the version of each BGPPeer and BFDProfile that applies.
 
 Two BGPPeers with the same spec are twins: they share one session, and each stands for the other in
-a BGPAdvertisement. So a BGPPeer can be renamed without losing a route.
+a BGPAdvertisement. So a BGPPeer can be renamed without losing a route. If its spec changes too, the
+new one is invalid until the old one is deleted, whose session takes its routes meanwhile.
 """
 
 from __future__ import annotations
@@ -40,6 +41,8 @@ class PeersInForce:
     elsewhere: frozenset[ObjectRef]
     twins: Mapping[str, str]
     """For each BGPPeer with an older twin, the name of the oldest, which has the session."""
+    stand_ins: Mapping[str, str]
+    """For each BGPPeer that is not in force, the one that has the session with its router."""
     errors: tuple[ConfigError, ...]
 
 
@@ -72,11 +75,19 @@ def peers_in_force(objects: BgpObjects, accepted: AcceptedBgp) -> PeersInForce:
     )
     used = {peer.bfd_profile for peer in peers.values()}
     kept = {ref: profile for ref, profile in accepted.bfd_profiles.items() if ref.name in used}
+    twins = _twins(peers, raws)
+    sessions = {peers[ref].endpoint: ref.name for ref in sorted(here) if ref.name not in twins}
+    rejected = (candidate.draft for candidate in candidates if candidate.ref not in peers)
     return PeersInForce(
         peers=peers,
         profiles=dict(sorted((kept | profiles).items())),
         elsewhere=frozenset(peers.keys() - here),
-        twins=_twins(peers, raws),
+        twins=twins,
+        stand_ins={
+            peer.name: sessions[peer.endpoint]
+            for peer in rejected
+            if peer.endpoint in sessions and nodes.select(peer.node_selectors)
+        },
         errors=(*errors, *profile_errors),
     )
 

@@ -184,7 +184,10 @@ def _resolve_allocation(
     if namespaces is None and not selectors:
         selectors = (LabelSelector(),)
     return ServiceAllocation(
-        priority=draft.priority, namespaces=namespaces, service_selectors=selectors
+        priority=draft.priority,
+        namespaces=namespaces,
+        service_selectors=selectors,
+        has_namespace_selectors=bool(draft.namespace_selectors),
     )
 
 

@@ -203,7 +203,9 @@ class _Reviewer:
         inputs = replace(objects.for_bgp(pools), all_nodes=self._node_labels)
         conflicts: dict[str, list[Issue]] = {}
         for error in routes_in_force(inputs, self._accepted, self._twins).errors:
-            issue = Issue(error.path, error.message, transient=True, cause=error.cause)
+            issue = Issue(
+                error.path, error.message, transient=True, cause=error.cause, rival=error.rival
+            )
             conflicts.setdefault(error.object.name, []).append(issue)
         for raw in _oldest_first(objects.bgp_advertisements):
             advertisement, issues = read_bgp_advertisement(raw, pools.communities)

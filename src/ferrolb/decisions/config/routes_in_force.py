@@ -48,6 +48,7 @@ def routes_in_force(
     before = {ref: _refreshed(version, aliases) for ref, version in accepted.advertisements.items()}
     candidates: list[Candidate[BgpAdvertisement]] = []
     issues: dict[ObjectRef, list[Issue]] = {}
+    selection = PoolSelection(objects.pools)
     for raw in sorted(objects.advertisements, key=object_name):
         ref = ObjectRef(BGP_ADVERTISEMENT_KIND, *object_name(raw))
         draft, wrong = read_bgp_advertisement(raw, aliases)
@@ -57,6 +58,9 @@ def routes_in_force(
             draft, wrong = read_bgp_advertisement(raw, known)
         if ref in before and read_answer_ping(raw)[0] is None:
             draft = replace(draft, answers_ping=before[ref].answers_ping)
+        if not wrong:
+            draft, kept = objects.leftovers.keep(draft, before.get(ref, draft), selection)
+            issues[ref] = [*issues[ref], *kept]
         candidates.append(Candidate(ref=ref, draft=draft, issues=wrong, created=creation_time(raw)))
     scope = _Scope(objects, twins, [*before.values(), *(one.draft for one in candidates)])
     served = {

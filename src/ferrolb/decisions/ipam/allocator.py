@@ -408,14 +408,12 @@ class Allocator:
             return self._none_left(claim, state, version)
         return self.assign(claim, (*held.ips, extra))
 
-    def assign_with_other_family(
-        self, claim: Claim, ip: IPAddress, *, avoids: Avoids
-    ) -> Assigned | Refused:
+    def assign_with_other_family(self, claim: Claim, ip: IPAddress) -> Assigned | Refused:
         """Assign this address and one of the other IP family from its pool, or neither."""
         state, version = self._table.covering(ip), other_family(ip.version)
         if state is None:
             return not_in_config([ip], self._not_holding())
-        other = state.first(claim, version, at_last=True, avoids=avoids)
+        other = state.first(claim, version, at_last=True)
         if other is None:
             return self._none_left(claim, state, version)
         return self.assign(claim, (ip, other))

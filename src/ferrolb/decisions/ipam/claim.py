@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from ferrolb.model import Annotation, Family, IPFamilyPolicy, Port, ServiceKey, family_of
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
-    from ferrolb.model import Service
+    from ferrolb.model import IPAddress, Service
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -25,6 +25,8 @@ class Terms:
     """The Service's Pod selector as text with `externalTrafficPolicy: Local`; otherwise empty."""
     local_namespace: str = ""
     """The Service's namespace with `externalTrafficPolicy: Local`; otherwise empty."""
+    open_namespace: str = ""
+    """The Service's namespace with `ferrolb.io/share-with-other-pods`; otherwise empty."""
     sharing_annotation: str = Annotation.ALLOW_SHARED_IP.stable
     """The annotation's name with the user's prefix; for messages only."""
     is_being_deleted: bool = False
@@ -36,22 +38,26 @@ class Terms:
         object.__setattr__(self, "port_set", frozenset(self.ports))
 
     @property
-    def group(self) -> tuple[str, str]:
-        """What two Services must have in common to share an address."""
-        return self.sharing, self.backend
-
-    @property
-    def automatic_group(self) -> tuple[str, ...]:
-        """What they must have in common for one to join the other without requesting its address.
+    def automatic_groups(self) -> frozenset[tuple[str, ...]]:
+        """A Service joins an address unasked if all Services there are in one of its groups.
 
         Equal selectors mean the same Pods only within a namespace.
         """
-        return *self.group, self.local_namespace
+        same_pods = (self.sharing, self.backend, self.local_namespace)
+        any_pods = (self.sharing, self.open_namespace)
+        return frozenset({same_pods, any_pods} if self.open_namespace else {same_pods})
+
+    def suits_pods_of(self, other: Terms) -> bool:
+        """Return whether traffic policies and selectors let two Services share an address."""
+        return self.backend == other.backend or bool(self.open_namespace and other.open_namespace)
+
+    def may_share_with(self, other: Terms) -> bool:
+        """Return whether two Services may share an address, provided that their ports differ."""
+        return bool(self.sharing) and self.sharing == other.sharing and self.suits_pods_of(other)
 
     def conflicts_with(self, other: Terms) -> bool:
         """Return whether two Services with these terms cannot have one address."""
-        is_apart = not self.sharing or self.group != other.group
-        return is_apart or not self.port_set.isdisjoint(other.port_set)
+        return not self.may_share_with(other) or not self.port_set.isdisjoint(other.port_set)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,6 +75,8 @@ class Claim:
     load_balancer_class: str = ""
     takes_several: bool = False
     """Whether the Service may have more than one address per IP family."""
+    is_promised: Callable[[IPAddress], bool] | None = field(default=None, compare=False)
+    """Returns whether a waiting Service requests an address and may have it; searches skip it."""
 
     @property
     def versions(self) -> tuple[int, ...]:
@@ -94,6 +102,7 @@ def claim_of(service: Service) -> Claim:
             sharing=service.annotation(Annotation.ALLOW_SHARED_IP),
             backend=backend,
             local_namespace=namespace,
+            open_namespace=service.key.namespace if service.shares_with_other_pods else "",
             sharing_annotation=service.annotation_name(Annotation.ALLOW_SHARED_IP),
             is_being_deleted=service.is_being_deleted,
         ),

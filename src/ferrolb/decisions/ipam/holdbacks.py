@@ -15,6 +15,7 @@ class _Holdback(NamedTuple):
     deleted: frozenset[ServiceKey]
     namespaces: frozenset[str]
     until: float
+    was_requested: bool
 
 
 class Holdbacks:
@@ -28,13 +29,25 @@ class Holdbacks:
         return bool(self._held)
 
     def add(
-        self, ip: IPAddress, deleted: ServiceKey, *, sharers: Iterable[ServiceKey], until: float
+        self,
+        ip: IPAddress,
+        deleted: ServiceKey,
+        *,
+        sharers: Iterable[ServiceKey],
+        until: float,
+        was_requested: bool = False,
     ) -> None:
         """Keep an address for the namespaces of a deleted Service and of those that shared it."""
         earlier = self._held.pop(ip, None)
         keys = frozenset({deleted, *(earlier.deleted if earlier else ())})
         namespaces = frozenset(key.namespace for key in (*keys, *sharers))
-        self._held[ip] = _Holdback(keys, namespaces, until)
+        was_requested |= bool(earlier and earlier.was_requested)
+        self._held[ip] = _Holdback(keys, namespaces, until, was_requested)
+
+    def yield_to_request(self, ip: IPAddress) -> None:
+        """End an address's holdback, unless one of its deleted Services requested it too."""
+        if ip in self._held and not self._held[ip].was_requested:
+            del self._held[ip]
 
     def on_assigned(self, key: ServiceKey, ip: IPAddress) -> None:
         """End an address's holdback once all of its deleted Services have it again."""

@@ -47,7 +47,7 @@ class _Place(NamedTuple):
 class _Snapshot(NamedTuple):
     """An address's state before a change, to detect whether more Services may have it now."""
 
-    group: tuple[str, str]
+    sharing: str
     ports: frozenset[Port]
     users: frozenset[ServiceKey]
     leavers: frozenset[ServiceKey]
@@ -63,7 +63,8 @@ class _Snapshot(NamedTuple):
     When this set grows, the Services that wait for the address are requeued, so that they report
     the pending deletion as their reason for waiting.
     """
-    local_namespaces: frozenset[str] = frozenset()
+    pod_terms: frozenset[tuple[str, str, str]] = frozenset()
+    """What the users demand of the traffic policy and the Pods of a further Service."""
 
 
 @dataclass(slots=True)
@@ -80,7 +81,7 @@ class _Holder:
     leavers: set[ServiceKey] = field(default_factory=set)
     ports: frozenset[Port] = frozenset()
     # of the latest user; all users agree on it, except while there is only one
-    group: tuple[str, str] = ("", "")
+    sharing: str = ""
     foreign: tuple[ForeignUse, ...] = ()
     earmarked_for: frozenset[ServiceKey] = frozenset()
     freed_at: float | None = None
@@ -107,8 +108,7 @@ class _Holder:
         """Whether a Service with a matching sharing key may get this address without naming it."""
         return (
             bool(self.users)
-            and bool(self.group[0])
-            and len({terms.local_namespace for terms in self.users.values()}) == 1
+            and bool(self.sharing)
             and not self.leavers
             and not self.provisional
             and all(key in self.users for key in self.earmarked_for)
@@ -116,9 +116,9 @@ class _Holder:
         )
 
     @property
-    def automatic_group(self) -> tuple[str, ...]:
+    def automatic_groups(self) -> frozenset[tuple[str, ...]]:
         """What the users of a joinable address have in common."""
-        return next(iter(self.users.values())).automatic_group
+        return frozenset.intersection(*{terms.automatic_groups for terms in self.users.values()})
 
     @property
     def is_nobodys(self) -> bool:
@@ -135,17 +135,20 @@ class _Holder:
         if self.foreign:
             others = others.union(use.owner for use in self.foreign if not use.is_last_resort)
         return _Snapshot(
-            self.group,
+            self.sharing,
             self.ports,
             frozenset(self.users),
             frozenset(self.leavers),
             others,
             frozenset(key for key, terms in self.users.items() if terms.is_being_deleted),
-            frozenset(terms.local_namespace for terms in self.users.values()),
+            frozenset(
+                (terms.backend, terms.local_namespace, terms.open_namespace)
+                for terms in self.users.values()
+            ),
         )
 
 
-_NOBODY = _Snapshot(("", ""), frozenset(), frozenset(), frozenset(), frozenset())
+_NOBODY = _Snapshot("", frozenset(), frozenset(), frozenset(), frozenset())
 
 
 class Occupancy:
@@ -216,7 +219,7 @@ class Occupancy:
             return None
         key, terms = claim.key, claim.terms
         others = holder.users.keys() - {key}
-        is_apart = bool(others) and not (terms.sharing and terms.group == holder.group)
+        is_apart = not all(terms.may_share_with(holder.users[other]) for other in others)
         staying = (holder.leavers | holder.provisional) - {key}
         is_closed = bool(staying) and not self.is_user(key, ip)
         if is_apart or is_closed:
@@ -257,7 +260,7 @@ class Occupancy:
         """Add the Service to an address's holders, with its sharing key and ports."""
         holder = self._unindex(ip)
         holder.users[key] = terms
-        holder.group = terms.group
+        holder.sharing = terms.sharing
         holder.ports = holder.ports | terms.port_set if holder.ports else terms.port_set
         self._index(ip, holder)
 
@@ -276,7 +279,8 @@ class Occupancy:
         holder.provisional -= {key}
         terms = holder.users.pop(key, None)
         if not holder.users:
-            holder.group, holder.ports = ("", ""), frozenset()
+            holder.sharing = ""
+            holder.ports = frozenset()
         elif terms is not None:
             holder.ports -= terms.port_set
         self._index(ip, holder)
@@ -370,7 +374,7 @@ class Occupancy:
                     AddressChange(
                         address=ip,
                         pool=None if place is None else place.state.name,
-                        sharing=after.group[0],
+                        sharing=after.sharing,
                         is_free=not after.users and not after.others,
                         only_for=next(iter(after.leavers), None),
                     )
@@ -394,7 +398,8 @@ class Occupancy:
         if ip not in self._before:
             self._before[ip] = holder.snapshot()
         if holder.place is not None and holder.is_joinable:
-            holder.place.space.withdraw(holder.place.position, holder.automatic_group, holder.ports)
+            for group in holder.automatic_groups:
+                holder.place.space.withdraw(holder.place.position, group, holder.ports)
         return holder
 
     def _index(self, ip: IPAddress, holder: _Holder) -> None:
@@ -457,7 +462,8 @@ def _count(holder: _Holder, ip: IPAddress, change: int) -> None:
 
 def _offer(holder: _Holder) -> None:
     if holder.place is not None and holder.is_joinable:
-        holder.place.space.offer(holder.place.position, holder.automatic_group, holder.ports)
+        for group in holder.automatic_groups:
+            holder.place.space.offer(holder.place.position, group, holder.ports)
 
 
 def _cause(claim: Claim, holder: _Holder, others: Collection[ServiceKey]) -> str:
@@ -476,11 +482,11 @@ def _is_looser(before: _Snapshot, after: _Snapshot) -> bool:
         return False
     if not (before.leavers <= after.leavers and before.others <= after.others):
         return True
-    if after.group != before.group:
+    if after.sharing != before.sharing:
         return bool(before.users)
     return not (
         before.ports <= after.ports
         and before.users <= after.users
-        and before.local_namespaces <= after.local_namespaces
+        and before.pod_terms <= after.pod_terms
         and before.deleted >= after.deleted
     )

@@ -172,12 +172,15 @@ class PoolState:
             return None
 
         def skips(ip: IPAddress) -> bool:
-            return bool(self.holdbacks.owner_against(claim.key, ip) or (avoids and avoids(ip)))
+            if self.holdbacks.owner_against(claim.key, ip) or (avoids and avoids(ip)):
+                return True
+            return bool(claim.is_promised and claim.is_promised(ip))
 
         held = self.at_limit(claim, version)
         if held is None:
+            is_restricted = self.holdbacks or claim.is_promised
             return space.find(
-                claim.terms, at_last=at_last, avoids=skips if self.holdbacks else avoids
+                claim.terms, at_last=at_last, avoids=skips if is_restricted else avoids
             )
         suitable = (ip for ip in held if not skips(ip))
         return space.find_shared(claim.terms, self._positions(suitable, version))

@@ -31,7 +31,7 @@ def why_apart(claim: Claim, other: ServiceKey, others_terms: Terms) -> str:
         return f"{other} has no annotation {name}; {remedy}"
     if terms.sharing != others_terms.sharing:
         return f"the sharing key of this Service is {own}, that of {other} is {others}; {remedy}"
-    if terms.backend != others_terms.backend:
+    if not terms.suits_pods_of(others_terms):
         return (
             "both need externalTrafficPolicy Cluster, or Local and the same selector: "
             f"this Service has {_backend(terms)}, {other} has {_backend(others_terms)}"
@@ -42,9 +42,9 @@ def why_apart(claim: Claim, other: ServiceKey, others_terms: Terms) -> str:
 def why_not_unasked(claim: Claim, other: ServiceKey, others_terms: Terms) -> str:
     """Return why a Service that may share another's address has to request it; "" if not so."""
     own, others = claim.terms.local_namespace, others_terms.local_namespace
-    if own == others:
+    if claim.terms.automatic_groups & others_terms.automatic_groups:
         return ""
-    if own and others:
+    if (own and others) or (claim.terms.open_namespace and others_terms.open_namespace):
         return (
             f"{other} is in another namespace, and with externalTrafficPolicy Local such Services "
             "share an address only on request"

@@ -147,9 +147,10 @@ class AddressSpace:
         return None if best is None else self._address_at(best)
 
     def _joinable(self, terms: Terms) -> Iterator[list[int]]:
-        for ports, positions in self._shared.get(terms.automatic_group, {}).items():
-            if ports.isdisjoint(terms.port_set):
-                yield positions
+        for group in terms.automatic_groups:
+            for ports, positions in self._shared.get(group, {}).items():
+                if ports.isdisjoint(terms.port_set):
+                    yield positions
 
     def take(self, position: int) -> None:
         """Mark the address at this position of the pool as taken."""
@@ -176,7 +177,7 @@ class AddressSpace:
     def offer(self, position: int, group: tuple[str, ...], ports: frozenset[Port]) -> None:
         """Make the taken address at this position available for sharing.
 
-        A Service may share it if it has the same `Terms.automatic_group`, and uses none
+        A Service may share it if `group` is among its `Terms.automatic_groups`, and it uses none
         of `ports`.
         """
         if position not in self._skipped:

@@ -51,7 +51,7 @@ class Keeper:
             self._in_force = InForce()  # a version is saved only for the UID that it came from
         before = self._in_force.prepare(current, self.saved, reported=read_unsaved(states.values()))
         pools = objects.load_pools(before.pools)
-        layer2 = objects.load_advertisements(before.layer2, nodes={})
+        layer2 = objects.load_advertisements(before.layer2, nodes={}, pools=pools)
         bgp, errors = objects.load_cluster_bgp(before.bgp, pools=pools, nodes=nodes)
         accepted = Accepted(pools.accepted, layer2.accepted, bgp)
         untouched = {ref: version for ref, version in last.items() if ref.kind in unread}

@@ -291,10 +291,15 @@ class Survey:
             owner: tuple(address for one in own_slices for address in one.samples.split())
             for owner, own_slices in slices.items()
         }
+        versions = {
+            owner: frozenset(one.version for one in own_slices if one.version and one.has_usable)
+            for owner, own_slices in slices.items()
+        }
         self._snapshot = replace(
             self._snapshot,
             endpoints={**self._snapshot.endpoints, **found},
             endpoint_samples={**self._snapshot.endpoint_samples, **samples},
+            endpoint_versions={**self._snapshot.endpoint_versions, **versions},
         )
 
     async def read_backends(self, key: ServiceKey) -> None:

@@ -14,6 +14,7 @@ from ferrolb.diagnostics.compare.rules import Rule
 from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
+    OTHER_PODS_ANNOTATION,
     Annotation,
     BadAddress,
     IPFamilyPolicy,
@@ -32,7 +33,9 @@ if TYPE_CHECKING:
     from ferrolb.model import IPAddress, JsonObject, PoolName, Service, Verdict
 
 _BROADCAST: Final = IPv4Address("255.255.255.255")
-_ABOUT_ADDRESSES: Final = frozenset({ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION, *PoolRule})
+_ABOUT_ADDRESSES: Final = frozenset(
+    {ADDRESS_COUNT_ANNOTATION, ADDRESSES_ANNOTATION, OTHER_PODS_ANNOTATION, *PoolRule}
+)
 
 
 def addresses_shown(service: Service) -> frozenset[IPAddress]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from itertools import count, pairwise
 from typing import TYPE_CHECKING, Final
 
@@ -45,6 +46,9 @@ if TYPE_CHECKING:
 _ADVERTISEMENTS: Final = (L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND)
 
 _RESERVED: Final = ("spec", "serviceAllocation", "namespaces")
+
+_MAX_DELETIONS: Final = 3
+"""The most commands that delete leftover objects in one remedy, which has to fit the screen."""
 
 _MAX_REPAIRED: Final = 16
 """The most `spec.addresses` entries in a suggested fix for a pool, to keep it easy to review."""
@@ -106,8 +110,28 @@ def invalid(errors: Iterable[ConfigError], *kinds: str, name: str = "") -> Findi
     """Return a finding for the first configuration error in an object of these kinds."""
     for error in errors:
         if error.object.kind in kinds and name in {"", error.object.name}:
-            return of_pools.INVALID(ref=error.object, why=error.text, path=error.path or "it")
+            found = of_pools.INVALID(ref=error.object, why=error.line, path=error.path or "it")
+            return _or_delete(found, _rivals(error))
     return None
+
+
+def _rivals(error: ConfigError) -> list[ObjectRef]:
+    ref = error.object
+    return [ObjectRef(ref.kind, ref.namespace, error.rival)] if error.rival else []
+
+
+def _or_delete(found: Finding, leftovers: Sequence[ObjectRef]) -> Finding:
+    """Add the advice to delete the objects that an invalid one may be meant to replace."""
+    if not leftovers:
+        return found
+    names = quote_some([ref.name for ref in leftovers])
+    commands = (
+        advice(f"or, if it is left over: {kubectl.run('delete', ref)}")
+        for ref in leftovers[:_MAX_DELETIONS]
+    )
+    return replace(
+        found, text=f"{found.text}; delete {names} if left over", do=(*found.do, *commands)
+    )
 
 
 def served_by_earlier(decisions: Decisions, ref: ObjectRef) -> Finding | None:
@@ -124,7 +148,8 @@ def served_by_earlier(decisions: Decisions, ref: ObjectRef) -> Finding | None:
     if ref.kind == POOL_KIND and not unsaved:
         return invalid_pool(decisions, ref.name)
     entry = of_pools.EARLIER_NOT_SAVED if unsaved else of_pools.EARLIER_IN_FORCE
-    return entry(ref=ref, nodes=unsaved, why=error.text, path=error.path or "it")
+    found = entry(ref=ref, nodes=unsaved, why=error.line, path=error.path or "it")
+    return _or_delete(found, _rivals(error))
 
 
 def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
@@ -135,14 +160,17 @@ def invalid_pool(decisions: Decisions, name: str = "") -> Finding | None:
                 decisions, error.object.name
             )
             is_served = error.object in decisions.earlier_versions
-            return (of_pools.EARLIER_POOL_IN_FORCE if is_served else of_pools.POOL_INVALID)(
+            found = (of_pools.EARLIER_POOL_IN_FORCE if is_served else of_pools.POOL_INVALID)(
                 pool=error.object.name,
                 ref=error.object,
-                why=error.cause or error.message,
+                why=error.cause or error.line,
                 path=error.path or "it",
                 fix=kubectl.patch_spec(error.object, {"addresses": lines}) if lines else "",
-                causes=[Cause(error.path, error.message)],
+                causes=[Cause(error.path, error.message.replace("\n", "; "))],
             )
+            overlapped = decisions.pools.leftovers.overlapped.get(PoolName(error.object.name), ())
+            in_force = decisions.pools.accepted.pools
+            return _or_delete(found, [ref for ref in in_force if ref.name in overlapped])
     return None
 
 

@@ -270,7 +270,10 @@ def _no_suitable_pool(
     fix: str | tuple[str, ...] = requests.remedy(decisions, service)
     why = first.text
     if first.reason in _SHORTAGES and first.cause:
-        entry, why = _SHORTAGES[first.reason], first.cause
+        why = first.cause
+        opting_in = requests.share_across_pods(decisions, service, pool=first.pool)
+        entry = of_pools.NOT_SHARED_ACROSS_PODS if opting_in else _SHORTAGES[first.reason]
+        fix = opting_in or fix
     elif first.reason is Reason.NO_FREE_ADDRESS:
         is_requested = address_request_of(service, decisions.pools.pools).pool == first.pool
         entry = of_pools.REQUESTED_POOL_FULL if is_requested else of_pools.NO_FREE_ADDRESS

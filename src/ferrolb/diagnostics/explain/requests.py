@@ -14,6 +14,7 @@ from ferrolb.diagnostics.explain.configuration import invalid_pool, misplaced
 from ferrolb.diagnostics.explain.edits import GIVES_UP_ADDRESS, Edit, first_working, usual_edits
 from ferrolb.diagnostics.report import Cause, Severity
 from ferrolb.model import (
+    OTHER_PODS_ANNOTATION,
     Annotation,
     Reason,
     Service,
@@ -23,7 +24,7 @@ from ferrolb.model import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from ferrolb.diagnostics.snapshot import Decisions
 
@@ -122,8 +123,8 @@ def taken(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
                 else of_services.POLICIES_DIFFER
             )
         is_own = all(holder.key.namespace == service.key.namespace for holder in holders)
-        if is_own and (len(holders) == 1 or not others.backend):
-            fix = _share(service, other) or fix
+        if is_own:
+            fix = _share(service, other, holders) or fix
     return entry.under(_TAKEN[reason])(
         service=service.key,
         ip=next(ip for ip in other.addresses_in_status if ip in ips),
@@ -134,7 +135,20 @@ def taken(decisions: Decisions, service: Service, outcome: Outcome) -> Finding:
     )
 
 
-def _share(service: Service, other: Service) -> tuple[str, ...]:
+def share_across_pods(decisions: Decisions, service: Service, *, pool: str) -> tuple[str, ...]:
+    """Return the commands that let a Service join those of its namespace and key in a full pool."""
+    with_key = decisions.by_sharing_key.get(service.annotation(Annotation.ALLOW_SHARED_IP), ())
+    holders = [holder for holder in with_key if holder.allocated_from == pool]
+    may_join = all(
+        holder.key.namespace == service.key.namespace
+        and set(holder.ports).isdisjoint(service.ports)
+        for holder in holders
+    )
+    return _share(service, holders[0], holders) if holders and may_join else ()
+
+
+def _share(service: Service, other: Service, holders: Sequence[Service]) -> tuple[str, ...]:
+    """Return the commands that let a Service join these holders, of which `other` is one."""
     own, others = claim_of(service).terms, claim_of(other).terms
     key = others.sharing or own.sharing or other.key.name
     mine, theirs = (
@@ -143,14 +157,16 @@ def _share(service: Service, other: Service) -> tuple[str, ...]:
     edit = Edit(service, (*mine.do, *theirs.do))
     if theirs.do:
         edit = edit.costing(f"makes {other.key} share its address")
-    if own.backend != others.backend:
-        to_cluster = (
-            kubectl.patch_spec(kubectl.ref_of(sharer), {"externalTrafficPolicy": "Cluster"})
-            for sharer in (service, other)
-            if sharer.is_local
+    if not all(own.suits_pods_of(claim_of(holder).terms) for holder in holders):
+        opting_in = (
+            kubectl.set_metadata(
+                "annotate", kubectl.ref_of(sharer), {OTHER_PODS_ANNOTATION: "true"}
+            )
+            for sharer in (service, *holders)
+            if not sharer.shares_with_other_pods
         )
-        edit = replace(edit, do=(*edit.do, *to_cluster))
-        edit = edit.costing("lets Pods no longer see client addresses")
+        edit = replace(edit, do=(*edit.do, *opting_in))
+        edit = edit.costing("limits the address to nodes with Pods of every Local Service")
     return edit.lines
 
 

@@ -97,10 +97,11 @@ class Routing:
                 for finding in findings
             )
         )
-        lines = excluded | {
+        worst = {
             node: max(findings, key=lambda finding: finding.severity is Severity.ERROR)
             for node, findings in states.items()
         }
+        lines = excluded | worst
         # with policy Local, the Pods on a node without a BGPPeer get no traffic
         failed = [
             node
@@ -129,11 +130,17 @@ class Routing:
             problem = failing or self._shortfall({node: listed.get(node, ("",)) for node in nodes})
         is_up = any(finding.severity is Severity.OK for node in nodes for finding in states[node])
         caveat = "" if is_up else " if the sessions are up, which is not known"
+        further = (
+            (node, finding)
+            for node, findings in states.items()
+            for finding in findings
+            if finding is not worst[node] and finding.entry is not of_bgp.FAMILY_NOT_CONFIGURED
+        )
         return Announcement(
             summary=f"over BGP by {name_some(nodes)}{caveat}" if nodes else "",
             nodes=nodes,
             problem=problem,
-            causes=by_nodes(lines),
+            causes=(*by_nodes(lines), *(group.as_cause() for group in group_by_nodes(further))),
         )
 
     def _not_serving(self, node: NodeName) -> Finding | None:

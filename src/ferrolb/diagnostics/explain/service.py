@@ -38,6 +38,7 @@ from ferrolb.diagnostics.explain.configuration import (
     unadvertised,
 )
 from ferrolb.diagnostics.explain.events import contested_status, newest_event, only_in_events
+from ferrolb.diagnostics.explain.families import family_without_address, family_without_endpoint
 from ferrolb.diagnostics.explain.finding import Announcement, answer_of, not_found
 from ferrolb.diagnostics.explain.pending import can_decide, refusal, reported_refusal, why_pending
 from ferrolb.diagnostics.explain.placement import examine_layer2
@@ -77,6 +78,18 @@ _ORDER: Final = (Severity.ERROR, Severity.WARNING, Severity.UNKNOWN, Severity.OK
 _HARMLESS_BESIDE_OTHER_PROTOCOL: Final = frozenset(
     entry.code
     for entry in (of_layer2.OUTSIDE_SUBNETS, of_answers.NOT_READABLE, of_nodes.NOT_ANNOUNCED_YET)
+)
+
+_CAUSED_BY_STATUS: Final = frozenset(
+    entry.code
+    for entry in (
+        of_services.IP_NOT_ALLOWED,
+        of_services.FOREIGN_ADDRESS,
+        of_nodes.NOT_ANNOUNCED_YET,
+        of_nodes.NOT_ROUTED_YET,
+        of_answers.ANNOUNCER_UNKNOWN,
+        of_programs.ONLY_ASSIGNING,
+    )
 )
 
 _SETTLED_BY_CONNECTION: Final = (of_layer2.OUTSIDE_SUBNETS.code, of_programs.ONLY_ASSIGNING.code)
@@ -145,6 +158,8 @@ def diagnose(
                     misleading_summary(decisions, service),
                     not_sharing(decisions, service),
                     overruled(decisions, service),
+                    family_without_endpoint(decisions.snapshot, service),
+                    family_without_address(decisions, service),
                 ],
             ),
             *about_backends(decisions.snapshot, service),
@@ -153,8 +168,10 @@ def diagnose(
     else:
         own = [why_pending(decisions, service)]
     if contested := contested_status(decisions.snapshot, service):
-        is_served = any(announcement.nodes for announcement in ways)
-        own.insert(0, contested.rated(Severity.WARNING) if is_served else contested)
+        if _may_lack_stable_address(ways):
+            own.insert(0, contested)
+        else:
+            own.append(contested.rated(Severity.WARNING))
     codes = {finding.code for finding in own}
     own += [finding for finding in only_in_events(decisions, service) if finding.code not in codes]
     is_proven = bool(connections) and not any(connection.error for connection in connections)
@@ -178,6 +195,14 @@ def diagnose(
         )
     )
     return Diagnosis(service, own, ways)
+
+
+def _may_lack_stable_address(ways: Sequence[Announcement]) -> bool:
+    """Return whether a Service is down in a way that a second writer of its status explains."""
+    return all(
+        not way.nodes and (way.problem is None or way.problem.code in _CAUSED_BY_STATUS)
+        for way in ways
+    )
 
 
 def explain_service(

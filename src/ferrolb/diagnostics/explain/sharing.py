@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ferrolb.decisions.announce import NO_JOINT_ELECTION
 from ferrolb.decisions.assign import address_request_of
 from ferrolb.decisions.ipam import claim_of, why_not_joined
 from ferrolb.diagnostics.explain.catalogue import Finding, of_services
@@ -15,7 +16,9 @@ if TYPE_CHECKING:
 
 
 def overruled(decisions: Decisions, service: Service) -> Finding | None:
-    """Return a finding if the shared address follows the endpoints of another Service."""
+    """Return a finding if the shared address may go to nodes that do not suit the Service."""
+    if decisions.facts and decisions.sharers.lacks_joint_election(service, decisions.view):
+        return of_services.NO_JOINT_ELECTION(service=service.key, why=NO_JOINT_ELECTION)
     other = decisions.sharers.joint(service, decisions.view).overruled_by
     return other and of_services.NO_COMMON_NODE(service=service.key, other=other)
 

@@ -29,6 +29,7 @@ class Request(Struct, frozen=True, rename="camel"):
     ports: tuple[tuple[str, int], ...] = ()
     sharing: int = 0
     backend: int = 0
+    other_pods: bool = False
 
 
 class PoolInputs(Struct, frozen=True, rename="camel"):

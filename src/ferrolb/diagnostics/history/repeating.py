@@ -11,6 +11,7 @@ from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.config import BgpConfig
 from ferrolb.model import (
     EXCLUDE_LABEL,
+    OTHER_PODS_ANNOTATION,
     AddressEntry,
     Annotation,
     BgpAdvertisement,
@@ -164,6 +165,7 @@ def _service(key: ServiceKey, request: Request, *, terms: Request | None = None)
             Annotation.ADDRESS_POOL.stable: request.pool,
             Annotation.LOAD_BALANCER_IPS.stable: ",".join(request.ips),
             Annotation.ALLOW_SHARED_IP.stable: str(terms.sharing or ""),
+            OTHER_PODS_ANNOTATION: str(terms.other_pods).lower(),
         },
         cluster_ips=tuple(map(ip_address, cluster_ips)),
         ip_families=("IPv6",) if request.prefers_ipv6 else (),

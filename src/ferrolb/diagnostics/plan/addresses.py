@@ -14,7 +14,6 @@ from ferrolb.model import (
     Annotation,
     Ingress,
     IPFamilyPolicy,
-    Reason,
 )
 from ferrolb.platform.reconcile import Queue
 
@@ -179,12 +178,11 @@ class Assignments:
     def _write(self, engine: Engine, outcome: Outcome) -> None:
         key, ingress = outcome.key, tuple(Ingress(ip=ip) for ip in outcome.addresses)
         new = set(outcome.addresses).difference(self.services[key].addresses_in_status)
-        has_more = len(ingress) > max(len(self.services[key].ingress), 1)
         self.services[key] = _with_status(self.services[key], ingress, outcome.pool)
         if key not in self.writes or not self.writes[key].outcome.verdict.loss:
             self.writes[key] = Write(outcome, self._now >= TAKEAWAY_DELAY_S)
         is_predictable = engine.is_predetermined(key, new)
-        if (outcome.verdict.reason is Reason.CHOSEN or has_more) and not is_predictable:
+        if not is_predictable:
             self.chosen.add(key)
         self._wake(engine.on_status_written(self.services[key]))
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.announce import (
     Advertise,
     Announce,
+    Obstacle,
     Withhold,
     addresses_of,
     decide,
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 
     from ferrolb.decisions.config import NodeFacts
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import BgpPeer, Service
+    from ferrolb.model import BgpPeer, Route, Service
 
 _NO_NODE: Final = NodeName("")
 
@@ -232,6 +233,18 @@ class Announcers:
         down = [_session_of(peer) for peer in self._present.bgp(node).peers if peer.name in names]
         return [peer for peer in peers if not down or _session_of(peer) not in down]
 
+    def _not_negotiated(self, node: NodeName, peer: BgpPeer, route: Route) -> Obstacle | None:
+        """Return an obstacle if an unchanged BGPPeer's session lacks the route's IP family."""
+        if node not in self._facts or node not in self._present.snapshot.nodes:
+            return None
+        is_missing = any(
+            session.peer == peer.name and route.prefix.version in session.missing_families
+            for session in self._facts[node].sessions
+        )
+        if is_missing and peer in self._present.bgp(node).peers:
+            return Obstacle("not negotiated", is_family=True)
+        return None
+
     def _decide_routes(
         self, service: Service, endpoints: Endpoints, node: NodeName
     ) -> Advertise | Withhold:
@@ -249,7 +262,7 @@ class Announcers:
                 delivery = deliver(
                     decision,
                     {peer.name: peer for peer in self._peers[node]},
-                    lambda _peer, _route: None,
+                    partial(self._not_negotiated, node),
                 )
                 versions.update(ip.version for ip in delivery.addresses)
                 if delivery.peers:

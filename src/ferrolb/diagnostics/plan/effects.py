@@ -172,6 +172,9 @@ class Comparison:
             return EffectCode.ANNOUNCEMENT_ADDED, "more nodes or routers would have it"
         rule = self.announcers.why_not(service, node, ip=ip)
         why = _NODE_TEXTS.get(rule, "another node would be elected before {}").format(node)
+        if is_lost and then.announced():
+            silent = sorted(map(str, now.announced() - then.announced()))
+            why = f"{', '.join(silent)}: {why}"
         return EffectCode.ANNOUNCEMENT_LOST if is_lost else EffectCode.ADDRESS_MOVED, why
 
 

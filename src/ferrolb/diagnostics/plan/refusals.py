@@ -100,4 +100,4 @@ def check_webhooks(
             for kind in (*rule.others, *rule.users)
         }
         if refusals := decide(rule, review, existing, namespace=namespace).refusals:
-            raise RefusedError(refusals[0].message)
+            raise RefusedError(refusals[0].message.replace("\n", "; "))

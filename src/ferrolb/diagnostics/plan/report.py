@@ -28,7 +28,14 @@ from ferrolb.diagnostics.report import (
     name_some,
     render_text,
 )
-from ferrolb.model import MAINTENANCE_ANNOTATION, TAKEAWAY_DELAY_S, Reason, describe_classes
+from ferrolb.model import (
+    MAINTENANCE_ANNOTATION,
+    TAKEAWAY_DELAY_S,
+    Family,
+    Reason,
+    describe_classes,
+    families_of,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -164,7 +171,7 @@ def _problems(state: Decisions) -> Iterator[Cause]:
     kept = state.served_by_earlier(errors) if errors else set()
     for error in {(error.object, error.path): error for error in errors}.values():
         subject = f"{error.object.kind}/{error.object.name}"
-        text = error.text + (
+        text = error.line + (
             "; its last valid version stays in force" if error.object in kept else ""
         )
         yield Cause(subject, text, "invalidConfiguration", severity=Severity.ERROR)
@@ -295,6 +302,9 @@ def _verdict(
         severity, phrase = _MEANINGS[effects[0].code]
         alike = [effect for effect in effects if _MEANINGS[effect.code][1] == phrase]
         text = phrase.format("its" if len(alike) == 1 else "their")
+        is_lost = effects[0].code is EffectCode.ANNOUNCEMENT_LOST
+        if is_lost and all(effect.then.announced() for effect in alike):
+            text = "would be announced only in part"
         writes = (comparison.assignments.writes.get(effect.key) for effect in alike)
         if phrase == _LOSE and all(write and write.is_delayed for write in writes):
             text += f" {TAKEAWAY_DELAY_S:g} s after this change"
@@ -336,7 +346,9 @@ def _cell(place: Placement, other: Placement, *, is_wide: bool) -> str:
     ways = [f"on {','.join(nodes.values()) if is_apart else min(nodes.values())}"] if nodes else []
     if routes := place.bgp.peers:
         peers = sorted({peer for _, node_peers in routes for peer in node_peers})
-        ways.append(f"from {name_some(node for node, _ in routes)} to {name_some(peers)}")
+        way = f"from {name_some(node for node, _ in routes)} to {name_some(peers)}"
+        is_partial = families_of(place.addresses) == Family.DUAL and len(place.bgp.versions) == 1
+        ways.append(f"{way} (only IPv{min(place.bgp.versions)})" if is_partial else way)
     return f"{addresses} {' and '.join(ways) or 'on no node'}"
 
 

@@ -59,6 +59,8 @@ class Snapshot:
     endpoints: Mapping[ServiceKey, Endpoints] = field(default_factory=dict)
     endpoint_samples: Mapping[ServiceKey, tuple[str, ...]] = field(default_factory=dict)
     """Addresses of each Service's usable endpoints, at least one on each of its nodes."""
+    endpoint_versions: Mapping[ServiceKey, frozenset[int]] = field(default_factory=dict)
+    """The IP versions of each Service's usable endpoints."""
     backends: Mapping[ServiceKey, Backends] = field(default_factory=dict)
     """The Pods and NetworkPolicies of the Services that were asked about by name or address."""
     nodes: Mapping[NodeName, Node] = field(default_factory=dict)

@@ -10,6 +10,7 @@ from ferrolb.model import BadAddress, parse_address
 from ferrolb.platform import clock
 from ferrolb.platform.kube import (
     SERVICE_BGP_STATUSES,
+    RequeueAfter,
     ServiceStatusWriter,
     node_from,
 )
@@ -108,6 +109,8 @@ class Bgp:
             watches=shared.watches,
             put_in_force=self._put_in_force,
             faults=self._frr.faults,
+            reload=reload,
+            now=shared.now,
         )
         shared.watches.nodes.subscribe(self._on_node)
         shared.watches.frr_configurations.subscribe(self._on_frr_configuration)
@@ -137,13 +140,16 @@ class Bgp:
         """
         self._routes.set_sessions(sessions)
 
-    def reconcile(self, key: ServiceKey, view: View | None) -> None:
-        """Announce or withdraw one Service's BGP routes.
+    def reconcile(self, key: ServiceKey, view: View | None) -> RequeueAfter | None:
+        """Announce or withdraw one Service's BGP routes; return when to do so again.
 
         Do nothing while `view`, the state of the cluster's pools and nodes, is None.
         """
-        if view is not None:
-            self._routes.reconcile(key, view)
+        if view is None:
+            return None
+        self._routes.reconcile(key, view)
+        at = self._routes.recheck_at(key)
+        return None if at is None else RequeueAfter(at - self._shared.now())
 
     def hasten(self) -> None:
         """Retry failed writes of FRRConfiguration and ServiceBGPStatus: the API is back."""

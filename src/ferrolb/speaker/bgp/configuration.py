@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ferrolb.decisions.announce import HeldPeers
 from ferrolb.decisions.config import (
     AcceptedBgp,
     ConfigurationObjects,
@@ -15,6 +16,7 @@ from ferrolb.decisions.config import (
     native_condition,
 )
 from ferrolb.model import text_at
+from ferrolb.platform.clock import Timer
 from ferrolb.platform.kube import contents
 from ferrolb.platform.telemetry import get_logger
 
@@ -37,10 +39,13 @@ class BgpConfiguration:
         watches: Watches,
         put_in_force: Callable[[BgpConfig], None],
         faults: Callable[[], Sequence[str]] = tuple,
+        reload: Callable[[], None] = lambda: None,
+        now: Callable[[], float] = float,
     ) -> None:
         """Create the loader, which passes this node's BGP configuration to `put_in_force`.
 
-        `faults` returns a line for each setting that frr-k8s has not applied.
+        `faults` returns a line for each setting that frr-k8s has not applied. `reload` asks for
+        another `load`, when a deleted BGPPeer's time is over by the clock `now`.
         """
         self._options = options
         self._watches = watches
@@ -49,6 +54,9 @@ class BgpConfiguration:
         """The last valid version of each BGP object."""
         self._labels: Mapping[str, str] | None = None  # of the last load
         self._peers: tuple[BgpPeer, ...] = ()
+        self._now = now
+        self._held = HeldPeers()
+        self._held_timer = Timer(reload)
         self._said = ""
         self._faults = faults
         self._bfd_faults: Mapping[str, str] = {}
@@ -78,6 +86,9 @@ class BgpConfiguration:
         self.accepted = config.accepted
         self._peers, self.node_labels = config.peers, config.node_labels
         if not self._options.is_frr_k8s:
+            existing = {text_at(peer, "metadata", "name") for peer in objects.peers}
+            config = self._held.complete(config, existing, now=self._now())
+            self._held_timer.set(self._held.next_deadline())
             config = replace(config, peers=self._own_peers(config.peers))
         self._put_in_force(config)
         return config.errors

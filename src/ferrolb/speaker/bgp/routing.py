@@ -149,21 +149,34 @@ class RouteAnnouncer:
             )
         if service is not None and is_giving_way(service, endpoints, view, node=node):
             self._giving_way.add(key)
+        previous = self._wanted.get(key)
         decision = decide_routes(
-            service, endpoints, view, self._config, node=node, sessions=self._sessions
+            service,
+            endpoints,
+            view,
+            self._config,
+            node=node,
+            sessions=self._sessions,
+            previous=previous,
+            now=self._shared.now(),
         )
         inputs = (service, endpoints, view, self._config)
-        self._shared.decision_logger.on_routes(key, inputs, self._wanted.get(key), decision)
+        self._shared.decision_logger.on_routes(key, inputs, previous, decision)
         if not isinstance(decision, Advertise):
             self._withdraw(key, decision.reason)
             if decision.reason is WithholdReason.NO_PEER and self._config.without_password:
                 self._without_peer.add(key)
                 self._warnings.look_at([key])
             return
-        if decision != self._wanted.get(key):
-            self._wanted[key] = decision
+        self._wanted[key] = decision
+        if decision != previous:
             self._backend.set_routes(key, decision.routes)
         self._report(key)
+
+    def recheck_at(self, key: ServiceKey) -> float | None:
+        """Return when a Service must be reconciled again, to withdraw a held route."""
+        wanted = self._wanted.get(key)
+        return None if wanted is None else wanted.recheck_at
 
     def _withdraw(self, key: ServiceKey, reason: str) -> None:
         if self._wanted.pop(key, None) is None:

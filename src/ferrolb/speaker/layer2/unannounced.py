@@ -15,6 +15,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import (
+    NO_JOINT_ELECTION,
     Sharers,
     Unannounced,
     UnannouncedReason,
@@ -173,6 +174,8 @@ class UnannouncedReporter:
             return joint.warning
         service, endpoints, _ = joint
         why = find_unannounced(service, endpoints, self._view)
+        if why is None and self._sharers.lacks_joint_election(service, self._view):
+            return NO_JOINT_ELECTION
         if why is None or find_unannounced(service, None, self._view_without_gossip) is not None:
             return None
         lasting = find_unannounced(service, endpoints, self._view_without_gossip)

@@ -44,7 +44,7 @@ def test_a_service_that_leaves_our_class_is_emptied_silently_and_frees_its_addre
 
 @pytest.mark.parametrize("ending", [{"lb_class": "x"}, {"load_balancer": False}, None])
 def test_a_service_that_stops_waiting_has_no_warnings_and_ignores_new_pools(ending):
-    w = world().apply(make_service("a"), make_service(ip="10.0.0.0"))
+    w = world().apply(make_service("a")).apply(make_service(ip="10.0.0.0"))
     assert w.engine.current_events(KEY)
     w = w.delete("svc") if ending is None else w.apply(make_service(**ending))
     assert w.engine.current_events(KEY) == ()

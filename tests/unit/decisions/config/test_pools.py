@@ -192,7 +192,10 @@ def test_namespaces_by_name_and_by_labels() -> None:
         namespaces=["plain"],
         namespaceSelectors=[{"matchLabels": {"color": "red"}}, {"matchLabels": {"color": "none"}}],
     ) == ServiceAllocation(
-        priority=0, namespaces=namespaces("plain", "red", "crimson"), service_selectors=()
+        priority=0,
+        namespaces=namespaces("plain", "red", "crimson"),
+        service_selectors=(),
+        has_namespace_selectors=True,
     )
 
 
@@ -435,7 +438,12 @@ def test_pools_may_have_the_same_selector() -> None:
     )
     allocations = {pool.allocation for pool in config.pools.pools.values()}
     assert allocations == {
-        ServiceAllocation(priority=0, namespaces=namespaces("red", "crimson"), service_selectors=())
+        ServiceAllocation(
+            priority=0,
+            namespaces=namespaces("red", "crimson"),
+            service_selectors=(),
+            has_namespace_selectors=True,
+        )
     }
 
 

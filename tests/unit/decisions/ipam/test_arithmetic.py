@@ -90,7 +90,7 @@ def test_a_search_skips_what_it_is_told_to_among_free_shared_and_last_resort_add
     for position in (0, 1, 5, 6, 7):
         space.take(position)
     for position in (0, 1):
-        space.offer(position, terms.automatic_group, frozenset())
+        space.offer(position, min(terms.automatic_groups), frozenset())
     space.add_last_resort(5)
     space.add_last_resort(6, 2.0)
     space.add_last_resort(7, 1.0)

@@ -51,7 +51,7 @@ def test_a_space_without_usable_addresses_finds_nothing():
 
 def test_shared_positions_are_found_by_terms_and_free_ports():
     tested = space("10.0.0.0/30")
-    group, ports = Terms(sharing="k").automatic_group, frozenset(make_ports(80))
+    group, ports = min(Terms(sharing="k").automatic_groups), frozenset(make_ports(80))
     for position in (0, 1):
         tested.take(position)
         tested.offer(position, group, ports)

@@ -414,6 +414,16 @@ SEVERAL_ADDRESSES = Entry(
     remedy="Keep only one address per family.",
 )
 
+SHARED_ACROSS_PODS = Entry(
+    "sharedAcrossPods",
+    Severity.ERROR,
+    (Kind.SERVICE,),
+    "MetalLB does not let {service:some} share an address, so some of them would lose it",
+    ("give them separate addresses, or externalTrafficPolicy Cluster",),
+    meaning="`--back` finds Services that need `ferrolb.io/share-with-other-pods`.",
+    remedy="Use separate addresses, or the traffic policy `Cluster`.",
+)
+
 SEVERAL_CLASSES = Entry(
     "severalClasses",
     Severity.WARNING,

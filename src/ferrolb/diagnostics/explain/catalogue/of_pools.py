@@ -40,6 +40,7 @@ NOT_SHARED = NO_FREE_ADDRESS.variant(
     "let the Services share: the same key, different ports, and compatible traffic policies",
     *_ADD_ADDRESSES,
 )
+NOT_SHARED_ACROSS_PODS = NOT_SHARED.variant(NOT_SHARED.text, *_ADD_ADDRESSES)
 ALL_EXCLUDED = NO_FREE_ADDRESS.variant(
     "in pool {pool:q}, {why}", ByHand("correct ferrolb.io/exclude")
 )

@@ -216,14 +216,42 @@ POLICIES_DIFFER = SHARING_REFUSED.variant(
     _HELD + "only one of them has externalTrafficPolicy Local", *_ANOTHER
 )
 
+ONE_FAMILY = Entry(
+    "oneFamily",
+    Severity.OK,
+    (Kind.SERVICE,),
+    "it has no IPv{version} address: {why}",
+    meaning="A `PreferDualStack` Service's pool or request has only one IP family.",
+    remedy="List both families in one pool, and request both addresses or none.",
+)
+
+NO_ENDPOINT_OF_FAMILY = Entry(
+    "noEndpointOfFamily",
+    Severity.WARNING,
+    (Kind.SERVICE,),
+    "it has no IPv{version} endpoint, so {ip} does not answer",
+    ("restart Pods that lack an IPv{version} address, or add an EndpointSlice of that type",),
+    meaning="A Service has an address of an IP family that none of its endpoints has.",
+    remedy="Give the Pods addresses of that family, or remove it from the Service.",
+)
+
 NO_COMMON_NODE = Entry(
     "noCommonNode",
     Severity.ERROR,
     (Kind.SERVICE,),
     "the shared address follows the older {other} to nodes where this Service has no endpoint",
-    ("run the Pods of both on the same nodes, or request another address",),
+    ("run the Pods of both on the same nodes by Pod affinity, or request another address",),
     meaning="`Local` Services share an address, but no node runs Pods of them all.",
     remedy="Run their Pods on the same nodes, or use separate addresses.",
+)
+
+NO_JOINT_ELECTION = Entry(
+    "noJointElection",
+    Severity.WARNING,
+    (Kind.SERVICE,),
+    "{why}",
+    meaning="Services with different Pods share an address, but each elects its own node.",
+    remedy="Enable gossip with `--failover-profile=fast`, and upgrade all speakers.",
 )
 
 NOT_SHARING = Entry(

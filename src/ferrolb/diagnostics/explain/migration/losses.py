@@ -13,6 +13,7 @@ from ferrolb.decisions.config import (
     POOL_KIND,
     own_annotations,
 )
+from ferrolb.decisions.ipam import claim_of
 from ferrolb.diagnostics.explain.catalogue import Finding, of_migration
 from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ferrolb.diagnostics.snapshot import Decisions, Snapshot
+    from ferrolb.model import Service
 
 _OURS: Final = "ferrolb.io/"
 _ANNOTATED: Final = (POOL_KIND, L2_ADVERTISEMENT_KIND, BGP_ADVERTISEMENT_KIND, PEER_KIND)
@@ -46,11 +48,21 @@ def losses(decisions: Decisions) -> Iterator[Finding]:
         and len(ips := addresses_of(service)) > len({ip.version for ip in ips})
     ]:
         yield of_migration.SEVERAL_ADDRESSES(service=several, annotation=ADDRESS_COUNT_ANNOTATION)
+    if sharers := [service.key for service in services if _needs_opt_in(decisions, service)]:
+        yield of_migration.SHARED_ACROSS_PODS(service=sharers)
     classes = served_classes(snapshot.installation.lb_class)
     if classes[1:]:
         yield of_migration.SEVERAL_CLASSES(classes=describe_classes(classes))
     for name, objects in sorted(_annotated(snapshot).items()):
         yield of_migration.ANNOTATION_LOST(annotation=name, objects=objects)
+
+
+def _needs_opt_in(decisions: Decisions, service: Service) -> bool:
+    """Return whether a Service shares its address with one of another policy or other Pods."""
+    if not service.shares_with_other_pods:
+        return False
+    partners = (decisions.snapshot.services[key] for key in decisions.sharers.partners(service.key))
+    return len({claim_of(sharer).terms.backend for sharer in (service, *partners)}) > 1
 
 
 def _annotated(snapshot: Snapshot) -> dict[str, list[str]]:

@@ -21,6 +21,7 @@ from ferrolb.model import (
     ADDRESS_COUNT_ANNOTATION,
     ADDRESSES_ANNOTATION,
     OTHER_ANNOTATIONS,
+    OTHER_PODS_ANNOTATION,
     PROBES_ANNOTATION,
     SOURCE_RANGES_ANNOTATION,
     Annotation,
@@ -90,6 +91,7 @@ class ServiceAnnotations(msgspec.Struct, frozen=True, gc=False):
     address_count: str | None = msgspec.field(default=None, name=ADDRESS_COUNT_ANNOTATION)
     addresses: str | None = msgspec.field(default=None, name=ADDRESSES_ANNOTATION)
     probes: str | None = msgspec.field(default=None, name=PROBES_ANNOTATION)
+    other_pods: str | None = msgspec.field(default=None, name=OTHER_PODS_ANNOTATION)
     fence: str | None = msgspec.field(default=None, name=FENCE)
     source_ranges: str | None = msgspec.field(default=None, name=SOURCE_RANGES_ANNOTATION)
 

@@ -18,6 +18,7 @@ import msgspec
 from ferrolb.model import (
     CONTROL_PLANE_TAINT,
     MAINTENANCE_ANNOTATION,
+    OTHER_PODS_ANNOTATION,
     PROBES_ANNOTATION,
     SOURCE_RANGES_ANNOTATION,
     Annotation,
@@ -167,6 +168,8 @@ def node_from(
 
 # EndpointSlices
 
+_VERSIONS: Final = {"IPv4": 4, "IPv6": 6}
+
 _MAX_PORTS: Final = 8
 """At most so many TCP ports are kept of one EndpointSlice."""
 
@@ -213,6 +216,7 @@ class _Endpoint(msgspec.Struct, frozen=True, gc=False):
 
 class _SliceWire(msgspec.Struct, frozen=True, gc=False):
     metadata: _SliceMeta = _SliceMeta()
+    addressType: str | None = None
     endpoints: tuple[_Endpoint, ...] | None = None
     ports: tuple[_Port, ...] | None = None
 
@@ -239,6 +243,8 @@ class EndpointSliceObject(msgspec.Struct, frozen=True, gc=False):
     has_several: bool = False
     has_hints: bool = False
     """Whether topology hints make nodes choose different endpoints."""
+    version: int | None = None
+    """The IP version of the endpoints; None if they are host names."""
 
     @property
     def key(self) -> ServiceKey | None:
@@ -283,6 +289,7 @@ def decode_endpoint_slice(data: bytes | msgspec.Raw) -> EndpointSliceObject:
             if endpoint.addresses and endpoint.conditions and endpoint.conditions.terminating
         ),
         has_several=len(usable) > 1,
+        version=_VERSIONS.get(wire.addressType or ""),
         has_hints=len(usable) > 1 and any(endpoint.hints is not None for endpoint in usable),
         terminating=tuple(sorted(nodes.difference(endpoint.nodeName for endpoint in staying))),
         unready=tuple(sorted(nodes.difference(endpoint.nodeName for endpoint in ready))),
@@ -423,6 +430,7 @@ class _AnnouncedAnnotations(msgspec.Struct, frozen=True, gc=False):
     )
     probes: str | None = msgspec.field(default=None, name=PROBES_ANNOTATION)
     source_ranges: str | None = msgspec.field(default=None, name=SOURCE_RANGES_ANNOTATION)
+    other_pods: str | None = msgspec.field(default=None, name=OTHER_PODS_ANNOTATION)
 
     def to_mapping(self) -> dict[str, str]:
         """Return the annotations that are set, by their full names."""

@@ -18,6 +18,12 @@ class Network:
     frames: dict = field(default_factory=dict)
     """The frame driver of each running speaker, by number of the node."""
     gossip: list = field(default_factory=list)
+    sessions: list = field(default_factory=list)
+
+    def routed(self):
+        """Return the addresses to which a running BGP session has a host route."""
+        tables = (table for one in self.sessions for table in one.peer.routes._families.values())
+        return {str(ip_address(prefix[1:])) for table in tables for prefix in table._wanted}
 
 
 HOST: ContextVar[tuple[Network, int]] = ContextVar("host")
@@ -151,7 +157,12 @@ class Session:
             next_hops=hops, peer=SimpleNamespace(asn=1), is_graceful_restart=False
         )
         self._on_news(SessionUp(agreed))
-        await self._stopped.wait()
+        sessions = HOST.get()[0].sessions
+        sessions.append(self)
+        try:
+            await self._stopped.wait()
+        finally:
+            sessions.remove(self)
 
     def set_addresses(self, _addresses):
         pass

@@ -51,7 +51,10 @@ class Leftovers:
         selected = selection.of(written)
         leaving = (selection.of(before) - selected) & self.in_force
         dropped = (before.dropped_pools - selected) & self.in_force
-        eligible = leaving | (dropped & self.superseded) | self.orphaned
+        # an earlier edit's withdrawal stands, unless all of the pool is now to be announced again
+        elsewhere = (olds for name, olds in self.overlapped.items() if name not in selected)
+        returning = (dropped & self.superseded).difference(*elsewhere)
+        eligible = leaving | returning | self.orphaned
         blocked = {name for name in selected if eligible & self.overlapped.get(name, frozenset())}
         kept = {old for name in blocked for old in eligible & self.overlapped[name]}
         # nothing is known of a pool that the webhook has refused: it may replace any dropped name

@@ -223,13 +223,23 @@ class TestAnOwnerWithoutASpeaker:
     @pytest.mark.parametrize(("nodes", "pods", "after_s"), [(2, 1, 0), (3, 3, 20)])
     @pytest.mark.parametrize("fault", FAULTS)
     def test_loses_its_grace_when_it_stops_serving(self, seed, fault, nodes, pods, after_s):
-        world, _, owner = settled(seed, nodes, pods=pods)
+        world, _, owner = settled(seed, nodes, pods=pods, is_round_robin=True)
         world.stop(owner.name)
         world.run(after_s)
         owner.faults.add(fault)
         world.run(2.5)
         assert not world.deserted
         world.run(3)
+        assert world.deserted == {owner.name}
+
+    def test_with_some_hanging_pods_keeps_it_until_nothing_passes(self, seed):
+        world, _, owner = settled(seed, 3, pods=3, hung={"n1", "n3"}, is_round_robin=True)
+        world.run(30)
+        world.stop(owner.name)
+        world.run(20)
+        assert not world.deserted
+        owner.faults.add("no-rules")
+        world.run(5.5)
         assert world.deserted == {owner.name}
 
     def test_keeps_it_while_one_prober_gets_through(self, seed):

@@ -53,6 +53,8 @@ class App:
     is_local: bool = False
     port: int = 80
     is_sticky: bool = False
+    is_round_robin: bool = False
+    """Whether each prober reaches the Pods in turn, so that no run of probes is luck."""
     has_ranges: bool = False
     namespace: str = "default"
     hung: set = field(default_factory=set)
@@ -90,6 +92,7 @@ class World:
         self.has_direct_return = False
         self.has_bgp = False
         """Whether a node without rules sends probes to a router, and that to another node."""
+        self._counts = Counter()
         self._probed_at = defaultdict(lambda: deque(maxlen=300))
         for _ in range(nodes):
             self.add_node()
@@ -236,6 +239,9 @@ class World:
             return Reply.PASSED
         via, app = self.nodes[f"n{query.mac[-1]}"], self.apps[query.ip]
         choice = query.mac[-1] if app.is_sticky else self.random.randrange(60 * len(app.homes))
+        if app.is_round_robin:
+            self._counts[query] += 1
+            choice = self._counts[query]
         home = via if app.is_local else self.nodes[app.homes[choice % len(app.homes)]]
         if self.has_bgp and "no-rules" in via.faults:
             return Reply.ELSEWHERE

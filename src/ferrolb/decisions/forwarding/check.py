@@ -33,9 +33,6 @@ if TYPE_CHECKING:
     from ferrolb.protocols.arp_ndp import ArpBudget
     from ferrolb.protocols.records import NodeInterface
 
-ROUND_S: Final = 0.5
-"""How long the answers to a round of queries are awaited."""
-
 TURN_S: Final = 0.99
 """A healthy cluster gets one query from each speaker in every second round."""
 

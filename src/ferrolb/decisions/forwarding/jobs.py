@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from itertools import islice
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Hashable, Iterable
 
     from ferrolb.model import IPAddress, MacAddress
+
+ROUND_S: Final = 0.5
+"""How long the answers to a round of queries are awaited."""
 
 
 class Syn(NamedTuple):

@@ -12,9 +12,10 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import ProbeResults, node_id
+from ferrolb.decisions.forwarding.jobs import ROUND_S
 from ferrolb.decisions.forwarding.lanes import with_shorter
 from ferrolb.decisions.forwarding.samples import REVIEW_ROUNDS, Sample
-from ferrolb.decisions.forwarding.trials import PROOF
+from ferrolb.decisions.forwarding.trials import PROOF, SILENT
 from ferrolb.model import AddressRanges, FaultCause, ProbeOutcome
 
 if TYPE_CHECKING:
@@ -59,11 +60,15 @@ class ProbedNode:
         self.entrances: Mapping[Entrance, Neighbour] = {}
         self.samples: dict[Lane, Sample] = {}
 
+    @property
+    def _has_speaker(self) -> bool:
+        return self.name in self._ctx.peers
+
     def plan(self, neighbours: Neighbours) -> None:
         """Follow a change of the addresses, speakers or interfaces."""
         ctx = self._ctx
         self._neighbours = neighbours
-        self._absent_since = inf if self.name in ctx.peers else min(self._absent_since, ctx.now)
+        self._absent_since = inf if self._has_speaker else min(self._absent_since, ctx.now)
         self._lanes_by_pool = defaultdict(set)
         probed: dict[Lane, list[Target]] = defaultdict(list)
         for target in self._targets():
@@ -99,7 +104,7 @@ class ProbedNode:
     def begin_round(self) -> None:
         """Begin, continue or end the examination."""
         self._trust_earlier_probers()
-        is_wanted = bool(self._faults()) or self.name not in self._ctx.peers
+        is_wanted = bool(self._faults()) or not self._has_speaker
         if self._examination is None:
             if not (is_wanted or any(map(_is_suspect, self.samples.values()))):
                 return
@@ -144,7 +149,11 @@ class ProbedNode:
         if self._examination is None:
             return []
         oldest = sorted(self.samples.values(), key=lambda sample: sample.probed_at)
-        return [sample.next_trial().repetition() for sample in oldest[:REPEATED_LANES]]
+        trials = [sample.next_trial() for sample in oldest[:REPEATED_LANES]]
+        if self._has_speaker:
+            return [trial.repetition() for trial in trials]
+        # Without a proof, only the number of misses tells silence from some hanging Pods.
+        return [trial.batch(SILENT if 0 < trial.misses < PROOF else 1) for trial in trials]
 
     # What they show
 
@@ -164,11 +173,14 @@ class ProbedNode:
 
     def is_deserted(self) -> bool:
         """Return whether the node has no speaker, and a lane that worked fails for all probers."""
+        if self._has_speaker:
+            return False
         lapsed = {
             lane
             for lane, sample in self.samples.items()
-            if sample.lapsed_at > self._absent_since - RECENT_S
-            and self._ctx.now >= max(sample.lapsed_at, self._absent_since) + UNSERVED_S
+            for since in (sample.silent_since, sample.uncleared_since)
+            if since > self._absent_since - RECENT_S
+            and sample.probed_at + ROUND_S >= max(since, self._absent_since) + UNSERVED_S
         }
         if not lapsed:
             return False
@@ -255,7 +267,7 @@ class ProbedNode:
 
     def _addressing(self, target: Target) -> tuple[Syn, list[Syn]]:
         syn = self.entrances[target.entrance].syn(target)
-        return syn, self._neighbours.controls(target, self.name)
+        return syn, self._neighbours.controls(target, self.name) if self._has_speaker else []
 
 
 def _is_suspect(sample: Sample) -> bool:

@@ -10,7 +10,14 @@ from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from ferrolb.decisions.forwarding.lanes import Path
-from ferrolb.decisions.forwarding.trials import CONTROL_TRIES, FIRST_CONTROLS, SILENT, STEADY, Trial
+from ferrolb.decisions.forwarding.trials import (
+    CONTROL_TRIES,
+    FIRST_CONTROLS,
+    SILENT,
+    STEADY,
+    SURELY_SILENT,
+    Trial,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -59,7 +66,6 @@ class Sample:
         self._addressing = addressing
         self._targets: dict[_Key, Target] = {}
         self._replaced_at: dict[_Key, float] = {}
-        self._lapsed_at: dict[Trial, float] = {}
         self._turns = 0
         self._reviewed_at = -inf
         self.trials: list[Trial] = []
@@ -82,10 +88,18 @@ class Sample:
         return max(trial.probed_at for trial in self.trials)
 
     @property
-    def lapsed_at(self) -> float:
-        """When the last Service stopped vouching for the lane; infinity if none has stopped."""
-        times = (at for trial, at in self._lapsed_at.items() if not trial.has_direct_return)
-        return max(times, default=inf)
+    def silent_since(self) -> float:
+        """Since when all Services that have ever passed fail; infinity if they do not."""
+        trials = self._telling()
+        if sum(trial.misses for trial in trials) < SURELY_SILENT:
+            return inf
+        return max(trial.failing_since for trial in trials)
+
+    @property
+    def uncleared_since(self) -> float:
+        """Since when no Service is steady any more; infinity if one is, or none ever was."""
+        times = (trial.unsteady_since for trial in self._telling())
+        return max((at for at in times if at is not None), default=inf)
 
     def vouches(self, trial: Trial) -> bool:
         """Return whether a Service shows that the lane forwards, even if it loses packets.
@@ -100,7 +114,7 @@ class Sample:
         self._targets = {_key(target): target for target in targets}
         self.trials = [trial for trial in self.trials if _key(trial.target) in self._targets]
         self._choose()
-        if not before.issuperset(self.trials):
+        if before != set(self.trials):
             self.review(now=now)
 
     def review(self, *, now: float) -> None:
@@ -133,21 +147,24 @@ class Sample:
         batches = {trial: trial.follow_up(control_tries=tries) for trial in self.trials}
         best = max(self.trials, key=lambda trial: trial.passes)
         if best.passes and not self.is_cleared:
-            batches[best] = best.batch(STEADY - best.passes)
+            missing = STEADY - best.passes
+            # After failures, only double the run: most runs of a lossy lane end early.
+            batches[best] = best.batch(min(missing, best.passes) if best.recent_misses else missing)
         return [*filter(None, batches.values())]
 
     def record(self, batch: Batch, replies: Sequence[Reply], *, sent_at: float) -> None:
         """Take the replies to a batch. Begin a review if they are unexpected."""
         trial = batch.trial
         was_answering = trial.is_answering
-        has_vouched = self.vouches(trial)
         trial.record(batch, replies, sent_at=sent_at)
-        if has_vouched and not self.vouches(trial):
-            self._lapsed_at[trial] = min(trial.failing_since, sent_at)
         has_failed = was_answering and trial.misses and not trial.has_direct_return
         has_returned = trial.passes and not (was_answering or self.is_cleared)
         if (has_failed or has_returned) and not self.review_rounds:
             self.review(now=sent_at)
+
+    def _telling(self) -> list[Trial]:
+        """Return the trials whose failure would be news."""
+        return [trial for trial in self.trials if trial.has_passed and not trial.has_direct_return]
 
     def _replace_silent(self, now: float) -> None:
         before = self._replaced_at
@@ -179,9 +196,6 @@ class Sample:
             if trial := known.get(key):
                 trial.update(target, *self._addressing(target))
             self.trials.append(trial or Trial(target, *self._addressing(target)))
-        self._lapsed_at = {
-            trial: at for trial, at in self._lapsed_at.items() if trial in self.trials
-        }
 
     def _best_addition(self, chosen: Sequence[_Key]) -> _Key:
         """Return the Service that is likeliest to pass, and least like the chosen ones."""

@@ -20,6 +20,9 @@ STEADY: Final = 8
 SILENT: Final = 4
 """A Service is *silent* after so many failures in a row."""
 
+SURELY_SILENT: Final = 20
+"""So many failures in a row are rare even if most of a Service's Pods hang."""
+
 FIRST_CONTROLS: Final = 2
 CONTROL_TRIES: Final = 12
 """After so many failures in a row, the controls fail too."""
@@ -56,6 +59,8 @@ class Trial:
         self._latest: deque[Reply] = deque(maxlen=STEADY)
         self._control: Syn | None = None  # one that has passed since the node last did
         self._control_misses = 0
+        self._missed_at: deque[float] = deque(maxlen=STEADY // 2)
+        self._misses_needed = SILENT  # before the controls' results mean anything
         self._is_due = True
         self._may_prove = True
         self._has_proof = False
@@ -66,9 +71,15 @@ class Trial:
         self.failing_since = inf
         self.probed_at = -inf
         self.has_passed = False
-        self.is_steady = False
+        self.unsteady_since: float | None = None
+        """Infinity while it is steady; None if it never was."""
         self.has_direct_return = False
         """Whether the Pod's node sends the replies, so that only local Pods seem to pass."""
+
+    @property
+    def is_steady(self) -> bool:
+        """Whether it has passed `STEADY` times in a row, and most probes still pass."""
+        return self.unsteady_since == inf
 
     @property
     def is_answering(self) -> bool:
@@ -88,7 +99,9 @@ class Trial:
     @property
     def fails_alone(self) -> bool:
         """Whether the Service has gone silent through the node, but not through a control."""
-        has_gone_silent = self.has_passed and self.misses >= SILENT and not self.has_direct_return
+        has_gone_silent = (
+            self.has_passed and self.misses >= self._misses_needed and not self.has_direct_return
+        )
         return has_gone_silent and self._control is not None
 
     @property
@@ -134,8 +147,9 @@ class Trial:
         """
         if self.has_passed and self.misses and not self.has_direct_return:
             controls = self._missing_controls(control_tries)
-            if controls or self.misses < SILENT:
-                return self.batch(max(SILENT - self.misses, 1), controls=controls)
+            missing = (SILENT if self.misses < SILENT else self._misses_needed) - self.misses
+            if controls or missing > 0:
+                return self.batch(max(missing, 1), controls=controls)
         return self.repetition() if self._is_due else None
 
     def record(self, batch: Batch, replies: Sequence[Reply], *, sent_at: float) -> None:
@@ -150,6 +164,8 @@ class Trial:
             self._may_prove = False
             has_control = replies[count:].count(Reply.PASSED) >= PROOF_CONTROL
             self._has_proof = self.misses >= PROOF and has_control
+            if self.misses < PROOF and not self.is_steady:  # spare the rate limit the next time
+                self._misses_needed = SURELY_SILENT
 
     def _missing_controls(self, tries: int) -> int:
         """Return how many probes the controls get next: few at first, since one usually passes."""
@@ -178,13 +194,17 @@ class Trial:
             self.passes = 0
             self.misses += 1
             self.failing_since = min(self.failing_since, self.probed_at)
-            self.is_steady &= 2 * self.recent_misses < STEADY
+            self._missed_at.append(self.probed_at)
+            if self.is_steady and 2 * self.recent_misses >= STEADY:
+                self.unsteady_since = self._missed_at[0]
             return
         self.passes += 1
         self.misses = 0
         self.failing_since = inf
         self.has_passed = True
-        self.is_steady |= self.passes >= STEADY
+        if self.passes >= STEADY:
+            self.unsteady_since = inf
+            self._misses_needed = SILENT
         # A node without proxy rules routes the SYN to another node, but then none passes.
         self.has_direct_return = Reply.ELSEWHERE in self._latest
         self._control_misses = 0

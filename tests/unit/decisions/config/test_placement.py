@@ -60,8 +60,7 @@ def test_a_misspelt_name_is_reported_and_has_no_effect(key, meant):
 
 @pytest.mark.parametrize("annotations", [{}, {FAILBACK: "immediate"}])
 def test_a_written_failback_differs_from_the_default(annotations):
-    objects = AdvertisementObjects(l2_advertisements=[annotated(annotations)])
-    view = make_view(*parse_advertisements(objects, accepted=AcceptedAdvertisements()).defaults)
+    view = make_view(annotated(annotations))
     assert view.eligibility(view.advertisements_of_pool("p")).has_failback_rule is bool(annotations)
 
 

@@ -351,8 +351,16 @@ def test_killed_api_server_comes_back_and_meanwhile_nothing_was_withdrawn(cluste
     wait_until("the API answers", lambda: cluster.lab.exec("n1", argv).stdout == "ok")
     assert cluster.address("outlived") == ip
     cluster.assert_answering(ip, owner)
+    wait_until("the owner has ended its back-off", lambda: follows_services(cluster, owner))
     withdraw(cluster, judge, (ip,), "service", "outlived")
     cluster.wait_silent(ip)
+
+
+def follows_services(cluster, node):
+    """Return whether a speaker's watch of Services has returned after its last failure."""
+    log = cluster.lab.log(f"speaker-{node}")
+    news = re.findall(r'"resource": "services".*"msg": "([^"]+)"', log)
+    return news[-1] in ("listed again", "following again")
 
 
 @pytest.mark.long

@@ -35,6 +35,13 @@ def node(row, tmp_path):
         print(*made.logs(), sep="\n")  # noqa: T201 - shown if the test fails
 
 
+def ipv6_endpoints(name):
+    found = endpoints(name) | {"addressType": "IPv6"}
+    found["metadata"]["name"] += "-ipv6"
+    found["endpoints"][0]["addresses"] = ["fd00:244::5"]
+    return found
+
+
 def serve(node, **of_peer):
     """Start the programs with a Service on layer 2, and a dual-stack one behind an IPv4 peer."""
     if node.row.needs_additions:
@@ -51,6 +58,7 @@ def serve(node, **of_peer):
         service("far", ipFamilyPolicy="RequireDualStack"),
         endpoints("near"),
         endpoints("far"),
+        ipv6_endpoints("far"),
     )
     node.start()
     wait_until("the IPv4 route is sent", lambda: V4 in node.routes())

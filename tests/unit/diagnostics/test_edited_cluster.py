@@ -90,7 +90,7 @@ def test_explain_shows_each_session_and_the_family_without_endpoints():
     assert all(f"session with {router}" in said for router in ROUTERS.values())
 
 
-def test_an_overwritten_status_does_not_hide_the_lack_of_endpoints():
+def test_an_overwritten_annotation_does_not_hide_the_lack_of_endpoints():
     event = {
         "kind": "Event",
         "metadata": {"namespace": "default", "name": "overwritten"},
@@ -98,7 +98,7 @@ def test_an_overwritten_status_does_not_hide_the_lack_of_endpoints():
         "source": {"component": "metallb-controller"},
         "type": "Warning",
         "reason": "StatusOverwritten",
-        "message": "an annotation is removed",
+        "message": "a tool writes the annotation metallb.io/ip-allocated-from-pool",
     }
     first, _, rest = Settled(FOUR, advertisement(), WEB, event).explain().partition("\n")
     assert "endpoint" in first

@@ -168,10 +168,12 @@ def diagnose(
     else:
         own = [why_pending(decisions, service)]
     if contested := contested_status(decisions.snapshot, service):
-        if _may_lack_stable_address(ways):
-            own.insert(0, contested)
-        else:
+        is_served = any(announcement.nodes for announcement in ways)
+        is_about_annotation = Annotation.IP_ALLOCATED_FROM_POOL.stable in contested.text
+        if is_about_annotation and not _may_lack_stable_address(ways):
             own.append(contested.rated(Severity.WARNING))
+        else:
+            own.insert(0, contested.rated(Severity.WARNING) if is_served else contested)
     codes = {finding.code for finding in own}
     own += [finding for finding in only_in_events(decisions, service) if finding.code not in codes]
     is_proven = bool(connections) and not any(connection.error for connection in connections)

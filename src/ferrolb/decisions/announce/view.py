@@ -143,7 +143,8 @@ class Eligibility:
     @cached_property
     def allowed(self) -> frozenset[NodeName]:
         """The `candidates`, and the nodes that would be candidates if their speaker ran."""
-        return self.eligible.union(self.by_rule[NodeRule.NOT_A_MEMBER])
+        absent = (each.node for each in self.excluded if each.rule is NodeRule.NOT_A_MEMBER)
+        return self.eligible.union(absent)
 
     @cached_property
     def _without_endpoints(self) -> Sequence[NodeVerdict]:

@@ -134,12 +134,11 @@ def test_router_and_client_keep_every_address_that_stays(has_webhooks, tmp_path_
         wait_until("every Service has an address", lambda: all(site.addresses().values()))
         wait_until("the file is announced", lambda: site.announces(editor.file))
         with webhooks(site) if has_webhooks else nullcontext():
-            for number in range(EDITS):
+            for _ in range(EDITS):
                 before = site.addresses()
                 edit = editor.edit(before)
                 with site.watching(flat(before)) as gaps:
                     site.carry_out(edit)
                 steady = edit.steady(before, site.addresses())
-                print(number, edit.kinds, edit.pruning.name, len(steady), flush=True)  # noqa: T201
                 assert not [way for way in gaps & steady if not edit.may_restart(*way)], str(edit)
                 assert site.announces(edit.new), str(edit)

@@ -98,7 +98,10 @@ class Sample:
     @property
     def uncleared_since(self) -> float:
         """Since when no Service is steady any more; infinity if one is, or none ever was."""
-        times = (trial.unsteady_since for trial in self._telling())
+        trials = self._telling()
+        if any(trial.is_steady for trial in trials):
+            return inf
+        times = (trial.unsteady_since for trial in trials)
         return max((at for at in times if at is not None), default=inf)
 
     def vouches(self, trial: Trial) -> bool:

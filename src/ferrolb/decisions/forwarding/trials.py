@@ -71,15 +71,11 @@ class Trial:
         self.failing_since = inf
         self.probed_at = -inf
         self.has_passed = False
+        self.is_steady = False
         self.unsteady_since: float | None = None
-        """Infinity while it is steady; None if it never was."""
+        """When it last stopped being steady."""
         self.has_direct_return = False
         """Whether the Pod's node sends the replies, so that only local Pods seem to pass."""
-
-    @property
-    def is_steady(self) -> bool:
-        """Whether it has passed `STEADY` times in a row, and most probes still pass."""
-        return self.unsteady_since == inf
 
     @property
     def is_answering(self) -> bool:
@@ -196,6 +192,7 @@ class Trial:
             self.failing_since = min(self.failing_since, self.probed_at)
             self._missed_at.append(self.probed_at)
             if self.is_steady and 2 * self.recent_misses >= STEADY:
+                self.is_steady = False
                 self.unsteady_since = self._missed_at[0]
             return
         self.passes += 1
@@ -203,7 +200,7 @@ class Trial:
         self.failing_since = inf
         self.has_passed = True
         if self.passes >= STEADY:
-            self.unsteady_since = inf
+            self.is_steady = True
             self._misses_needed = SILENT
         # A node without proxy rules routes the SYN to another node, but then none passes.
         self.has_direct_return = Reply.ELSEWHERE in self._latest

@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 from typing import Final
 
+from ferrolb.decisions.announce import REASONS, unlisted_reasons
 from ferrolb.diagnostics.explain import CATALOGUE, Entry
 
 PAGE: Final = Path(__file__).parents[1] / "docs" / "codes.md"
@@ -30,6 +31,15 @@ The tables give the usual severity. If a Service works despite a fault, the seve
 warning or ok.
 """
 
+_REASONS_HEAD: Final = """\
+## Why an announcement ended
+
+`explain --at` and the web page give these reasons when a node, here n1, has stopped announcing an
+address. If several apply, they name the first.
+
+| because | code | is it a fault? |
+|---|---|---|"""
+
 
 def page() -> str:
     """Return the page. A code's row is that of its first entry, in the section of that entry."""
@@ -46,10 +56,17 @@ def page() -> str:
             for code, one in sorted(rows.items(), key=lambda row: row[0].lower())
         ]
         lines.append("")
-    return "\n".join(lines)
+    lines.append(_REASONS_HEAD)
+    for reason in REASONS:
+        lines.append(
+            f"| {reason.phrase.format('n1')} | `{reason.code}` | {reason.is_fault.value} |"
+        )
+    return "\n".join([*lines, ""])
 
 
 if __name__ == "__main__":
+    if unlisted := unlisted_reasons():
+        sys.exit(f"REASONS in decisions/announce/reasons.py lacks {', '.join(unlisted)}")
     if "--check" not in sys.argv:
         PAGE.write_text(page(), encoding="utf-8")
     elif page() != PAGE.read_text(encoding="utf-8"):

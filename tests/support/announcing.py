@@ -1,5 +1,6 @@
 """A small cluster for tests of announcing: nodes, advertisements and Services in short."""
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from tests.support.builders import make_pool, make_pools, make_service
@@ -10,6 +11,13 @@ from ferrolb.decisions.config import (
     AcceptedAdvertisements,
     AdvertisementObjects,
     parse_advertisements,
+)
+from ferrolb.decisions.election import (
+    METALLB_RULES,
+    RULES_WITHOUT_GOSSIP,
+    Rules,
+    common_rules,
+    fitness_of,
 )
 from ferrolb.model import EXCLUDE_LABEL, Endpoints, Node, NodeName, Pool
 
@@ -107,11 +115,21 @@ def make_view(
         nodes=by_name,
         members=frozenset(by_name if members is None else members),
         ignores_exclude_label=ignores,
-        is_mixed=mixed,
+        rules=METALLB_RULES if mixed else RULES_WITHOUT_GOSSIP,
         foreign=frozenset(foreign),
         lost_interfaces=lost or {},
         lb_class=lb_class,
     )
+
+
+def knowing(view: View, rules: Rules) -> View:
+    """Return the view with more rules."""
+    return replace(view, rules=view.rules | rules)
+
+
+def gossiping(view: View, metadata: "Mapping[NodeName, bytes]") -> View:
+    """Return the view of speakers with this gossip metadata."""
+    return replace(view, fitness=fitness_of(metadata), rules=common_rules(metadata.values()))
 
 
 def answers(

@@ -9,11 +9,19 @@ from dataclasses import dataclass, field, replace
 from ipaddress import ip_address, ip_interface
 from random import Random
 
-from tests.support.announcing import ad, ends, make_node, make_view
+from tests.support.announcing import ad, ends, gossiping, make_node, make_view
 from tests.support.builders import make_pool, make_service
 
 from ferrolb.decisions.announce import judge
-from ferrolb.decisions.election import MARK, PROTOCOL, Report, fitness_of, read_report, with_report
+from ferrolb.decisions.election import (
+    MARK,
+    PROTOCOL,
+    Report,
+    common_rules,
+    fitness_of,
+    read_report,
+    with_report,
+)
 from ferrolb.decisions.forwarding import (
     ROUND_S,
     ForwardingCheck,
@@ -149,10 +157,13 @@ class World:
         causes = {name: {f.cause for f in own if f.is_confirmed} for name, own in faults.items()}
         return {name: own for name, own in causes.items() if own}
 
+    def _election_inputs(self):
+        return set(self.metadata), fitness_of(self.metadata), common_rules(self.metadata.values())
+
     def elect(self):
         nodes = [make_node(name, resting=name in self.maintenance) for name in self.nodes]
         view = make_view(ad(), nodes=nodes, pools=[make_pool("p", "10.20.128.0/17", "fd00::/112")])
-        view = replace(view, members=frozenset(self.metadata), fitness=fitness_of(self.metadata))
+        view = gossiping(replace(view, members=frozenset(self.metadata)), self.metadata)
         for ip, app in self.apps.items():
             service = make_service("s", status=[str(ip)], local=app.is_local)
             leader = judge(service, ends(*app.homes), view, now=self.now).verdict.leader
@@ -191,7 +202,7 @@ class World:
             self._gossip()
 
     def _gossip(self):
-        before = set(self.metadata), fitness_of(self.metadata)
+        before = self._election_inputs()
         self.metadata = {
             node.name: with_report(
                 MARK,
@@ -207,7 +218,7 @@ class World:
         for node in self._running:
             self._tell(node)
         self.ever_named |= self.named().keys()
-        if before != (set(self.metadata), fitness_of(self.metadata)):
+        if before != self._election_inputs():
             self.elect()
 
     def _tell(self, node):

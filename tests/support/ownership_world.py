@@ -10,7 +10,7 @@ from ipaddress import ip_address, ip_network
 from math import inf
 from unittest.mock import patch
 
-from tests.support.announcing import ad, ends, make_node, make_view
+from tests.support.announcing import ad, ends, knowing, make_node, make_view
 from tests.support.builders import make_pool, make_service
 from tests.support.frames import CLIENT_IP
 from tests.support.ownership.fabric import Fabric
@@ -25,7 +25,11 @@ from tests.support.ownership.nodes import (
 from tests.support.ownership.process import Process
 
 from ferrolb.decisions.announce import addresses_of, keyed_parts
-from ferrolb.decisions.election import PROTOCOL, elect
+from ferrolb.decisions.election import (
+    PROTOCOL,
+    Rules,
+    elect,
+)
 from ferrolb.decisions.failover import (
     Speaker,
 )
@@ -73,7 +77,7 @@ class Api:
         """Return the Service, endpoints and view by which a speaker decides a part."""
         if part is None or self.sharers is None:
             return part, self.endpoints, self.view
-        view = replace(self.view, fitness=replace(self.view.fitness, elects_for_sharers=True))
+        view = knowing(self.view, Rules.SHARERS)
         return *self.sharers.joint(part, view)[:2], self.view
 
 

@@ -51,6 +51,9 @@ OLD_METHODS: Final = {
     "ferrolb.decisions.announce.former.Former": {"beside": "with_deletions", "says": "matches"},
     "ferrolb.decisions.announce.unannounced.WarningDelays": {"judge": "update"},
     "ferrolb.decisions.announce.view.View": {
+        "_init_fields": "__init__",
+        "__init__": "ferrolb._compat.view:init",
+        "is_mixed": "ferrolb._compat.view:is_mixed",
         "refuses_shared": "ferrolb._compat.methods:refuses_shared",
         "standing": "eligibility",
     },

@@ -33,7 +33,7 @@ class FailedInterface:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Fitness:
-    """Node health and speaker features that affect which node announces a layer-2 address."""
+    """The health of the nodes, as far as it affects which of them announce."""
 
     starting: frozenset[NodeName] = frozenset()
     """Nodes whose speaker waits for its Node, its service proxy or the Pod network."""
@@ -47,25 +47,10 @@ class Fitness:
 
     Only subnets in which an interface of some node has failed are included.
     """
-    has_earlier_release: bool = False
-    """Whether some FerroLB speaker is too old to support reports of node health.
-
-    All speakers then ignore these reports, so that they elect the same nodes.
-    """
-    knows_failback: bool = False
-    """Whether all speakers support delaying an address's return to a recovered node."""
-    has_record_per_address: bool = False
-    """Whether all speakers let an address keep its node when its Service gains or loses one."""
-    elects_for_sharers: bool = False
-    """Whether all speakers announce a shared address by the endpoints of all its Services."""
-    knows_serving: bool = False
-    """Whether all speakers know `faults`, rollouts, and that a Node's own address stays on it."""
     faults: Mapping[NodeName, frozenset[Fault]] = field(
         default_factory=lambda: MappingProxyType({})
     )
     """The findings of the forwarding check that rank a node lower."""
-    keeps_connections: bool = False
-    """Whether all speakers keep connections, so that a move breaks none."""
     without_placement: frozenset[NodeName] = frozenset()
     """Nodes whose older speakers ignore placement annotations, and elect one node per Service."""
     subnets: Mapping[NodeName, frozenset[str]] = field(default_factory=lambda: MappingProxyType({}))
@@ -86,7 +71,6 @@ class Fitness:
         )
         return replace(
             self,
-            knows_serving=True,
             faults={node: own for node, own in ranked.items() if own},
             segments={node: found for node, own in segments.items() if (found := own & concerned)},
         )
@@ -101,8 +85,6 @@ class Fitness:
         starting: Iterable[NodeName],
         failed: Mapping[NodeName, tuple[FailedInterface, ...]],
         segments: Mapping[NodeName, frozenset[str]],
-        knows_failback: bool = False,
-        has_record_per_address: bool = False,
         without_placement: frozenset[NodeName] = frozenset(),
     ) -> Fitness:
         """Build a `Fitness`, leaving out details that cannot affect which node is elected.
@@ -117,8 +99,6 @@ class Fitness:
         }
         return Fitness(
             starting=frozenset(starting),
-            knows_failback=knows_failback,
-            has_record_per_address=has_record_per_address,
             without_placement=without_placement,
             subnets={} if without_placement else segments,
             failed={node: failures for node, failures in failed.items() if failures},

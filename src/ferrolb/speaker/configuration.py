@@ -15,6 +15,7 @@ from ferrolb.decisions.config import (
     speaker_condition,
     used_addresses_condition,
 )
+from ferrolb.decisions.election import RULES_WITHOUT_GOSSIP, Rules
 from ferrolb.decisions.last_valid import (
     Accepted,
     EarlierVersion,
@@ -124,8 +125,7 @@ class ConfigurationReconciler:
         self._foreign: frozenset[NodeName] = frozenset()
         self._lost_interfaces: Mapping[NodeName, frozenset[str]] = {}
         self._fitness = _ALL_FIT
-        self._is_mixed = False
-        self._skips_terminating = False
+        self._rules = RULES_WITHOUT_GOSSIP
         self._view: View | None = None
         # with gossip, a speaker shows by itself whether its node works
         self._nodes = NodeIndex(self._watches.nodes, with_readiness=self._options.gossip is None)
@@ -250,26 +250,26 @@ class ConfigurationReconciler:
         self,
         members: frozenset[NodeName] | None,
         *,
-        older: frozenset[NodeName] = frozenset(),
+        rules: Rules,
         foreign: frozenset[NodeName] = frozenset(),
         lost_interfaces: Mapping[NodeName, frozenset[str]] = MappingProxyType({}),
         fitness: Fitness = _ALL_FIT,
-        skips_terminating: bool = False,
     ) -> None:
         """Set the live speakers among which nodes are elected; None if there is no gossip.
 
-        `older` are those that may run MetalLB 0.16.1 or earlier; while there are any, all speakers
-        use that release's election rules. `foreign` are all of MetalLB's speakers, which ignore
-        node maintenance and the unusable interfaces in `lost_interfaces`.
+        `foreign` are MetalLB's speakers, which ignore node maintenance and the unusable interfaces
+        in `lost_interfaces`.
         """
         if members and self._members and not members <= self._members:
             self._former = tuple(former.kept_private() for former in self._former)
-        self._members, self._foreign = members, foreign
-        self._lost_interfaces, self._fitness = lost_interfaces, fitness
-        self._skips_terminating = skips_terminating
-        if self._is_mixed != bool(older):
-            self._is_mixed = bool(older)
-            _log_rules(older)
+        changed_rules = rules ^ self._rules
+        self._members = members
+        self._rules = rules
+        self._foreign = foreign
+        self._lost_interfaces = lost_interfaces
+        self._fitness = fitness
+        if Rules.SELECTORS in changed_rules:
+            _log_rules(frozenset() if Rules.SELECTORS in rules else foreign)
         if self._view is not None:
             view = replace(
                 self._view,
@@ -277,12 +277,10 @@ class ConfigurationReconciler:
                 foreign=foreign,
                 lost_interfaces=lost_interfaces,
                 fitness=self._fitness_for(self._view),
-                skips_terminating=skips_terminating,
-                is_mixed=self._is_mixed,
+                rules=rules,
                 former=self._former,
             )
-            is_same = view.knows_placement == self._view.knows_placement
-            self._replace(view if is_same else self._with_guests(view))
+            self._replace(self._with_guests(view) if Rules.PLACEMENT in changed_rules else view)
 
     def _fitness_for(self, view: View) -> Fitness:
         """Return what the speakers gossip about their nodes' readiness and subnets.
@@ -370,8 +368,7 @@ class ConfigurationReconciler:
             foreign=self._foreign,
             lost_interfaces=self._lost_interfaces,
             fitness=self._fitness_for(view),
-            skips_terminating=self._skips_terminating,
-            is_mixed=self._is_mixed,
+            rules=self._rules,
             ignores_exclude_label=self._options.ignores_exclude_label,
             lb_class=self._options.lb_class,
         )
@@ -399,7 +396,7 @@ def _unfollowed(view: View) -> list[str]:
 
     Such a speaker is MetalLB's, or from an earlier release of FerroLB.
     """
-    if view.knows_placement:
+    if Rules.PLACEMENT in view.rules:
         return []
     advertisements = [
         advertisement for of_pool in view.advertisements.values() for advertisement in of_pool

@@ -20,6 +20,7 @@ from ferrolb.decisions.announce import (
     is_giving_way,
     service_key,
 )
+from ferrolb.decisions.election import Rules
 from ferrolb.model import NodeName
 from ferrolb.platform import clock
 from ferrolb.platform.runtime import DecisionLog
@@ -224,6 +225,7 @@ def _describe_layer2(
     advertisements = view.advertisements_of(pool, service.labels)
     eligibility = view.eligibility(advertisements)
     cut_off = failed_interfaces(service, addresses_of(service), eligibility)
+    has_other_reason = False
     nodes = {}
     for name in sorted({source, *verdict.order[:1], *view.everybody[:_MAX_NODES]} - {_NO_NODE}):
         lost = view.lost_interfaces.get(name)
@@ -245,16 +247,21 @@ def _describe_layer2(
             "metallb": name in view.foreign,
             **_node_facts(name, service, endpoints, view),
         }
+        reason = verdict.reason_against(name)
+        if reason and reason.word not in facts:
+            facts[reason.word] = True
+            has_other_reason = True  # the history repeats an election only from the facts above
         nodes[name] = _words(facts)
     flags = {
         "noGossip": view.members is None,
         "noAdvertisement": not advertisements,
-        "keepsTerminating": service.is_local and not view.skips_terminating,
+        "keepsTerminating": service.is_local and Rules.DRAINING not in view.rules,
         # deleted advertisements still count, or the node that was passed over is not listed, or
         # it matters which node had the address
         "partial": (decision.recheck_at is not None and view.former)
+        or has_other_reason
         or verdict.failback_s
-        or (view.fitness.knows_failback and view.fitness.starting and not source)
+        or (Rules.FAILBACK in view.rules and view.fitness.starting and not source)
         or verdict.is_placed
         or view.fitness.faults
         or view.node_having(addresses_of(service))

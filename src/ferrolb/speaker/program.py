@@ -488,11 +488,10 @@ class _Speaker:
         self._layer2.set_foreign(foreign)
         self._configuration.set_members(
             members.names,
-            older=members.metadata.older,
+            rules=members.metadata.rules,
             foreign=foreign,
             lost_interfaces=members.metadata.lost_interfaces,
             fitness=members.metadata.fitness,
-            skips_terminating=members.metadata.all_know_draining,
         )
         self._layer2.fitness.on_members()
         if self._forwarding is not None:

@@ -12,7 +12,13 @@ from tests.support.ownership.nodes import (
 )
 
 from ferrolb.decisions.announce import HEAD_START_S, Announce, addresses_of, service_key
-from ferrolb.decisions.election import MARK, PROTOCOL, Report, with_report
+from ferrolb.decisions.election import (
+    MARK,
+    PROTOCOL,
+    Report,
+    Rules,
+    with_report,
+)
 from ferrolb.decisions.failover import (
     AnnounceAgain,
     Answer,
@@ -363,10 +369,12 @@ class Process:
         self.queue |= dict.fromkeys((*api.parts, *self.decisions))
         failed = {name: cards for name in self.members if (cards := self.failures.get(name))}
         fitness = Fitness(failed=failed, starting=self._starting())
+        rules = api.view.rules & ~Rules.SERVING
         if self.all_know_serving:
+            rules |= Rules.SERVING
             told = self.findings.keys() & self.members.keys()
             fitness = fitness.with_faults({name: self.findings[name].faults for name in told}, {})
-        view = replace(api.view, members=frozenset(self.members), fitness=fitness)
+        view = replace(api.view, members=frozenset(self.members), fitness=fitness, rules=rules)
         self.api = replace(api, view=view)
 
     def on_members(self, *, now):

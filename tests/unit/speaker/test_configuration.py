@@ -19,6 +19,11 @@ from ferrolb.decisions.announce import (
     decide,
 )
 from ferrolb.decisions.config import NODES, PLACEMENT
+from ferrolb.decisions.election import (
+    CURRENT_RULES,
+    METALLB_RULES,
+    Rules,
+)
 from ferrolb.model import TAKEAWAY_DELAY_S, Endpoints, Fitness
 from ferrolb.platform.kube import ObjectKey, decode_node, decode_raw
 from ferrolb.platform.telemetry import ClientMetrics, new_registry
@@ -89,8 +94,8 @@ class Speaker:
         self._watches.nodes.put(decode_node(json.dumps({"metadata": metadata}).encode()))
         self._configuration.nodes_changed()
 
-    def set_members(self, *names, older=(), **more):
-        self._configuration.set_members(frozenset(names), older=frozenset(older), **more)
+    def set_members(self, *names, rules=CURRENT_RULES, **more):
+        self._configuration.set_members(frozenset(names), rules=rules, **more)
 
     def decide(self, node, service=None, endpoints=None):
         service = service or make_service(status=B_WINS)
@@ -242,7 +247,7 @@ def test_address_moves_when_its_advertisement_has_been_gone_for_its_time(is_upgr
     """Earlier releases wait for longer, and two nodes must not answer meanwhile."""
     hold_s = HOLD_S if is_upgrading else ADVERTISEMENT_HOLD_S
     speaker = Speaker(POOL, ad("one", on=A), ad("other", on=B))
-    speaker.set_members(A, B, fitness=Fitness(has_earlier_release=is_upgrading))
+    speaker.set_members(A, B, rules=Rules.SELECTORS if is_upgrading else CURRENT_RULES)
     service = make_service(status=A_WINS)
     speaker.delete(ad("one", on=A))
     assert speaker.decide(B, service).recheck_at == AN_HOUR + hold_s
@@ -255,11 +260,11 @@ def test_address_moves_when_its_advertisement_has_been_gone_for_its_time(is_upgr
 def test_nothing_is_held_against_a_speaker_that_does_not_know_of_it():
     """A speaker that has joined since, and MetalLB's, elect by what is there."""
     service = make_service(status=A_WINS)
-    for members, older in (((A, B, C), ()), ((A, B), (B,))):
+    for members, rules in (((A, B, C), CURRENT_RULES), ((A, B), METALLB_RULES)):
         speaker = Speaker(POOL, ad("one", on=A), ad("other", on=B))
         speaker.delete(ad("one", on=A))
         assert speaker.announcing(service) == {A}
-        speaker.set_members(*members, older=older)
+        speaker.set_members(*members, rules=rules)
         assert speaker.announcing(service) == {B}
         speaker.put(pool_object("more", "10.99.0.0/24"))
         assert speaker.announcing(service) == {B}
@@ -325,7 +330,8 @@ def test_what_an_older_speaker_cannot_follow_is_logged_once_with_its_name():
     speaker = Speaker(POOL, spread)
     with capture_logs() as lines:
         for members in ((A, B), (A, B, C)):
-            speaker.set_members(*members, fitness=Fitness(without_placement=frozenset({B})))
+            older = Fitness(without_placement=frozenset({B}))
+            speaker.set_members(*members, rules=Rules.SELECTORS, fitness=older)
     assert [(one["annotations"], one["speakers"]) for one in lines] == [([PLACEMENT], [B])]
 
 

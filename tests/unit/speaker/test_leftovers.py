@@ -6,6 +6,7 @@ from ipaddress import ip_address
 import pytest
 from tests.support.announcing_speaker import IP, NODE, AnnouncingSpeaker, view
 
+from ferrolb.decisions.announce import Sharers
 from ferrolb.model import MacAddress
 from ferrolb.platform.net import KernelInterface
 from ferrolb.protocols.arp_ndp import Interface
@@ -25,7 +26,7 @@ class Node:
         self.leftovers = Leftovers(
             node=NODE,
             services=self.speaker.services,
-            endpoints=self.speaker.endpoints,
+            sharers=Sharers(self.speaker.endpoints.endpoints),
             recorder=self.recorder,
             arp_ignore=lambda _: self.arp_ignore,
         )

@@ -2,7 +2,7 @@
 
 Pure: a Service, its endpoints, the nodes, the advertisements and the members come in; one
 decision comes out: for layer 2 which node answers, for BGP what this node announces to each
-router. Wire formats are handled elsewhere.
+router. Callers begin at `Election`. Wire formats are handled elsewhere.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ from ferrolb.decisions.announce.decision import (
     Judgement,
     Occupied,
     Withhold,
-    WithholdReason,
     decide,
     is_moved,
     judge,
@@ -22,6 +21,7 @@ from ferrolb.decisions.announce.decision import (
     unusable,
 )
 from ferrolb.decisions.announce.delivery import Delivery, Obstacle, deliver, explain_undelivered
+from ferrolb.decisions.announce.entrance import Contest, Election, RouteContest
 from ferrolb.decisions.announce.events import (
     IPVS_INTERFACE,
     address_claimed,
@@ -49,6 +49,17 @@ from ferrolb.decisions.announce.ranking import (
     is_draining,
     is_shared,
 )
+from ferrolb.decisions.announce.reasons import (
+    REASONS,
+    Hindrance,
+    IsFault,
+    NodeRule,
+    Reason,
+    WithholdReason,
+    find_reason,
+    reason_for,
+    unlisted_reasons,
+)
 from ferrolb.decisions.announce.reporting import (
     HEAD_START_S,
     PROXY_WAIT_S,
@@ -73,7 +84,7 @@ from ferrolb.decisions.announce.unannounced import (
     WarningDelays,
 )
 from ferrolb.decisions.announce.unrouted import explain_unrouted
-from ferrolb.decisions.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts, Placing
+from ferrolb.decisions.announce.verdict import NodeVerdict, NodeVerdicts, Placing
 from ferrolb.decisions.announce.view import Eligibility, View, interfaces_of
 from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S
 
@@ -86,15 +97,20 @@ __all__ = [
     "MAX_FORMER",
     "NO_JOINT_ELECTION",
     "PROXY_WAIT_S",
+    "REASONS",
     "TOLD_AT_ONCE",
     "Advertise",
     "Announce",
     "Awaited",
+    "Contest",
     "Delivery",
+    "Election",
     "ElectionGroup",
     "Eligibility",
     "Former",
     "HeldPeers",
+    "Hindrance",
+    "IsFault",
     "Joint",
     "Judgement",
     "NodeRule",
@@ -109,7 +125,9 @@ __all__ = [
     "Pods",
     "Proxy",
     "ProxyHistory",
+    "Reason",
     "Reporter",
+    "RouteContest",
     "RouteTable",
     "Sessions",
     "Sharers",
@@ -131,6 +149,7 @@ __all__ = [
     "explain_undelivered",
     "explain_unrouted",
     "failed_interfaces",
+    "find_reason",
     "find_unannounced",
     "guests_of",
     "has_guest_pools",
@@ -149,6 +168,7 @@ __all__ = [
     "parts_of",
     "pods_not_reached",
     "proxy_not_healthy",
+    "reason_for",
     "remember",
     "routes_by_peer",
     "same_subnet",
@@ -157,5 +177,6 @@ __all__ = [
     "several_announcers",
     "speaker_lacks_api",
     "unfit_reason",
+    "unlisted_reasons",
     "unusable",
 ]

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.ranking import is_shared
+from ferrolb.decisions.announce.reasons import Hindrance, NodeRule
 from ferrolb.decisions.announce.unannounced import Unannounced, UnannouncedReason
 from ferrolb.decisions.announce.unrouted import explain_unrouted
-from ferrolb.decisions.announce.verdict import NodeRule
-from ferrolb.decisions.announce.view import Hindrance, interfaces_of
+from ferrolb.decisions.announce.view import interfaces_of
 from ferrolb.model import EXCLUDE_LABEL, cut_message, join_some, quote, quote_list, quote_some
 
 if TYPE_CHECKING:

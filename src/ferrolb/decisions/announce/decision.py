@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from enum import StrEnum
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.ranking import Subject, is_shared, own_group, rank
+from ferrolb.decisions.announce.reasons import WithholdReason
 from ferrolb.decisions.announce.verdict import NodeVerdicts
 from ferrolb.decisions.announce.view import interfaces_of
+from ferrolb.decisions.election import Rules
 from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S, TOGETHER_S
 
 if TYPE_CHECKING:
@@ -28,51 +29,6 @@ if TYPE_CHECKING:
         PoolName,
         Service,
     )
-
-
-class WithholdReason(StrEnum):
-    """Why this node does not announce a Service; the words are MetalLB's."""
-
-    SERVICE_DELETED = "serviceDeleted"
-    NOT_LOAD_BALANCER = "notLoadBalancer"
-    CLASS_NOT_HANDLED = "classNotHandled"
-    """FerroLB only: the Service has another loadBalancerClass. MetalLB would still announce it."""
-    NO_IP_ALLOCATED = "noIPAllocated"
-    INVALID_IP = "invalidIP"
-    IP_NOT_ALLOWED = "ipNotAllowed"
-    INTERNAL_ERROR = "internalError"
-    """Never reported by FerroLB; MetalLB reports it if a pool vanishes during a decision."""
-    LOAD_BALANCER_IP_CHANGED = "loadBalancerIPChanged"
-    """The Service's addresses have changed: the old ones are withdrawn, then the new announced."""
-    NOT_OWNER = "notOwner"
-    SHARED_IP_WITH_SERVICE_SELECTOR = "sharedIPWithServiceSelector"
-    NO_MATCHING_ADVERTISEMENT = "noMatchingAdvertisement"
-    CONFLICTING_ADVERTISEMENTS = "conflictingAdvertisements"
-    """Two BGPAdvertisements give one route different local preferences."""
-    NODE_NETWORK_UNAVAILABLE = "nodeNetworkUnavailable"
-    NODE_LABELED_EXCLUDE_BALANCERS = "nodeLabeledExcludeBalancers"
-    NODE_IN_MAINTENANCE = "nodeInMaintenance"
-    """FerroLB only: this node is in maintenance, and other nodes announce to its routers."""
-    NODE_STARTING = "nodeStarting"
-    """FerroLB only: this node is starting, and might not be able to forward traffic yet.
-
-    It applies only if another node announces the Service to one of this node's BGP routers.
-    """
-    NODE_NOT_SERVING = "nodeNotServing"
-    """FerroLB only: this node fails the forwarding check, or did lately, and others have routes."""
-    LOCAL_ENDPOINTS_ARRIVING = "localEndpointsArriving"
-    """FerroLB only: the service proxy has no rule for this node's new endpoint yet."""
-    NO_LOCAL_ENDPOINTS = "noLocalEndpoints"
-    LOCAL_ENDPOINTS_TERMINATING = "localEndpointsTerminating"
-    """FerroLB only: the Service's endpoints on this node are terminating.
-
-    It applies only if nodes with a ready endpoint announce the Service to the same BGP routers.
-    """
-    NO_ENDPOINTS = "noEndpoints"
-    ADDRESS_CLAIMED = "addressClaimed"
-    """FerroLB only, on layer 2: a host had the address before any node announced it."""
-    NO_PEER = "noPeer"
-    """FerroLB only: no BGPPeer of this node can take the route. MetalLB reports it as announced."""
 
 
 class Occupied(NamedTuple):
@@ -172,7 +128,8 @@ def decide(  # noqa: PLR0913 - three have a default
     after it. Both matter only if an advertisement delays failback, or if the choice of node depends
     on where other addresses are.
 
-    One node gets all addresses of `service`, so split it with `parts_of` and decide each part.
+    One node gets all addresses of `service`, by its own endpoints. `Election` also handles Services
+    that share an address, or that have several.
     """
     if service is None:
         return Withhold(reason=WithholdReason.SERVICE_DELETED)
@@ -180,28 +137,30 @@ def decide(  # noqa: PLR0913 - three have a default
     if unfit is not None:
         return Withhold(reason=unfit)
     first = (holder, *successors) if holder else successors
-    judged = judge(service, endpoints, view, now=now, first=first)
+    judged = judge(service, endpoints, view, now=now, owner=holder, first=first)
     if judged.verdict.leader != node:
         return judged.withhold(node)
     return judged.announce(addresses_of(service), node)
 
 
-def judge(
+def judge(  # noqa: PLR0913 - three have a default
     service: Service,
     endpoints: Endpoints,
     view: View,
     *,
     now: float,
+    owner: NodeName | None = None,
     first: tuple[NodeName, ...] = (),
     group: ElectionGroup | None = None,
 ) -> Judgement:
     """Elect the node that announces a Service on layer 2.
 
-    The caller must have checked that `unfit_reason` finds nothing wrong with the Service.
+    `Subject` describes the optional arguments. The caller must have checked that `unfit_reason`
+    finds nothing wrong with the Service.
     """
     addresses = addresses_of(service)
     group = group or own_group(service, addresses, view)
-    subject = Subject(service, addresses, endpoints, first, group)
+    subject = Subject(service, addresses, endpoints, owner, first, group)
     judged = _judge(subject, view)
     if view.former and endpoints.has_usable:
         judge_again = _judge_former if judged.verdict.leader is None else _judge_with_gone
@@ -306,11 +265,10 @@ def _judge_with_gone(
     So deleting and recreating one of a pool's several advertisements neither moves the address nor
     breaks its connections.
     """
-    if view.is_mixed or view.members is None:
+    if Rules.SELECTORS not in view.rules or view.members is None:
         return None
     service, addresses, *_ = subject
-    # earlier releases count them for longer, and all speakers must elect the same node
-    hold_s = HOLD_S if view.fitness.has_earlier_release else ADVERTISEMENT_HOLD_S
+    hold_s = ADVERTISEMENT_HOLD_S if Rules.SHORT_HOLD in view.rules else HOLD_S
     gone: dict[str, L2Advertisement] = {}
     times: list[float] = []
     for former, former_view in zip(view.former, view.former_views(), strict=True):

@@ -6,6 +6,7 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.announce.parts import addresses_of
+from ferrolb.decisions.election import Rules
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 def has_guest_pools(view: View) -> bool:
     """Return whether a pool has `announce-classes` and all speakers support that annotation."""
     pools = view.pools.pools.values()
-    return view.knows_placement and any(pool.rules.announced_classes for pool in pools)
+    return Rules.PLACEMENT in view.rules and any(pool.rules.announced_classes for pool in pools)
 
 
 def guests_of(services: Iterable[Service], view: View) -> dict[ServiceKey, tuple[IPAddress, ...]]:

@@ -12,7 +12,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from ferrolb.decisions.announce.parts import addresses_of
-from ferrolb.decisions.announce.view import Hindrance
+from ferrolb.decisions.announce.reasons import Hindrance
+from ferrolb.decisions.election import Rules
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -128,7 +129,7 @@ class OtherNodes:
 
     @property
     def _arriving(self) -> frozenset[NodeName]:
-        return self.endpoints.arriving if self.view.fitness.knows_serving else frozenset()
+        return self.endpoints.arriving if Rules.SERVING in self.view.rules else frozenset()
 
     def _hindrance(self, name: NodeName, outlet: Outlet) -> Hindrance:
         return max(reluctance(self.view, name), self._fault_of(name, outlet))

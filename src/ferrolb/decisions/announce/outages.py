@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce.decision import Announce, Withhold, WithholdReason
+from ferrolb.decisions.announce.decision import Announce, Withhold
+from ferrolb.decisions.announce.reasons import WithholdReason
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection

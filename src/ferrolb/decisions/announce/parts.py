@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.election import Rules
 from ferrolb.model import BadAddress, Ingress, Service, ServiceKey
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ def addresses_of(service: Service) -> tuple[IPAddress, ...]:
 
 def parts_of(service: Service, view: View) -> tuple[Service, ...]:
     """Split a Service into parts with one address per family; usually it is its only part."""
-    if len(service.ingress) < 2 or not view.knows_placement:
+    if len(service.ingress) < 2 or Rules.PLACEMENT not in view.rules:
         return (service,)
     addresses, counts = addresses_of(service), {4: 0, 6: 0}
     groups: dict[int, list[IPAddress]] = {}

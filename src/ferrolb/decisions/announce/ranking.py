@@ -7,10 +7,10 @@ from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from ferrolb.decisions.announce.parts import Part
+from ferrolb.decisions.announce.reasons import Hindrance, NodeRule
 from ferrolb.decisions.announce.subnets import attached_nodes
-from ferrolb.decisions.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts, Placing
-from ferrolb.decisions.announce.view import Hindrance
-from ferrolb.decisions.election import elect, keep_apart
+from ferrolb.decisions.announce.verdict import NodeVerdict, NodeVerdicts, Placing
+from ferrolb.decisions.election import Rules, elect, keep_apart
 from ferrolb.model import (
     Annotation,
     FaultCause,
@@ -39,8 +39,13 @@ class Subject(NamedTuple):
     service: Service
     addresses: tuple[IPAddress, ...]
     endpoints: Endpoints
+    owner: NodeName | None
+    """The node that has the address now."""
     first: tuple[NodeName, ...]
-    """Nodes to rank first: the one that has the address now, then those planned to take it over."""
+    """Nodes to rank first if the address does not fail back: its owner, then planned successors.
+
+    Speakers name none, because their failover machine decides when an owner gives way.
+    """
     group: ElectionGroup
 
 
@@ -76,24 +81,24 @@ def rank(
     view: View,
 ) -> NodeVerdicts:
     """Rank the nodes that may announce a Service, and say why each other node is excluded."""
-    service, addresses, _, first, group = subject
+    service, addresses, _, _, first, group = subject
     candidates, excluded = _candidates(subject, eligibility, view)
     order = elect(group.key, candidates, scores=eligibility.scores)
     # Services that share an address must elect the same node, whatever else they have
     siblings = service.siblings if isinstance(service, Part) and not is_shared(service) else ()
-    failback_s, placing = eligibility.failback_s if view.fitness.knows_failback else 0.0, None
+    failback_s, placing = eligibility.failback_s if Rules.FAILBACK in view.rules else 0.0, None
     is_held = is_draining(service, subject.endpoints, view)
     unfit = _unfit(order, subject, eligibility, view)
     if is_held:
         unfit &= _unfit(order, _as_ready(subject), eligibility, view)
-        failback_s = inf if view.fitness.knows_failback else 0.0
+        failback_s = inf if Rules.FAILBACK in view.rules else 0.0
     if order and (siblings or eligibility.spread):
         able = frozenset(order) - unfit
         if siblings:
             scores = frozenset(eligibility.scores.items())
             nodes = keep_apart(siblings, listed=eligibility.listed, able=able, scores=scores)
             order = _in_front(order, [nodes[siblings.index(addresses[0])]])
-        if view.fitness.knows_failback:
+        if Rules.FAILBACK in view.rules:
             eldest = next(iter(siblings), None)
             placing = Placing(
                 able=able,
@@ -106,15 +111,16 @@ def rank(
     if first and (failback_s or not view.pinned.isdisjoint(addresses)):
         order = _in_front(order, first)
     # Without records, no owner could keep the address against the election.
-    stays = is_held and (bool(first) or not view.fitness.knows_failback)
+    stays = is_held and (bool(first) or Rules.FAILBACK not in view.rules)
     order = _fittest_first(order, _as_ready(subject) if stays else subject, eligibility, view)
     is_placed = bool(siblings or eligibility.subnet_bound) or group.key != addresses[0]
-    return NodeVerdicts(order, excluded, failback_s, placing, is_placed, unfit)
+    hindered = _hindered(subject, eligibility, view)
+    return NodeVerdicts(order, excluded, failback_s, placing, is_placed, unfit, hindered)
 
 
 def is_draining(service: Service, endpoints: Endpoints, view: View) -> bool:
     """Return whether a rollout keeps an address where it is, for the sake of its connections."""
-    would_break = view.fitness.knows_serving and not view.fitness.keeps_connections
+    would_break = Rules.SERVING in view.rules and Rules.KEPT_CONNECTIONS not in view.rules
     return service.is_local and endpoints.is_draining and would_break
 
 
@@ -126,7 +132,7 @@ def _candidates(
     subject: Subject, eligibility: Eligibility, view: View
 ) -> tuple[tuple[NodeName, ...], tuple[NodeVerdict, ...]]:
     """Return the nodes that may announce the Service, and the excluded ones with their reasons."""
-    service, _, endpoints, _, group = subject
+    service, _, endpoints, _, _, group = subject
     candidates, excluded = eligibility.candidates, eligibility.excluded
     if service.is_local:
         candidates = eligibility.among(endpoints.nodes)
@@ -167,6 +173,17 @@ def _unfit(
     )
 
 
+def _hindered(
+    subject: Subject, eligibility: Eligibility, view: View
+) -> Mapping[NodeName, Hindrance]:
+    hindered = eligibility.hindered
+    for node in view.fitness.faults:
+        hindrance = view.fault_of(node, subject.group.addresses)
+        if hindrance > hindered.get(node, Hindrance.NONE):
+            hindered = {**hindered, node: hindrance}
+    return hindered
+
+
 def _fittest_first(
     order: tuple[NodeName, ...], subject: Subject, eligibility: Eligibility, view: View
 ) -> tuple[NodeName, ...]:
@@ -175,11 +192,9 @@ def _fittest_first(
     That is so if the node is starting, faulty or in maintenance, or, with traffic policy Local, has
     only terminating endpoints.
     """
-    service, _, endpoints, _, group = subject
-    hindered, faults = eligibility.hindered, view.fitness.faults
-    for node in faults:
-        if (hindrance := view.fault_of(node, group.addresses)) > hindered.get(node, Hindrance.NONE):
-            hindered = {**hindered, node: hindrance}
+    service, _, endpoints, _, _, group = subject
+    hindered = _hindered(subject, eligibility, view)
+    faults = view.fitness.faults
     failed = eligibility.failed_for(group.addresses) if eligibility.failed else {}
     if failed and all(node in failed for node in order):  # a node without NDP still serves IPv4
         failed = {node: failure for node, failure in failed.items() if not failure.lacks_ndp}
@@ -193,7 +208,12 @@ def _fittest_first(
         )
         attached = {node for node, segments in view.fitness.segments.items() if segments & there}
         order = _pass_over(order, hindered, attached=attached, foreign=eligibility.foreign)
-    if order and order[0] in endpoints.terminating and service.is_local and view.skips_terminating:
+    if (
+        order
+        and order[0] in endpoints.terminating
+        and service.is_local
+        and Rules.DRAINING in view.rules
+    ):
         order = _prefer_ready(order, endpoints.ready, hindered)
     return order
 

@@ -8,11 +8,11 @@ from itertools import combinations, compress
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce.decision import Withhold, WithholdReason, unfit_reason
+from ferrolb.decisions.announce.decision import Withhold, unfit_reason
 from ferrolb.decisions.announce.held_routes import HeldRoutes, lost_routes
 from ferrolb.decisions.announce.other_nodes import OtherNodes, Outlet, reluctance
 from ferrolb.decisions.announce.parts import addresses_of
-from ferrolb.decisions.announce.view import Hindrance
+from ferrolb.decisions.announce.reasons import Hindrance, WithholdReason
 from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S, Route
 
 if TYPE_CHECKING:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ferrolb.decisions.announce.other_nodes import is_routing
 from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.ranking import is_shared
+from ferrolb.decisions.election import Rules
 from ferrolb.model import OTHER_PODS_ANNOTATION, Endpoints, is_served, quote
 
 if TYPE_CHECKING:
@@ -104,7 +105,7 @@ class Sharers:
 
     def lacks_joint_election(self, service: Service, view: View) -> bool:
         """Return whether a Service shares with other Pods, but is announced by its own alone."""
-        if view.fitness.elects_for_sharers or not service.shares_with_other_pods:
+        if Rules.SHARERS in view.rules or not service.shares_with_other_pods:
             return False
         return bool(self.partners(service.key))
 
@@ -115,7 +116,7 @@ class Sharers:
         these may announce, the oldest Service decides.
         """
         own = Joint(service, self._endpoints_of(service.key))
-        if not (view.fitness.elects_for_sharers and service.key in self._services):
+        if not (Rules.SHARERS in view.rules and service.key in self._services):
             return own
         group = self._group_of(service.key)
         if (oldest := group.oldest) is None or not _has_endpoints(own):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce.verdict import NodeRule
+from ferrolb.decisions.announce.reasons import NodeRule
 from ferrolb.model import EXCLUDE_LABEL, quote, quote_some
 
 if TYPE_CHECKING:

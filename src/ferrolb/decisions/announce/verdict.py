@@ -3,33 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from enum import StrEnum
 from typing import TYPE_CHECKING
 
+from ferrolb.decisions.announce.reasons import Reason, reason_for
+
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ferrolb.decisions.announce.reasons import Hindrance, NodeRule
     from ferrolb.model import IPAddress, NodeName
-
-
-class NodeRule(StrEnum):
-    """Why a node is excluded from the election. If several apply, the first here is reported."""
-
-    NOT_SELECTED = "notSelected"
-    """No advertisement of the Service lists the node."""
-    EXCLUDED_BY_LABEL = "excludedByLabel"
-    """The node has the label `node.kubernetes.io/exclude-from-external-load-balancers`."""
-    NETWORK_UNAVAILABLE = "networkUnavailable"
-    """Its condition `NetworkUnavailable` is `True`."""
-    NOT_A_MEMBER = "notAMember"
-    """No speaker of that name is in the gossip."""
-    NO_ENDPOINT = "noEndpoint"
-    """The Service has no usable endpoint, or none on the node if its traffic policy is Local."""
-    OUTSIDE_SUBNET = "outsideSubnet"
-    """The node is outside the address's subnet, while another candidate is inside.
-
-    This applies only if the node's L2Advertisements are annotated with the value `in-subnet`.
-    """
-    OTHER_NODES_ADDRESS = "otherNodesAddress"
-    """The address is the InternalIP of another Node."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,8 +62,17 @@ class NodeVerdicts:
     """Whether the ranking depends on the Service's other addresses or on the nodes' subnets."""
     unfit: frozenset[NodeName] = field(default=frozenset(), compare=False)
     """The candidates that may not keep the address, because a healthier candidate exists."""
+    hindered: Mapping[NodeName, Hindrance] = field(default_factory=dict, compare=False)
+    """What ranks nodes lower for this address."""
 
     @property
     def leader(self) -> NodeName | None:
         """The node that announces."""
         return self.order[0] if self.order else None
+
+    def reason_against(self, node: NodeName) -> Reason | None:
+        """Return why a node is excluded, or ranks behind healthier ones."""
+        if node in self.order:
+            return reason_for(self.hindered[node]) if node in self.hindered else None
+        rules = (excluded.rule for excluded in self.excluded if excluded.node == node)
+        return next(map(reason_for, rules), None)

@@ -4,14 +4,15 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from dataclasses import dataclass, field, replace
-from enum import IntEnum
 from functools import cached_property
 from operator import attrgetter
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce.pool_index import PoolIndex
-from ferrolb.decisions.announce.verdict import NodeRule, NodeVerdict, NodeVerdicts
+from ferrolb.decisions.announce.reasons import Hindrance, NodeRule
+from ferrolb.decisions.announce.verdict import NodeVerdict, NodeVerdicts
+from ferrolb.decisions.election import RULES_WITHOUT_GOSSIP, Rules
 from ferrolb.model import (
     FailedInterface,
     FaultStage,
@@ -44,24 +45,6 @@ hundred bytes per node.
 _NO_POOLS: Final = PoolSet()
 
 _NODE: Final = attrgetter("node")
-
-
-class Hindrance(IntEnum):
-    """Why the election prefers other nodes to this one; a greater value ranks it lower."""
-
-    NONE = 0
-    RECOVERING = 1
-    """The node has lost the address by the forwarding check, and has not passed it for long."""
-    MAINTENANCE = 2
-    STARTING = 3
-    """The node's speaker still waits for the Node, service proxy or Pod network to be ready."""
-    NOT_SERVING = 4
-    """The forwarding check has found that the node does not serve the address."""
-    NO_INTERFACE = 5
-    """The node can use none of the L2Advertisements' `interfaces`, or the interface that served the
-    address has failed."""
-    NOT_READY = 6
-    """The Node is not Ready. Ignored if gossip is enabled, which shows better if a node is up."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -178,12 +161,8 @@ class View:
     nodes: Mapping[NodeName, Node] = field(default_factory=lambda: MappingProxyType({}))
     members: frozenset[NodeName] | None = None
     """The speakers that the gossip knows. None: no gossip, all nodes count as speakers."""
-    is_mixed: bool = False
-    """Whether some speaker may be MetalLB 0.16.1 or older, so that all must elect as it does.
-
-    Then `preferredNodeSelectors` are ignored, and shared addresses are announced even by
-    advertisements with `serviceSelectors`.
-    """
+    rules: Rules = RULES_WITHOUT_GOSSIP
+    """The rules that all speakers know."""
     foreign: frozenset[NodeName] = frozenset()
     """The gossip members that are MetalLB's speakers.
 
@@ -195,11 +174,6 @@ class View:
     )
     """For each node, the entries of the L2Advertisements' `interfaces` that it cannot use."""
     fitness: Fitness = field(default_factory=Fitness)
-    skips_terminating: bool = False
-    """Whether the election prefers nodes with ready endpoints to those with terminating ones.
-
-    It applies to `externalTrafficPolicy: Local`, and is set only if all speakers support it.
-    """
     ignores_exclude_label: bool = False
     lb_class: str = ""
     guests: Mapping[ServiceKey, tuple[IPAddress, ...]] = field(
@@ -243,18 +217,9 @@ class View:
         verdicts = (NodeVerdict(node, NodeRule.NO_ENDPOINT) for node in self.everybody)
         return NodeVerdicts((), tuple(verdicts))
 
-    @property
-    def knows_placement(self) -> bool:
-        """Whether all speakers support the annotations that choose an address's node.
-
-        These are `ferrolb.io/placement` and `ferrolb.io/nodes`. Such speakers also elect a node per
-        address, where older ones elect one per Service.
-        """
-        return not (self.is_mixed or self.foreign or self.fitness.without_placement)
-
     def node_having(self, addresses: Collection[IPAddress]) -> NodeName | None:
         """Return the only Node whose InternalIP is one of these addresses, if any."""
-        if self.members is not None and not self.fitness.knows_serving:
+        if Rules.NODE_ADDRESSES not in self.rules:
             return None
         return next(filter(None, map(self._by_internal_ip.get, addresses)), None)
 
@@ -359,7 +324,7 @@ class View:
 
         The selectors could make each of these Services elect a different node for the same address.
         """
-        return eligibility.has_selectors and not self.is_mixed
+        return eligibility.has_selectors and Rules.SELECTORS in self.rules
 
     def depends_on_subnets(self) -> bool:
         """Return whether an L2Advertisement has the annotation `ferrolb.io/nodes: in-subnet`."""
@@ -428,7 +393,7 @@ class View:
             else:
                 excluded.append(NodeVerdict(node, rule))
         scores: dict[NodeName, int] = {}
-        for advertisement in () if self.is_mixed else advertisements:
+        for advertisement in advertisements if Rules.SELECTORS in self.rules else ():
             for node, weight in advertisement.preferred.items():
                 scores[node] = scores.get(node, 0) + weight
         hindrances = {
@@ -436,7 +401,7 @@ class View:
             for node in candidates
             if node not in self.foreign
         }
-        placed = advertisements if self.knows_placement else ()
+        placed = advertisements if Rules.PLACEMENT in self.rules else ()
         bound = frozenset[NodeName]().union(
             *(advertisement.nodes for advertisement in placed if advertisement.is_in_subnet)
         )

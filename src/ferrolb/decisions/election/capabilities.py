@@ -1,4 +1,4 @@
-"""What other speakers can do, by their gossip metadata.
+"""What other speakers can do, by their gossip metadata, and so the `Rules` of the election.
 
 A speaker publishes one number, such as `#2`. Each includes those before it:
 
@@ -16,11 +16,13 @@ if it also applies with `--failover-profile=metallb`.
 
 from __future__ import annotations
 
-from functools import lru_cache
+from enum import Flag, auto
+from functools import lru_cache, reduce
 from math import inf
+from operator import and_
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.election.metadata import DRAINS, knows_preferences, words
+from ferrolb.decisions.election.metadata import knows_preferences, words
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -29,19 +31,93 @@ RECORDS: Final = 1
 RECORD_PER_ADDRESS: Final = 2
 API_REPORTS: Final = 3
 DETOURS: Final = 3
-SHARERS: Final = 3
 
 PROTOCOL: Final = 3
 """The protocol of this release."""
 
 
-def knows_draining(metadata: bytes) -> bool:
-    """Return whether a speaker's gossip metadata has the flag `DRAINS`.
+class Rules(Flag):
+    """The rules of the election that only some speakers know.
 
-    When electing the node to announce a Service, such a speaker avoids nodes on which the Service's
-    endpoints are terminating.
+    All speakers must elect alike, so a rule applies only while every one of them knows it.
     """
-    return DRAINS + b" " in metadata + b" " and knows_preferences(metadata)
+
+    SELECTORS = auto()
+    """`preferredNodeSelectors` count, and `serviceSelectors` rule out a shared address."""
+    SHORT_HOLD = auto()
+    """A deleted L2Advertisement counts for `ADVERTISEMENT_HOLD_S` instead of `HOLD_S`."""
+    DRAINING = auto()
+    """With the policy Local, ready endpoints are preferred to terminating ones."""
+    FAILBACK = auto()
+    """An address has an owner, which may keep it although another node ranks higher."""
+    PLACEMENT = auto()
+    """Each address is elected by itself, and the annotations about placement apply."""
+    RECORD_PER_ADDRESS = auto()
+    """An address keeps its node when its Service gains or loses another."""
+    SHARERS = auto()
+    """A shared address is announced by the endpoints of all its Services."""
+    SERVING = auto()
+    """The forwarding check ranks nodes, and a rollout moves an address only if it must."""
+    NODE_ADDRESSES = auto()
+    """A Node's InternalIP is announced by that node alone."""
+    KEPT_CONNECTIONS = auto()
+    """With `--keep-connections`: a move breaks no connection, so a rollout need not delay it."""
+
+
+METALLB_RULES: Final = Rules.SHORT_HOLD
+"""The rules of MetalLB 0.16.1, and of FerroLB's speakers beside it."""
+
+CURRENT_RULES: Final = ~Rules.KEPT_CONNECTIONS
+"""The rules of this release with its default flags."""
+
+RULES_WITHOUT_GOSSIP: Final = (
+    Rules.SELECTORS | Rules.SHORT_HOLD | Rules.PLACEMENT | Rules.NODE_ADDRESSES
+)
+"""The rules of speakers that know nothing about each other."""
+
+_RULES_BY_WORD: Final = {
+    "drain": Rules.DRAINING,
+    "report": Rules.SHORT_HOLD,
+    "place": Rules.PLACEMENT,
+    "serve": Rules.SERVING | Rules.NODE_ADDRESSES,
+    "keep": Rules.KEPT_CONNECTIONS,
+}
+
+_RULES_BY_PROTOCOL: Final = {
+    1: Rules.FAILBACK,
+    2: Rules.RECORD_PER_ADDRESS,
+    3: Rules.SHARERS,
+}
+
+
+def common_rules(speakers: Collection[bytes], *, peers_prefer: bool = False) -> Rules:
+    """Return the rules of a cluster whose speakers have this gossip metadata.
+
+    `peers_prefer` is the user's word that MetalLB's speakers are newer than 0.16.1.
+    """
+    if not speakers:
+        return RULES_WITHOUT_GOSSIP
+    rules = reduce(and_, {rules_of(metadata) for metadata in speakers})
+    if peers_prefer:
+        rules |= Rules.SELECTORS
+    # FerroLB 0.5 delays a failback without records, so only among its own speakers
+    if all(b" +failback" in metadata for metadata in speakers):
+        rules |= Rules.FAILBACK
+    return rules
+
+
+@lru_cache(maxsize=8192)  # more than a speaker knows members
+def rules_of(metadata: bytes) -> Rules:
+    """Return the rules that the speaker with this gossip metadata knows."""
+    if not knows_preferences(metadata):
+        return METALLB_RULES
+    rules = Rules.SELECTORS
+    for word in words(metadata, b"+").intersection(_RULES_BY_WORD):
+        rules |= _RULES_BY_WORD[word]
+    for protocol, added in _RULES_BY_PROTOCOL.items():
+        if protocol <= protocol_of(metadata):
+            rules |= added
+    return rules
 
 
 @lru_cache(maxsize=8192)  # more than a speaker knows members
@@ -61,19 +137,6 @@ def keeps_lifelines(metadata: bytes) -> bool:
 def reads_full_metadata(metadata: bytes) -> bool:
     """Return whether a speaker reads the metadata that exceeds the gossip's limit."""
     return protocol_of(metadata) >= RECORDS
-
-
-def knows_placement(metadata: bytes) -> bool:
-    """Return whether a speaker elects each address of a Service, and follows their placement."""
-    return b" +place" in metadata
-
-
-def all_know_failback(members: Collection[bytes]) -> bool:
-    """Return whether these speakers delay a failback. Those of 0.5 do so only among themselves."""
-    have_records = all(protocol_of(metadata) >= RECORDS for metadata in members)
-    return bool(members) and (
-        have_records or all(b" +failback" in metadata for metadata in members)
-    )
 
 
 class OldestProtocol:

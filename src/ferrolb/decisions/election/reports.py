@@ -24,18 +24,12 @@
 from __future__ import annotations
 
 import zlib
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import lru_cache
 from ipaddress import ip_network
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.election.capabilities import (
-    RECORD_PER_ADDRESS,
-    SHARERS,
-    all_know_failback,
-    knows_placement,
-    protocol_of,
-)
+from ferrolb.decisions.election.capabilities import Rules, common_rules, protocol_of, rules_of
 from ferrolb.decisions.election.findings import Findings, read_findings, with_findings
 from ferrolb.decisions.election.metadata import (
     knows_preferences,
@@ -159,27 +153,22 @@ def fitness_of(by_node: Mapping[NodeName, bytes]) -> Fitness:
     MetalLB's speakers do not take over the addresses concerned.
     """
     reports = reports_of(by_node)
-    older = frozenset(name for name, metadata in by_node.items() if not knows_placement(metadata))
-    if any(
-        knows_preferences(metadata) for name, metadata in by_node.items() if name not in reports
-    ):
-        return Fitness(has_earlier_release=True, without_placement=older)
+    older = frozenset(name for name in by_node if Rules.PLACEMENT not in rules_of(by_node[name]))
+    without_report = [metadata for name, metadata in by_node.items() if name not in reports]
+    if any(map(knows_preferences, without_report)):
+        return Fitness(without_placement=older)
     starting = (name for name, report in reports.items() if report.is_starting)
-    protocol = min(map(protocol_of, by_node.values()), default=0)
     segments = {name: report.segments for name, report in reports.items()}
     fitness = Fitness.of(
-        starting=starting if len(reports) == len(by_node) else (),
+        starting=() if without_report else starting,
         failed={name: report.failed for name, report in reports.items()},
         segments=segments,
-        knows_failback=all_know_failback(by_node.values()),
-        has_record_per_address=protocol >= RECORD_PER_ADDRESS,
         without_placement=older,
     )
-    if by_node and sum(report.knows_serving for report in reports.values()) == len(by_node):
-        faults = {name: report.findings.faults for name, report in reports.items()}
-        keeps = all(report.keeps_connections for report in reports.values())
-        fitness = replace(fitness.with_faults(faults, segments), keeps_connections=keeps)
-    return replace(fitness, elects_for_sharers=protocol >= SHARERS)
+    if Rules.SERVING not in common_rules(by_node.values()):
+        return fitness
+    faults = {name: report.findings.faults for name, report in reports.items()}
+    return fitness.with_faults(faults, segments)
 
 
 def failure_text(failed: FailedInterface) -> str:

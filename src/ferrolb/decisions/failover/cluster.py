@@ -11,7 +11,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce import judge
-from ferrolb.decisions.election import address_text, digest
+from ferrolb.decisions.election import Rules, address_text, digest
 from ferrolb.decisions.failover.dependencies import EchoTarget
 from ferrolb.model import InterfaceRule
 from ferrolb.protocols.records import answering_interfaces
@@ -91,30 +91,45 @@ class Cluster:
         starting, because it has been forwarding traffic all along. Other speakers rank last
         if they lack the API server, since they may not know the Service.
         """
-        speakers, without_api = self._speakers, self._speakers.without_api - {owner}
+        view = self._view_for(ev, owner, frozenset(without), frozenset(also))
+        election = judge(
+            ev.service, ev.endpoints, view, now=ev.now, owner=owner, group=ev.election_group
+        )
+        without_api = self._speakers.without_api - {owner}
+        return _demoted(election, without_api) if without_api else election
+
+    def _view_for(
+        self,
+        ev: Evaluation,
+        owner: NodeName | None,
+        without: frozenset[NodeName],
+        also: frozenset[NodeName],
+    ) -> View:
+        """Return the evaluation's view with the members that `elect` describes; it is cached."""
+        speakers = self._speakers
         if ev.view is not self._view or len(self._views) > MAX_VIEWS:
-            self._view, self._views = ev.view, {}
+            self._view = ev.view
+            self._views = {}
         if owner in speakers.running and not self._is_returning(owner):
-            owner = None
-        is_kept = owner is not None and ev.now < speakers.grace_end(owner, now=ev.now)
-        key = (owner, is_kept, frozenset(without), frozenset(also))
+            owner = None  # it is a member like any other
+        is_in_grace = owner is not None and ev.now < speakers.grace_end(owner, now=ev.now)
+        key = (owner, is_in_grace, without, also)
         if key not in self._views:
-            waiting = speakers.present - speakers.running
-            waiting = waiting.union(filter(self._is_returning, speakers.running))
-            present = speakers.present.intersection(ev.view.members or ()).union(also)
+            starting = speakers.present - speakers.running
+            starting = starting.union(filter(self._is_returning, speakers.running))
+            if is_in_grace:
+                starting -= {owner}
+            members = speakers.present.intersection(ev.view.members or ())
+            members = (members | also) - without
+            if owner:
+                members |= {owner}
             self._views[key] = replace(
                 ev.view,
-                members=present.difference(without).union([owner] if owner else []),
-                fitness=replace(
-                    ev.view.fitness,
-                    starting=waiting - {owner} if is_kept else waiting,
-                    knows_failback=True,
-                ),
+                members=members,
+                fitness=replace(ev.view.fitness, starting=starting),
+                rules=ev.view.rules | Rules.FAILBACK,
             )
-        election = judge(
-            ev.service, ev.endpoints, self._views[key], now=ev.now, group=ev.election_group
-        )
-        return _demoted(election, without_api) if without_api else election
+        return self._views[key]
 
     def node_at(self, mac: MacAddress) -> NodeName | None:
         """Return the node that has a MAC address, if that is known."""

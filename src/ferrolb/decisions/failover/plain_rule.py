@@ -11,6 +11,7 @@ from ferrolb.decisions.announce import (
     WithholdReason,
     judge,
 )
+from ferrolb.decisions.election import Rules
 from ferrolb.decisions.failover.dependencies import (
     ProbeTarget,
 )
@@ -42,7 +43,7 @@ def by_plain_rule(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     is_outbid = record is not None and record.node != ctx.node
     ctx.plan.discard(ev.group.ip, now=ev.now)
     if election.verdict.leader == ctx.node:
-        arriving = ev.endpoints.arriving if ev.view.fitness.knows_serving else frozenset()
+        arriving = ev.endpoints.arriving if Rules.SERVING in ev.view.rules else frozenset()
         can_wait = not (announcement.answering or arriving.issuperset(election.verdict.order))
         if ctx.node in arriving and can_wait:  # the former node answers until it hears this one
             return stand_by(ctx, ev, election)

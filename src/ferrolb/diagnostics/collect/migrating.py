@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from ferrolb.diagnostics.collect import resources
 from ferrolb.diagnostics.collect.source import Query
-from ferrolb.diagnostics.explain import has_newer_selectors
 from ferrolb.model.rbac import STATUS_RESOURCES
 from ferrolb.platform import kube
 
@@ -37,8 +36,7 @@ async def read_migration(survey: Survey, *, namespace: str, is_back: bool) -> Sn
         survey.read_webhooks(),
         *(survey.read_objects(resource, query) for resource, query in wanted.items()),
     )
-    if has_newer_selectors(survey.snapshot()):
-        await survey.read_endpoints()
+    await survey.read_endpoints()
     return survey.snapshot()
 
 

@@ -6,6 +6,7 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.decisions.announce import Election, Sharers
 from ferrolb.diagnostics.compare.configuration import compare_configuration, find_obstacle
 from ferrolb.diagnostics.compare.layer2 import Layer2
 from ferrolb.diagnostics.compare.routes import Routes
@@ -68,8 +69,7 @@ class AnnouncementComparer:
         self._only = node
         self._state = Decisions(Snapshot())
         self._nodes: frozenset[NodeName] = frozenset()
-        self._layer2 = Layer2(self._state, self._nodes)
-        self._routes = Routes(self._state, self._nodes)
+        self._start_election()
         self._obstacle = ""
         self._version: tuple[int, ...] = ()
         self._configurations: dict[str, list[Comparison]] = {}
@@ -120,7 +120,7 @@ class AnnouncementComparer:
         self._obstacle = find_obstacle(snapshot, pods.values(), component=component)
         self._version = min((_version_of(pod.image) for pod in pods.values()), default=())
         self._nodes = frozenset(() if self._obstacle else pods)
-        self._layer2, self._routes = Layer2(state, self._nodes), Routes(state, self._nodes)
+        self._start_election()
         self._due |= self._services
         self._due_prefixes.update(self._prefixes, *self._frr.values())
         self._configurations = {name: [] for name in self._configurations}
@@ -136,9 +136,19 @@ class AnnouncementComparer:
             if is_stale:
                 self._stale.add(node)
 
+    def _start_election(self) -> None:
+        """Prepare FerroLB's election; `compare` enters the Services that are due."""
+        state = self._state
+        self._sharers = Sharers(lambda key: self._read(key).endpoints, lb_class=state.view.lb_class)
+        election = Election(state.view, self._sharers).under(state.current_rules)
+        self._layer2 = Layer2(state, election, self._nodes)
+        self._routes = Routes(state, election, self._nodes)
+
     def compare(self, *, now: float) -> Iterator[Compared]:
         """Compare MetalLB's announcements with FerroLB's where they changed or still differ."""
         due, self._due = self._due, set()
+        for key in list(due):
+            due |= self._sharers.on_service(key, self._read(key).service)
         for key in due:
             found = self._compare(key)
             if any(comparison.metallb for comparison in found):
@@ -154,7 +164,7 @@ class AnnouncementComparer:
         }
 
     def _compare(self, key: ServiceKey) -> list[Comparison]:
-        service, endpoints, interfaces, peers = self._read(key)
+        service, _, interfaces, peers = self._read(key)
         self._due_prefixes.update(self._routes.prefixes_of(key))
         self._routes.forget(key)
         self._layer2.forget(key)
@@ -164,10 +174,8 @@ class AnnouncementComparer:
         self._services.add(key)
         if self._obstacle:
             return [not_comparable(Subject.NODE, self._obstacle)]
-        found = self._if_published(
-            Subject.NODE, self._layer2.compare(service, endpoints, interfaces)
-        )
-        found += self._if_published(Subject.ROUTES, self._routes.compare(service, endpoints, peers))
+        found = self._if_published(Subject.NODE, self._layer2.compare(service, interfaces))
+        found += self._if_published(Subject.ROUTES, self._routes.compare(service, peers))
         self._due_prefixes.update(self._routes.prefixes_of(key))
         return [
             comparison

@@ -14,20 +14,19 @@ from ferrolb.decisions.announce import (
     Withhold,
     WithholdReason,
     addresses_of,
-    decide_routes,
     deliver,
-    is_giving_way,
     routes_by_peer,
     session_id,
 )
-from ferrolb.diagnostics.compare.layer2 import view_after_switch
+from ferrolb.decisions.election import Rules
 from ferrolb.diagnostics.compare.rules import Rule
 from ferrolb.diagnostics.compare.values import Comparison, Subject, different, same
-from ferrolb.model import Endpoints, array_at, object_at, text_at
+from ferrolb.model import array_at, object_at, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from ferrolb.decisions.announce import Election, RouteContest
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import Json, NodeName, Route, Service, ServiceKey
 
@@ -60,14 +59,16 @@ def read_frr_routes(configuration: Json) -> FrrRoutes:
 class Routes:
     """Compares the BGP routes that MetalLB's speakers report with those of FerroLB's rules."""
 
-    def __init__(self, state: Decisions, nodes: frozenset[NodeName]) -> None:
+    def __init__(self, state: Decisions, election: Election, nodes: frozenset[NodeName]) -> None:
         self._state = state
         self._nodes = nodes
-        self._view = view = view_after_switch(state)
+        self._ferrolb = election
+        self._view = view = election.view
         working = {
             name: replace(node, is_in_maintenance=False) for name, node in view.nodes.items()
         }
-        self._plain_view = replace(view, nodes=working)
+        self._metallb = replace(election, view=replace(view, nodes=working)).by_metallb()
+        self._unshared = election.under(view.rules & ~Rules.SHARERS)
         self._peers = {
             node: {peer.name: peer for peer in peers}
             for node in nodes
@@ -100,23 +101,18 @@ class Routes:
                 del self._users[prefix]
 
     def compare(
-        self, service: Service, endpoints: Endpoints, shown: Mapping[NodeName, tuple[str, ...]]
+        self, service: Service, shown: Mapping[NodeName, tuple[str, ...]]
     ) -> list[Comparison]:
         """Compare the peers to which each node advertises a Service. Call `forget` first."""
-        staying = replace(endpoints, terminating=frozenset())
-        plain = {
-            node: decide_routes(
-                service, staying, self._plain_view, self._state.bgp(node), node=node
-            )
-            for node in self._nodes.intersection([*self._peers, *shown])
-        }
-        if not plain:
+        compared = self._nodes.intersection([*self._peers, *shown])
+        if not compared:
             return []
+        # without the other nodes' sessions, no node withdraws for a terminating endpoint
+        by_metallb = self._metallb.bgp(service, self._state.any_bgp)
+        plain = {node: by_metallb.decide(node, self._state.bgp(node)) for node in compared}
         self._remember(service.key, plain)
-        ours = {
-            node: self._listed(service, endpoints, node, decision)
-            for node, decision in plain.items()
-        }
+        contest = self._ferrolb.bgp(service, self._state.any_bgp)
+        ours = {node: self._listed(contest, node) for node in compared}
         rules = {
             node: self._find_rule(service, node, plain=plain[node], ours=peers, theirs=theirs)
             for node, peers in sorted(ours.items())
@@ -173,15 +169,12 @@ class Routes:
         for prefix in self._prefixes[key]:
             self._users.setdefault(prefix, set()).add(key)
 
-    def _listed(
-        self, service: Service, endpoints: Endpoints, node: NodeName, decision: Advertise | Withhold
-    ) -> frozenset[str]:
+    def _listed(self, contest: RouteContest, node: NodeName) -> frozenset[str]:
         """Return the peers that FerroLB would put into the ServiceBGPStatus."""
-        if is_giving_way(service, endpoints, self._view, node=node):
-            config = self._state.bgp(node)
-            decision = decide_routes(
-                service, endpoints, self._view, config, node=node, sessions=self._sessions
-            )
+        decision = contest.decide(node, self._state.bgp(node), sessions=self._sessions)
+        return self._delivered(decision, node)
+
+    def _delivered(self, decision: Advertise | Withhold, node: NodeName) -> frozenset[str]:
         if isinstance(decision, Withhold):
             return frozenset()
         return deliver(decision, self._peers[node], lambda _peer, _route: None).peers
@@ -195,20 +188,19 @@ class Routes:
         ours: frozenset[str],
         theirs: frozenset[str],
     ) -> Rule | None:
-        if isinstance(plain, Withhold) and plain.reason is not WithholdReason.NO_PEER:
+        if theirs and isinstance(plain, Withhold) and plain.reason is not WithholdReason.NO_PEER:
             return None
         own = frozenset(plain.routes if isinstance(plain, Advertise) else ())
         if own != theirs:
             is_shared = all(self._has_same_prefix(service, node, peer) for peer in theirs - own)
             return Rule.SHARED_PREFIX if own < theirs and is_shared else None
-        versions = {ip.version for ip in addresses_of(service)}
-        omitted = (self._peers[node][name] for name in theirs - ours)
-        if not any(peer.carries(version) for peer in omitted for version in versions):
+        if ours == self._delivered(plain, node):
             return Rule.PEER_FAMILY
+        if ours != self._listed(self._unshared.bgp(service, self._state.any_bgp), node):
+            return Rule.SHARERS
         if self._view.nodes[node].is_in_maintenance:
             return Rule.HINDERED_NODE
-        gives_way = ours != self._listed(service, Endpoints(), node, plain)
-        return Rule.TERMINATING if gives_way and service.is_local else None
+        return Rule.TERMINATING if service.is_local else None
 
     def _has_same_prefix(self, service: Service, node: NodeName, peer: str) -> bool:
         """Return whether the node sends the peer a route with one of this Service's prefixes.

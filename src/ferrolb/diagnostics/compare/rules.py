@@ -5,6 +5,8 @@ from __future__ import annotations
 from enum import Enum
 from typing import Final
 
+from ferrolb.decisions.election import Rules
+
 _ADDRESSES: Final = "assigning-addresses"
 
 
@@ -33,6 +35,9 @@ class Rule(Enum):
     INVALID_OBJECT = "configuration", "one invalid object stops the whole configuration"
     NEWER_ELECTION = "announcing", "up to 0.16.1 `preferredNodeSelectors` mean nothing"
     HINDERED_NODE = "announcing", "ignores `ferrolb.io/maintenance`"
+    INTERNAL_IP = "announcing", "any node answers for a Service that has a Node's InternalIP"
+    SHARERS = "announcing", "`Local` Services that share an address each announce it"
+    PLACEMENT = "announcing", "one node announces all addresses of a Service"
     TERMINATING = "bgp", "a node announces until its last terminating endpoint is gone"
     PEER_FAMILY = "bgp", "ServiceBGPStatus ignores address families"
     SHARED_PREFIX = "bgp", "ServiceBGPStatus includes the peers of Services with the same prefix"
@@ -43,3 +48,13 @@ class Rule(Enum):
     def __init__(self, anchor: str, words: str) -> None:
         self.reference = f"docs/differences.md#{anchor}"
         self.words = words
+
+
+ELECTION_DIFFERENCES: Final = {
+    Rule.TERMINATING: Rules.DRAINING,
+    Rule.NEWER_ELECTION: Rules.SELECTORS,
+    Rule.INTERNAL_IP: Rules.NODE_ADDRESSES,
+    Rule.SHARERS: Rules.SHARERS,
+    Rule.PLACEMENT: Rules.PLACEMENT,
+}
+"""The rules of the election by which FerroLB may choose other nodes than MetalLB has."""

@@ -21,7 +21,6 @@ from ferrolb.diagnostics.explain.forwarding import readiness
 from ferrolb.diagnostics.explain.migration.additions import additions
 from ferrolb.diagnostics.explain.migration.installed import Migration
 from ferrolb.diagnostics.explain.migration.report import check_migration, check_way_back
-from ferrolb.diagnostics.explain.migration.services import has_newer_selectors
 from ferrolb.diagnostics.explain.node import explain_node
 from ferrolb.diagnostics.explain.peer import explain_peer
 from ferrolb.diagnostics.explain.pending import can_decide, needs_all_services
@@ -65,7 +64,6 @@ __all__ = [
     "explain_peer",
     "explain_pool",
     "explain_service",
-    "has_newer_selectors",
     "ineffective_annotations",
     "last_move",
     "needs_all_services",

@@ -11,12 +11,11 @@ from ferrolb.decisions.announce import (
     NodeVerdict,
     Withhold,
     WithholdReason,
-    addresses_of,
-    decide,
     failed_interfaces,
     unusable,
 )
 from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND, NODES, ConditionReason, NodeFacts
+from ferrolb.decisions.election import Rules
 from ferrolb.diagnostics.explain import exclusions, kubectl, segment, texts
 from ferrolb.diagnostics.explain.catalogue import (
     Finding,
@@ -40,18 +39,17 @@ from ferrolb.diagnostics.explain.programs import (
 )
 from ferrolb.diagnostics.report import Cause, name_some
 from ferrolb.model import (
-    Endpoints,
     InterfaceRule,
     IPAddress,
     NodeName,
     ObjectRef,
     PoolName,
-    Service,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ferrolb.decisions.announce import Contest
     from ferrolb.diagnostics.snapshot import Decisions
 
 
@@ -65,20 +63,20 @@ class Layer2:
     def __init__(
         self,
         decisions: Decisions,
-        service: Service,
+        contest: Contest,
         *,
         pool: PoolName,
-        endpoints: Endpoints,
         holder: NodeName | None,
     ) -> None:
         self._holder = holder
         self._decisions = decisions
         self._snapshot = decisions.snapshot
-        self._service = service
+        self._contest = contest
+        self._service = contest.service
         self._pool = pool
-        self._endpoints = endpoints
-        self._ips = addresses_of(service)
-        self._selecting = decisions.view.advertisements_of(pool, service.labels)
+        self._endpoints = contest.endpoints
+        self._ips = contest.addresses
+        self._selecting = decisions.view.advertisements_of(pool, contest.service.labels)
 
     def examine(self) -> Announcement:
         """Return which node announces, or why none does."""
@@ -124,8 +122,7 @@ class Layer2:
         )
 
     def _decide(self, node: NodeName) -> Announce | Withhold:
-        view, holder = self._decisions.view, self._holder
-        return decide(self._service, self._endpoints, view, node=node, holder=holder)
+        return self._contest.decide(node, owner=self._holder)
 
     def _unfit(self, node: NodeName) -> Finding | None:
         """Return a finding if a node does not serve the Service, or still starts up."""
@@ -280,7 +277,7 @@ class Layer2:
                     "annotate", self._ref(advertisement.name), {NODES: "in-subnet"}
                 )
                 for advertisement in self._selecting
-                if decisions.view.knows_placement and not advertisement.is_in_subnet
+                if Rules.PLACEMENT in decisions.view.rules and not advertisement.is_in_subnet
             ]
             return of_layer2.OUTSIDE_OWN_SUBNETS(
                 node=facts.node,

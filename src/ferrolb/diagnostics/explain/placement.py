@@ -5,40 +5,40 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import addresses_of, decide, parts_of
+from ferrolb.decisions.announce import addresses_of
 from ferrolb.decisions.config import NODES, PLACEMENT
+from ferrolb.decisions.election import Rules
 from ferrolb.decisions.failover import settle
 from ferrolb.diagnostics.explain.catalogue import Finding, of_layer2
 from ferrolb.diagnostics.explain.finding import Announcement
 from ferrolb.diagnostics.explain.layer2 import Layer2
 from ferrolb.diagnostics.report import Cause, Severity, name_some
-from ferrolb.model import NodeName
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ferrolb.decisions.announce import Contest
     from ferrolb.diagnostics.snapshot import Decisions
-    from ferrolb.model import Endpoints, PoolName, Service
+    from ferrolb.model import NodeName, PoolName, Service
 
 
 def examine_layer2(
-    decisions: Decisions, service: Service, *, pool: PoolName, endpoints: Endpoints
+    decisions: Decisions, parts: Sequence[Contest], *, pool: PoolName
 ) -> Announcement:
     """Return which node announces each of a Service's addresses, and the most severe problem."""
-    parts = parts_of(service, decisions.view)
     announcements = [
-        Layer2(decisions, part, pool=pool, endpoints=endpoints, holder=holder).examine()
-        for part, holder in zip(parts, _holders(decisions, parts, endpoints), strict=True)
+        Layer2(decisions, part, pool=pool, holder=holder).examine()
+        for part, holder in zip(parts, _holders(decisions, parts), strict=True)
     ]
     places = {
         str(ip): found.nodes
         for part, found in zip(parts, announcements, strict=True)
-        for ip in addresses_of(part)
+        for ip in part.addresses
     }
     if len(parts) == 1 or all(announcement.is_ruled_out for announcement in announcements):
-        problem = announcements[0].problem or _not_in_force(decisions, service, pool)
+        problem = announcements[0].problem or _not_in_force(decisions, parts[0].service, pool)
         return replace(announcements[0], problem=problem, places=places)
-    names = [" and ".join(map(str, addresses_of(part))) for part in parts]
+    names = [" and ".join(map(str, part.addresses)) for part in parts]
     problems = [
         (name, announcement.problem)
         for name, announcement in zip(names, announcements, strict=True)
@@ -64,31 +64,21 @@ def examine_layer2(
     )
 
 
-def _holders(
-    decisions: Decisions, parts: Sequence[Service], endpoints: Endpoints
-) -> list[NodeName | None]:
+def _holders(decisions: Decisions, parts: Sequence[Contest]) -> list[NodeName | None]:
     """Return the layer 2 node, present or predicted, of each address group of a Service."""
-    holders = {addresses_of(service)[0]: decisions.holder_of(service) for service in parts}
+    holders = {part.addresses[0]: decisions.holder_of(part.service) for part in parts}
     if len(parts) == 1 or all(holders.values()):
         return list(holders.values())
-    verdicts = (
-        decide(service, endpoints, decisions.view, node=NodeName("")).verdict for service in parts
-    )
-    settled = settle(
-        {
-            ip: (verdicts, holders[ip])
-            for ip, verdicts in zip(holders, verdicts, strict=True)
-            if verdicts.placing
-        }
-    )
+    pairs = zip(parts, holders.values(), strict=True)
+    settled = settle({part.addresses[0]: (part.ranking(owner=node), node) for part, node in pairs})
     return [node or settled.get(ip) for ip, node in holders.items()]
 
 
 def _not_in_force(decisions: Decisions, service: Service, pool: PoolName) -> Finding | None:
     view, ips = decisions.view, addresses_of(service)
     selecting = view.advertisements_of(pool, service.labels)
-    if view.knows_placement:
-        is_slow = bool(decisions.facts) and not view.fitness.knows_failback
+    if Rules.PLACEMENT in view.rules:
+        is_slow = bool(decisions.facts) and Rules.FAILBACK not in view.rules
         is_wanted = any(advertisement.is_spread for advertisement in selecting)
         return of_layer2.SPREAD_NOT_IN_FORCE(service=service.key) if is_slow and is_wanted else None
     wishes = {

@@ -10,7 +10,6 @@ from ferrolb.decisions.announce import (
     Withhold,
     WithholdReason,
     addresses_of,
-    decide_routes,
     deliver,
 )
 from ferrolb.decisions.config import (
@@ -32,32 +31,30 @@ from ferrolb.diagnostics.report import Severity, name_some
 from ferrolb.model import (
     BgpAdvertisement,
     BgpPeer,
-    Endpoints,
     NodeName,
     ObjectRef,
     PoolName,
     Route,
-    Service,
     text_at,
 )
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
+    from ferrolb.decisions.announce import RouteContest
     from ferrolb.diagnostics.snapshot import Decisions
 
 
 class Routing:
     """Explains how a Service is announced over BGP, or why it is not."""
 
-    def __init__(
-        self, decisions: Decisions, service: Service, *, pool: PoolName, endpoints: Endpoints
-    ) -> None:
+    def __init__(self, decisions: Decisions, contest: RouteContest, *, pool: PoolName) -> None:
         self._decisions = decisions
         self._snapshot = decisions.snapshot
-        self._service = service
+        self._contest = contest
+        self._service = contest.service
         self._pool = pool
-        self._endpoints = endpoints
+        self._endpoints = contest.endpoints
 
     def examine(self) -> Announcement:
         """Return which nodes announce to routers, and why the others do not."""
@@ -65,9 +62,7 @@ class Routing:
         excluded: dict[NodeName, Finding] = {}
         states: dict[NodeName, list[Finding]] = {}
         for node in sorted(self._snapshot.nodes):
-            decision = decide_routes(
-                self._service, self._endpoints, decisions.view, decisions.bgp(node), node=node
-            )
+            decision = self._contest.decide(node, decisions.bgp(node))
             if isinstance(decision, Withhold):
                 excluded[node] = self._excluded(node, decision.reason)
             elif obstacle := exclusions.node_obstacle(decisions, node):

@@ -11,7 +11,6 @@ from ferrolb.decisions.config import (
     L2_ADVERTISEMENT_KIND,
     PEER_KIND,
     POOL_KIND,
-    BgpConfig,
 )
 from ferrolb.diagnostics.explain import exclusions, kubectl, requests, segment
 from ferrolb.diagnostics.explain.backends import about_backends
@@ -430,17 +429,12 @@ def _ways(
 ) -> Iterator[Announcement]:
     """Yield how each protocol announces the address, which other Services may share."""
     view = decisions.view
-
-    def joint(bgp: BgpConfig | None) -> tuple[Service, Endpoints]:
-        found = decisions.sharers.joint(service, view, bgp)
-        return found[:2] if found.endpoints.has_usable else (service, own)
-
     if view.advertisements_of_pool(pool):
-        elected, endpoints = joint(None)
-        yield examine_layer2(decisions, elected, pool=pool, endpoints=endpoints)
+        contests = decisions.election.layer2(service, assumed=own)
+        yield examine_layer2(decisions, contests, pool=pool)
     if pool in view.routed_pools:
-        routed, endpoints = joint(decisions.any_bgp)
-        yield Routing(decisions, routed, pool=pool, endpoints=endpoints).examine()
+        contest = decisions.election.bgp(service, decisions.any_bgp, assumed=own)
+        yield Routing(decisions, contest, pool=pool).examine()
 
 
 def _as_reported(decisions: Decisions, service: Service) -> Announcement:

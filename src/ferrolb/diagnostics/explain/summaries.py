@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import Advertise, addresses_of, decide_routes
+from ferrolb.decisions.announce import Advertise, addresses_of
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_bgp
 from ferrolb.model import Endpoints
@@ -78,10 +78,12 @@ def _routes(
     decisions: Decisions, service: Service, nodes: Collection[NodeName]
 ) -> Iterator[tuple[NodeName, str, IPNetwork]]:
     """Yield node, router and prefix of the routes that these nodes announce for a Service."""
-    endpoints = _endpoints(decisions, service)
-    for node in sorted(endpoints.nodes.intersection(nodes) if service.is_local else nodes):
+    contest = decisions.election.bgp(service, decisions.any_bgp)
+    if contest.service.is_local:
+        nodes = contest.endpoints.nodes.intersection(nodes)
+    for node in sorted(nodes):
         config = decisions.bgp(node)
-        decision = decide_routes(service, endpoints, decisions.view, config, node=node)
+        decision = contest.decide(node, config)
         if isinstance(decision, Advertise):
             yield from (
                 (node, peer.endpoint[0], route.prefix)

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.announce import REASONS, IsFault, Reason, find_reason
 from ferrolb.diagnostics.report import name_some
-from ferrolb.model import EXCLUDE_LABEL, quote_short, quote_some
+from ferrolb.model import quote_short, quote_some
 
 if TYPE_CHECKING:
     from ferrolb.diagnostics.history.records import Record
@@ -18,99 +19,34 @@ _NO_SUCCESSOR: Final = ", and no other node was eligible"
 _BEFORE_QUOTE: Final = "of this: "
 """Follows "because" to introduce a logged message verbatim: "because of this: <message>"."""
 
-_BACK: Final = "the speaker on {} was back"
-_NODE_FACTS: Final = {
-    "crashed": ("speakerCrashed", "the speaker on {} had crashed", _BACK),
-    "silent": ("speakerSilent", "the speaker on {} was silent", _BACK),
-    "stopped": ("speakerStopped", "the speaker on {} was stopped", _BACK),
-    "deleted": ("nodeDeleted", "the Node {} was deleted", "the Node {} was created"),
-    "notSelected": (
-        "notSelected",
-        "no L2Advertisement selected {}",
-        "an L2Advertisement selected {}",
-    ),
-    "excludedByLabel": (
-        "excludedByLabel",
-        f"{{}} had the label {EXCLUDE_LABEL}",
-        "{} was no longer excluded by a label",
-    ),
-    "networkUnavailable": (
-        "networkUnavailable",
-        "{} had the condition NetworkUnavailable",
-        "the network of {} was available again",
-    ),
-    "noEndpoint": (
-        "noLocalEndpoints",
-        "{} had no ready endpoint (policy Local)",
-        "{} had a ready endpoint",
-    ),
-    "notReady": ("nodeNotReady", "{} was not ready", "{} was ready again"),
-    "noInterface": (
-        "noInterface",
-        "{} could use none of the advertised interfaces",
-        "the interface of {} was usable again",
-    ),
-    "interfaceFailed": (
-        "noInterface",
-        "the interface of {} that served the address had failed",
-        "the interface of {} was usable again",
-    ),
-    "notServing": ("nodeNotServing", "{} had failed the forwarding check", "{} served again"),
-    "starting": (
-        "nodeStarting",
-        "the speaker on {} waited for its Node or its service proxy",
-        "{} and its service proxy were ready",
-    ),
-    "maintenance": ("maintenance", "{} was in maintenance", "the maintenance of {} had ended"),
-    "terminating": (
-        "localEndpointsTerminating",
-        "the endpoints on {} were terminating",
-        "{} had a ready endpoint",
-    ),
-}
-"""Explanations for address moves, by a node's logged state, such as `crashed`.
-
-Each has a cause code, a phrase for a node in that state, and a phrase for one that has recovered.
-If a node is in several states, the first in this table is reported.
-"""
-
-_ROUTE_FACTS: Final = {
-    "nodeNetworkUnavailable": "networkUnavailable",
-    "nodeLabeledExcludeBalancers": "excludedByLabel",
-    "nodeInMaintenance": "maintenance",
-    "nodeStarting": "starting",
-    "nodeNotServing": "notServing",
-    "localEndpointsArriving": "noEndpoint",
-    "noLocalEndpoints": "noEndpoint",
-    "localEndpointsTerminating": "terminating",
-}
-
-_REASONS: Final = {
-    "notLoadBalancer": "the type was no longer LoadBalancer",
-    "classNotHandled": "the loadBalancerClass had changed",
+_REFUSALS: Final = {
     "otherClass": "the loadBalancerClass had changed",
-    "noIPAllocated": "the status had no address",
-    "invalidIP": "the address in the status was invalid",
-    "ipNotAllowed": "no pool contained the address",
-    "sharedIPWithServiceSelector": "an advertisement with serviceSelectors met a shared address",
-    "noEndpoints": "no endpoint was ready",
-    "conflictingAdvertisements": "BGPAdvertisements had different localPref values",
-    "noPeer": "no BGPPeer could take the route",
     "noPools": "there was no pool",
     "noSuitablePool": "no pool was suitable",
     "pinnedElsewhere": "the pool was reserved for other Services",
 }
-
-FAILURES: Final = frozenset(
-    {"speakerCrashed", "speakerSilent", "cutOff", "partition", "noInterface", "nodeNotReady"}
-)
-"""The cause codes for an address move forced by a failure, such as a crash of the old speaker."""
+"""The controller's reasons that are not among the speakers' `REASONS`."""
 
 
-def node_cause(fact: str, node: str) -> tuple[str, str]:
-    """Return a cause code and a "because" phrase for a node's logged state, such as `crashed`."""
-    code, text, _ = _NODE_FACTS[fact]
-    return code, text.format(node)
+def _codes(is_fault: IsFault) -> frozenset[str]:
+    return frozenset(reason.code for reason in REASONS if reason.is_fault is is_fault)
+
+
+FAILURES: Final = _codes(IsFault.ALWAYS)
+"""The codes of causes that are a fault even if another node takes the address over."""
+
+INTENDED: Final = _codes(IsFault.NEVER) | {"otherClass"}
+"""The codes of causes that are no fault even if the Service is left without an announcement."""
+
+
+def node_cause(name: str, node: str) -> tuple[str, str]:
+    """Return code and "because" phrase for a reason as it is logged, such as `crashed`."""
+    reason = find_reason(name)
+    return _told(reason, node) if reason else (name, _BEFORE_QUOTE + name)
+
+
+def _told(reason: Reason, node: str) -> tuple[str, str]:
+    return reason.code, reason.phrase.format(node)
 
 
 def crash_cause(record: Record) -> tuple[str, str]:
@@ -123,13 +59,13 @@ def layer2_cause(record: Record, earlier: Record | None) -> tuple[str, str]:
     """Return code and phrase for why the announcing node changed, given the `earlier` change."""
     if not record.target:
         return _unanswered_cause(record)
-    if fact := _first_fact(record, record.source):
-        return node_cause(fact, record.source)
+    if reason := _against(record, record.source):
+        return _told(reason, record.source)
     if earlier is not None and earlier.reason == "noEndpoints":
         return "announced", "an endpoint was ready"
-    fact = "" if earlier is None else _first_fact(earlier, record.target)
-    if fact and fact not in record.inputs.facts(record.target):
-        return "nodeReturned", _NODE_FACTS[fact][2].format(record.target)
+    former = None if earlier is None else _against(earlier, record.target)
+    if former and former.word not in record.inputs.facts(record.target):
+        return "nodeReturned", former.recovery.format(record.target)
     if record.source in {"", record.target}:
         return "announced", ""
     scores = record.inputs.scores
@@ -142,19 +78,17 @@ def _unanswered_cause(record: Record) -> tuple[str, str]:
     match record.reason:
         case "addressClaimed":
             return record.reason, f"the host {record.text} already used the address"
-        case "noInterface":
-            return node_cause(record.reason, record.by)
         case "noNode" if record.inputs.has("noAdvertisement"):
             return (
                 "noAdvertisement",
                 f"no L2Advertisement applied (pool {quote_short(record.pool)})",
             )
-        case "noNode" if fact := _first_fact(record, record.source):
-            code, text = node_cause(fact, record.source)
+        case "noNode" if reason := _against(record, record.source):
+            code, text = _told(reason, record.source)
             return code, text + _NO_SUCCESSOR
         case "noNode":
-            facts = ((_first_fact(record, node), node) for node in record.inputs.nodes)
-            texts = name_some(node_cause(fact, node)[1] for fact, node in facts if fact)
+            reasons = {node: _against(record, node) for node in record.inputs.nodes}
+            texts = name_some(why.phrase.format(node) for node, why in reasons.items() if why)
             return record.reason, "no node was eligible" + (f": {texts}" if texts else "")
         case _:
             return _plain_cause(record)
@@ -164,8 +98,6 @@ def route_cause(record: Record) -> tuple[str, str]:
     """Return why a node has withdrawn its routes."""
     if record.reason in {"notOwner", "noMatchingAdvertisement"}:
         return "noAdvertisement", f"no BGPAdvertisement applied (pool {quote_short(record.pool)})"
-    if record.reason in _ROUTE_FACTS:
-        return node_cause(_ROUTE_FACTS[record.reason], record.by)
     return _plain_cause(record)
 
 
@@ -186,9 +118,14 @@ def refusal_cause(record: Record, *, follows_because: bool = True) -> tuple[str,
 
 
 def _plain_cause(record: Record, lead: str = _BEFORE_QUOTE) -> tuple[str, str]:
-    return record.reason, _REASONS.get(record.reason) or lead + (record.text or record.reason)
+    reason = find_reason(record.reason)
+    # the controller's other codes may have another meaning, and come with a text
+    if reason and (record.kind != "address" or reason.code in INTENDED):
+        return _told(reason, record.by)
+    return record.reason, _REFUSALS.get(record.reason) or lead + (record.text or record.reason)
 
 
-def _first_fact(record: Record, node: str) -> str:
-    facts = record.inputs.facts(node)
-    return next((fact for fact in _NODE_FACTS if fact in facts), "")
+def _against(record: Record, node: str) -> Reason | None:
+    """Return the first of the reasons that are logged against a node."""
+    words = record.inputs.facts(node)
+    return next((reason for reason in REASONS if reason.word and reason.word in words), None)

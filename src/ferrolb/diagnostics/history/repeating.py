@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ferrolb.decisions.announce import Advertise, View, decide, decide_routes
 from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.config import BgpConfig
+from ferrolb.decisions.election import RULES_WITHOUT_GOSSIP, Rules
 from ferrolb.model import (
     EXCLUDE_LABEL,
     OTHER_PODS_ANNOTATION,
@@ -100,6 +101,9 @@ def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpo
     )
     networks = tuple(map(ip_network, addresses))
     failed = FailedInterface(name="recorded", segments=_INTERFACES, networks=networks)
+    rules = RULES_WITHOUT_GOSSIP
+    if not inputs.has("keepsTerminating"):
+        rules |= Rules.DRAINING
     view = View(
         pools=PoolSet(pools={pool: Pool(name=pool, entries=entries)}),
         advertisements={pool: (advertisement,)},
@@ -112,7 +116,7 @@ def _announced(record: Record, addresses: Sequence[str]) -> tuple[Service, Endpo
             failed=dict.fromkeys(having("interfaceFailed"), (failed,)),
             segments=dict.fromkeys(having("attached"), failed.segments),
         ),
-        skips_terminating=not inputs.has("keepsTerminating"),
+        rules=rules,
     )
     endpoints = Endpoints(
         has_usable=not inputs.has("noEndpoints"),

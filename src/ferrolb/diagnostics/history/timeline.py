@@ -15,8 +15,10 @@ import msgspec
 
 from ferrolb.diagnostics.history.causes import (
     FAILURES,
+    INTENDED,
     crash_cause,
     layer2_cause,
+    node_cause,
     refusal_cause,
     route_cause,
 )
@@ -59,9 +61,6 @@ _SESSION_STATES: Final = {
     "failed": "could not be established",
     "closed": "was closed",
 }
-_INTENDED: Final = frozenset(
-    {"notLoadBalancer", "classNotHandled", "otherClass", "maintenance", "localEndpointsTerminating"}
-)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -263,7 +262,7 @@ class _Timeline:
             peers = before.peers if before else record.inputs.peers
             is_moved = code == "noLocalEndpoints" and not record.inputs.has("noEndpoints")
             change = replace(change, code=code, why=why, peers=peers)
-            is_fault = code not in _INTENDED and not is_moved
+            is_fault = code not in INTENDED and not is_moved
             change = _fault(change, "was withdrawn from BGP", is_fault=is_fault)
         self.changes.append(replace(change, node=record.by))
 
@@ -282,11 +281,11 @@ class _Timeline:
             )
             return replace(change, code="reassigned", what=what, why=why, is_fault=bool(loss))
         code, why = refusal_cause(record)
-        if edit and code not in _INTENDED:
+        if edit and code not in INTENDED:
             why = f"{edit}, and then {refusal_cause(record, follows_because=False)[1]}"
-        what = "stopped waiting for an address" if code in _INTENDED else "got no address"
+        what = "stopped waiting for an address" if code in INTENDED else "got no address"
         what = f"lost {old}" if old else what
-        return _fault(replace(change, code=code, why=why), what, is_fault=code not in _INTENDED)
+        return _fault(replace(change, code=code, why=why), what, is_fault=code not in INTENDED)
 
     def _on_layer2(self, change: Change) -> None:
         record, first = change.record, "".join(change.addresses[:1])
@@ -325,7 +324,7 @@ class _Timeline:
         source, target = change.source, change.target
         if not target:
             what = f"was no longer announced by {source}" if source else "was not announced"
-            return _fault(change, what, is_fault=change.code not in _INTENDED)
+            return _fault(change, what, is_fault=change.code not in INTENDED)
         if source in {"", target}:
             was_lost = last is not None and last.source and last.is_lasting
             outage_s = (change.at - last.at).total_seconds() if last and was_lost else None
@@ -356,7 +355,7 @@ class _Timeline:
             pair = " and ".join(sorted((silent, reporter)))
             return "partition", f"the speakers on {pair} could not reach each other", ""
         node = silent if len(of_silent) > len(of_reporter) else reporter
-        return "cutOff", f"{node} was cut off from the other speakers", node
+        return *node_cause("cutOff", node), node
 
     def _find_reporters(self, state: str, node: str, at: datetime) -> set[str]:
         """Return the speakers that logged `node` as being in `state` around the time `at`."""

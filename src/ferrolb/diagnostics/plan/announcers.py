@@ -4,33 +4,36 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ferrolb.decisions.announce import (
     Advertise,
     Announce,
+    Hindrance,
+    NodeRule,
     Obstacle,
+    Reason,
     Withhold,
+    WithholdReason,
     addresses_of,
-    decide,
-    decide_routes,
     deliver,
     is_shared,
     parts_of,
+    reason_for,
     session_id,
     unusable,
 )
+from ferrolb.decisions.election import Rules
 from ferrolb.decisions.failover import settle
-from ferrolb.model import BadAddress, Endpoints, IPAddress, NodeName, PoolSet
+from ferrolb.model import BadAddress, IPAddress, NodeName, PoolSet
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
 
+    from ferrolb.decisions.announce import Contest, RouteContest
     from ferrolb.decisions.config import NodeFacts
     from ferrolb.diagnostics.snapshot import Decisions
     from ferrolb.model import BgpPeer, Route, Service
-
-_NO_NODE: Final = NodeName("")
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +78,7 @@ class Announcers:
             election_keys=_election_keys(present),
             pinned=_pinned(present),
         )
+        self._election = replace(state.election, view=self._view)
         self._peers = {node: self._working_peers(node) for node in sorted(self._running)}
         self._sessions = {
             node: _session_ids(peers) for node, peers in self._peers.items() if has_gossip
@@ -100,9 +104,9 @@ class Announcers:
     def inputs_of(self, service: Service) -> object:
         """Return a Service with its endpoints and pool, to see if a plan changes any of them."""
         ips = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
-        return self._state.sharers.joint(service, self._view), ips and self._view.pool_of(
-            service, ips
-        )
+        pool = self._view.pool_of(service, ips) if ips else None
+        contests = self._election.layer2(service)
+        return pool, [(contest.service, contest.endpoints) for contest in contests]
 
     def unseen_interfaces(self) -> set[str]:
         """Return interfaces that a plan adds to L2Advertisements, but some speaker cannot use."""
@@ -110,10 +114,8 @@ class Announcers:
 
     def layer2(self, service: Service) -> tuple[Place, ...]:
         """Return the layer 2 node for each group of addresses that is elected together."""
-        return tuple(
-            Place(addresses_of(part), self._answering(part))
-            for part in parts_of(service, self._view)
-        )
+        contests = self._election.layer2(service)
+        return tuple(Place(contest.addresses, self._answering(contest)) for contest in contests)
 
     def bgp(self, service: Service) -> Routing:
         """Return which nodes advertise a Service to which BGP peers.
@@ -126,51 +128,48 @@ class Announcers:
         ips = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
         if not ips or len(ips) != len(service.ingress):
             return Routing()
-        service, endpoints = self._joint(service, is_routed=True)
+        contest = self._election.bgp(service, self._state.any_bgp)
         key = (
             self._view.pool_of(service, ips),
             frozenset(ip.version for ip in ips),
             tuple(advertisement.selects(service.labels) for advertisement in self._selecting),
-            endpoints if service.is_local else endpoints.has_usable,
+            contest.endpoints if contest.service.is_local else contest.endpoints.has_usable,
         )
         if key not in self._routings:
-            self._routings[key] = self._route(service, endpoints)
+            self._routings[key] = self._route(contest)
         return self._routings[key]
 
-    def why_not(self, service: Service, node: NodeName, *, ip: IPAddress | None) -> str:
-        """Return the code for why a node may not announce a Service; "" if it may.
+    def why_not(self, service: Service, node: NodeName, *, ip: IPAddress | None) -> Reason | None:
+        """Return why a node may not announce a Service; None if it may.
 
         With `ip` it is about that address on layer 2, otherwise about BGP.
         """
         if node not in self._running:
-            return "notAMember"
+            return reason_for(NodeRule.NOT_A_MEMBER)
         if ip is None:
-            routes = self._decide_routes(*self._joint(service, is_routed=True), node)
-            return "noPeer" if isinstance(routes, Advertise) else routes.reason
-        parts = parts_of(service, self._view)
-        part = next((part for part in parts if ip in addresses_of(part)), service)
-        decision = self._decide(part, node)
-        if isinstance(decision, Announce):
-            return "noInterface"
-        if node in decision.verdict.order:
-            return "nodeInMaintenance" if self._view.nodes[node].is_in_maintenance else ""
-        rules = {verdict.node: verdict.rule for verdict in decision.verdict.excluded}
-        return rules.get(node) or decision.reason
+            routes = self._decide_routes(self._election.bgp(service, self._state.any_bgp), node)
+            if isinstance(routes, Advertise):
+                return reason_for(WithholdReason.NO_PEER)
+            return reason_for(routes.reason)
+        contests = self._election.layer2(service)
+        contest = next((each for each in contests if ip in each.addresses), contests[0])
+        if self._lacks_interface(contest, node):
+            return reason_for(Hindrance.NO_INTERFACE)
+        return contest.why_not(node, owner=self._owner(contest))
 
     def is_spread(self, service: Service) -> bool:
         """Return whether the Service's node is chosen by `ferrolb.io/placement=spread`."""
-        placing = self._decide(service, _NO_NODE).verdict.placing
+        placing = self._election.layer2(service)[0].verdict().placing
         return bool(placing and placing.spread)
 
-    def _answering(self, part: Service) -> NodeName | None:
-        node = self._decide(part, _NO_NODE).verdict.leader
+    def _answering(self, contest: Contest) -> NodeName | None:
+        node = contest.verdict(owner=self._owner(contest)).leader
         if node is None or node not in self._running:
             return None
-        return None if self._lacks_interface(part, node) else node
+        return None if self._lacks_interface(contest, node) else node
 
-    def _decide(self, part: Service, node: NodeName) -> Announce | Withhold:
-        holder = next(filter(None, map(self._holders.get, addresses_of(part))), None)
-        return decide(*self._joint(part), self._view, node=node, holder=holder)
+    def _owner(self, contest: Contest) -> NodeName | None:
+        return next((self._holders[ip] for ip in contest.addresses if ip in self._holders), None)
 
     @cached_property
     def _holders(self) -> dict[IPAddress, NodeName]:
@@ -192,23 +191,19 @@ class Announcers:
             advertisement.is_spread for of_pool in advertisements for advertisement in of_pool
         )
         placed = {}
-        for service in self._state.snapshot.services.values():
-            parts = parts_of(service, self._view)
-            for part in parts if has_spread or parts[1:] else ():
-                verdict = decide(*self._joint(part), self._view, node=_NO_NODE).verdict
-                if verdict.placing:
-                    ip = addresses_of(part)[0]
-                    placed[ip] = verdict, holders.get(ip)
+        for service in filter(addresses_of, self._state.snapshot.services.values()):
+            contests = self._election.layer2(service)
+            for contest in contests if has_spread or len(contests) > 1 else ():
+                ip = contest.addresses[0]
+                ranking = contest.ranking(owner=holders.get(ip))
+                if ranking.placing:
+                    placed[ip] = ranking, holders.get(ip)
         return holders | settle(placed)
 
-    def _joint(self, service: Service, *, is_routed: bool = False) -> tuple[Service, Endpoints]:
-        bgp = self._state.any_bgp if is_routed else None
-        return self._state.sharers.joint(service, self._view, bgp)[:2]
-
-    def _lacks_interface(self, service: Service, node: NodeName) -> bool:
+    def _lacks_interface(self, contest: Contest, node: NodeName) -> bool:
         if not (lost := self._lost.get(node)):
             return False
-        own = self._decide(service, node)
+        own = contest.decide(node, owner=self._owner(contest))
         usable = self._named - lost
         return isinstance(own, Announce) and bool(unusable(own.addresses, own.interfaces, usable))
 
@@ -245,19 +240,17 @@ class Announcers:
             return Obstacle("not negotiated", is_family=True)
         return None
 
-    def _decide_routes(
-        self, service: Service, endpoints: Endpoints, node: NodeName
-    ) -> Advertise | Withhold:
-        config = self._state.bgp(node)
-        return decide_routes(
-            service, endpoints, self._view, config, node=node, sessions=self._sessions
-        )
+    def _decide_routes(self, contest: RouteContest, node: NodeName) -> Advertise | Withhold:
+        return contest.decide(node, self._state.bgp(node), sessions=self._sessions)
 
-    def _route(self, service: Service, endpoints: Endpoints) -> Routing:
+    def _route(self, contest: RouteContest) -> Routing:
         found: list[tuple[NodeName, tuple[str, ...]]] = []
         versions: set[int] = set()
-        for node in sorted(self._running & endpoints.nodes if service.is_local else self._running):
-            decision = self._decide_routes(service, endpoints, node)
+        nodes = self._running
+        if contest.service.is_local:
+            nodes &= contest.endpoints.nodes
+        for node in sorted(nodes):
+            decision = self._decide_routes(contest, node)
             if isinstance(decision, Advertise):
                 delivery = deliver(
                     decision,
@@ -279,7 +272,7 @@ def _pinned(present: Decisions) -> frozenset[IPAddress]:
     view, services = present.view, present.snapshot.services.values()
     apart = (each for each in services if parts_of(each, view)[1:] and not is_shared(each))
     pinned = view.pinned.union(*map(addresses_of, apart))
-    return pinned if view.fitness.has_record_per_address else frozenset()
+    return pinned if Rules.RECORD_PER_ADDRESS in view.rules else frozenset()
 
 
 def _election_keys(present: Decisions) -> dict[IPAddress, IPAddress]:
@@ -288,7 +281,7 @@ def _election_keys(present: Decisions) -> dict[IPAddress, IPAddress]:
     announced = (services[key] for key in sorted(present.snapshot.layer2) if key in services)
     groups = (addresses_of(part) for service in announced for part in parts_of(service, view))
     keys = {ip: view.election_keys.get(ip, group[0]) for group in groups for ip in group}
-    return keys if view.fitness.has_record_per_address else {}
+    return keys if Rules.RECORD_PER_ADDRESS in view.rules else {}
 
 
 def _session_ids(peers: Iterable[BgpPeer]) -> frozenset[str]:

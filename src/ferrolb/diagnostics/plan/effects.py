@@ -32,30 +32,6 @@ class EffectCode(StrEnum):
     ANNOUNCEMENT_ADDED = "announcementAdded"
 
 
-_NODE_TEXTS: Final = {
-    code: text
-    for codes, text in {
-        "notAMember": "{} would be out of service",
-        "notSelected notOwner noMatchingAdvertisement": "no advertisement would cover it on {}",
-        "excludedByLabel nodeLabeledExcludeBalancers": "{} would be excluded by its label",
-        "noEndpoint noEndpoints noLocalEndpoints": "{} would have no endpoint for it",
-        "localEndpointsTerminating": "its endpoints on {} are terminating",
-        "nodeInMaintenance": "{} would be in maintenance",
-        "nodeNotServing": "{} does not serve it",
-        "otherNodesAddress": "{} is not the Node that has its address",
-        "nodeStarting": "{} is still starting",
-        "noInterface": "{} has none of the named interfaces",
-        "outsideSubnet": "{} is not in the subnet of its address",
-        "noPeer": "{} would no longer send it to a BGPPeer",
-        "ipNotAllowed": "no pool would have its address",
-        "classNotHandled": "no pool would announce it for its class",
-        "conflictingAdvertisements": "its BGPAdvertisements would contradict each other",
-        "sharedIPWithServiceSelector": "serviceSelectors cannot be used with a shared address",
-    }.items()
-    for code in codes.split()
-}
-
-
 class Placement(NamedTuple):
     """The addresses of a Service, and the nodes that announce them."""
 
@@ -170,8 +146,9 @@ class Comparison:
             return EffectCode.ANNOUNCEMENT_LOST, "no BGPPeer would carry one of its IP families"
         if node is None:
             return EffectCode.ANNOUNCEMENT_ADDED, "more nodes or routers would have it"
-        rule = self.announcers.why_not(service, node, ip=ip)
-        why = _NODE_TEXTS.get(rule, "another node would be elected before {}").format(node)
+        reason = self.announcers.why_not(service, node, ip=ip)
+        forecast = reason.forecast if reason else "another node would be elected before {}"
+        why = forecast.format(node)
         if is_lost and then.announced():
             silent = sorted(map(str, now.announced() - then.announced()))
             why = f"{', '.join(silent)}: {why}"

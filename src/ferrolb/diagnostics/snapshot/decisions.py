@@ -6,7 +6,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ferrolb.decisions.announce import Sharers, View, addresses_of, guests_of
+from ferrolb.decisions.announce import Election, Sharers, View, addresses_of, guests_of
 from ferrolb.decisions.assign import Engine
 from ferrolb.decisions.config import (
     POOL_KIND,
@@ -23,7 +23,19 @@ from ferrolb.decisions.config import (
     review_configuration,
     speakers_without,
 )
-from ferrolb.decisions.election import MARK, Findings, fitness_of, node_id, read_report
+from ferrolb.decisions.election import (
+    CURRENT_RULES,
+    DRAINS,
+    MARK,
+    METALLB_RULES,
+    RULES_WITHOUT_GOSSIP,
+    Findings,
+    Rules,
+    common_rules,
+    fitness_of,
+    node_id,
+    read_report,
+)
 from ferrolb.decisions.last_valid import (
     Accepted,
     EarlierVersion,
@@ -40,6 +52,7 @@ from ferrolb.model import (
     Endpoints,
     Fault,
     FaultCause,
+    Fitness,
     IPAddress,
     NodeName,
     ObjectRef,
@@ -250,16 +263,9 @@ class Decisions:
                 for node, facts in self.facts.items()
                 if facts.gossip
             },
-            fitness=fitness_of(
-                {
-                    node: facts.gossip.mark.encode() or MARK
-                    for node, facts in self.facts.items()
-                    if facts.gossip
-                }
-            ),
-            is_mixed=installation.is_metallb,
+            fitness=self._fitness(),
+            rules=self.rules,
             foreign=frozenset(self.snapshot.nodes if installation.is_metallb else ()),
-            skips_terminating=installation.has_gossip and not installation.is_metallb,
             ignores_exclude_label=installation.ignores_exclude_label,
             lb_class=installation.lb_class,
             election_keys=self._election_keys(),
@@ -269,11 +275,42 @@ class Decisions:
                 for ip in addresses_of(self.snapshot.services[key])
             ),
         )
-        if view.fitness.knows_serving:  # some faults are only in another speaker's report
-            view = replace(
-                view, fitness=view.fitness.with_faults(self.faults, view.fitness.subnets)
-            )
         return replace(view, guests=guests_of(self.snapshot.services.values(), view))
+
+    @cached_property
+    def election(self) -> Election:
+        """The election as the installed speakers hold it."""
+        return Election(self.view, self.sharers)
+
+    @cached_property
+    def rules(self) -> Rules:
+        """The rules of the installed speakers; this release's if they have not reported any."""
+        if self.snapshot.installation.is_metallb:
+            return METALLB_RULES
+        return common_rules(self._metadata.values()) if self._metadata else self.current_rules
+
+    @property
+    def current_rules(self) -> Rules:
+        """The rules by which speakers of this release would elect in this cluster."""
+        return CURRENT_RULES if self.snapshot.installation.has_gossip else RULES_WITHOUT_GOSSIP
+
+    @cached_property
+    def _metadata(self) -> dict[NodeName, bytes]:
+        """The speakers' gossip metadata. Their reports omit `DRAINS`, which all of them know."""
+        return {
+            node: (facts.gossip.mark.encode() or MARK) + DRAINS
+            for node, facts in self.facts.items()
+            if facts.gossip
+        }
+
+    def _fitness(self) -> Fitness:
+        if self.snapshot.installation.is_metallb:
+            return Fitness()
+        fitness = fitness_of(self._metadata)
+        if Rules.SERVING not in self.rules:
+            return fitness
+        # some faults are only in another speaker's report
+        return fitness.with_faults(self.faults, fitness.subnets)
 
     def _election_keys(self) -> dict[IPAddress, IPAddress]:
         services = self.snapshot.services

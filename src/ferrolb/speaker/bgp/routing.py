@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING, Protocol
 from ferrolb.decisions.announce import (
     DELAY_S,
     Advertise,
+    Election,
     OtherNodes,
     Unannounced,
     UnannouncedReason,
     View,
     WarningDelays,
+    Withhold,
     WithholdReason,
-    decide_routes,
     deliver,
     explain_undelivered,
-    is_giving_way,
 )
 from ferrolb.decisions.config import BgpConfig
 from ferrolb.model import BadAddress, Endpoints
@@ -28,8 +28,9 @@ from ferrolb.platform.telemetry import get_logger
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ferrolb.decisions.announce import Obstacle, Sessions
+    from ferrolb.decisions.announce import Obstacle, RouteContest, Sessions
     from ferrolb.model import BgpPeer, IPAddress, Route, ServiceKey
+    from ferrolb.platform.kube import AnnouncedServiceObject
     from ferrolb.speaker.bgp.reports import RouteReports
     from ferrolb.speaker.shared import Shared
 
@@ -140,28 +141,9 @@ class RouteAnnouncer:
             self._warnings.look_at([key])
         if not self._is_used and key not in self._wanted:
             return
-        self._view, node = view, self._shared.node
-        obj = self._services.get(key)
-        service, endpoints = None, Endpoints()
-        if obj is not None:
-            service, endpoints, _ = self._shared.sharers.joint(
-                announced_service_from(obj), view, self._config
-            )
-        if service is not None and is_giving_way(service, endpoints, view, node=node):
-            self._giving_way.add(key)
+        self._view = view
         previous = self._wanted.get(key)
-        decision = decide_routes(
-            service,
-            endpoints,
-            view,
-            self._config,
-            node=node,
-            sessions=self._sessions,
-            previous=previous,
-            now=self._shared.now(),
-        )
-        inputs = (service, endpoints, view, self._config)
-        self._shared.decision_logger.on_routes(key, inputs, previous, decision)
+        decision = self._decide(key, previous)
         if not isinstance(decision, Advertise):
             self._withdraw(key, decision.reason)
             if decision.reason is WithholdReason.NO_PEER and self._config.without_password:
@@ -172,6 +154,28 @@ class RouteAnnouncer:
         if decision != previous:
             self._backend.set_routes(key, decision.routes)
         self._report(key)
+
+    def _decide(self, key: ServiceKey, previous: Advertise | None) -> Advertise | Withhold:
+        logger = self._shared.decision_logger
+        obj = self._services.get(key)
+        if obj is None:
+            deleted = Withhold(reason=WithholdReason.SERVICE_DELETED)
+            logger.on_routes(key, (None, Endpoints(), self._view, self._config), previous, deleted)
+            return deleted
+        node = self._shared.node
+        contest = self._contest(obj)
+        if contest.may_give_way(node):
+            self._giving_way.add(key)
+        decision = contest.decide(
+            node, self._config, sessions=self._sessions, previous=previous, now=self._shared.now()
+        )
+        inputs = (contest.service, contest.endpoints, self._view, self._config)
+        logger.on_routes(key, inputs, previous, decision)
+        return decision
+
+    def _contest(self, obj: AnnouncedServiceObject) -> RouteContest:
+        election = Election(self._view, self._shared.sharers)
+        return election.bgp(announced_service_from(obj), self._config)
 
     def recheck_at(self, key: ServiceKey) -> float | None:
         """Return when a Service must be reconciled again, to withdraw a held route."""
@@ -213,9 +217,8 @@ class RouteAnnouncer:
         obj, delivery = self._services.get(key), self._reports.delivery_of(key)
         if obj is None or not (delivery.missing or key in self._without_peer):
             return None
-        service, endpoints, _ = self._shared.sharers.joint(
-            announced_service_from(obj), self._view, self._config
-        )
+        contest = self._contest(obj)
+        service = contest.service
         addresses = [ip for ip in service.addresses_in_status if not isinstance(ip, BadAddress)]
         if not addresses or (pool := self._view.pool_of(service, addresses)) is None:
             return None
@@ -223,7 +226,7 @@ class RouteAnnouncer:
             node=self._shared.node,
             service=service,
             pool=pool,
-            endpoints=endpoints,
+            endpoints=contest.endpoints,
             view=self._view,
             bgp=self._config,
             sessions=self._sessions,

@@ -115,7 +115,7 @@ class Layer2:
         self._leftovers = Leftovers(
             node=shared.node,
             services=shared.watches.services,
-            endpoints=shared.endpoints,
+            sharers=shared.sharers,
             recorder=shared.recorder,
         )
 

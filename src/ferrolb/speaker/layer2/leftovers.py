@@ -11,8 +11,7 @@ from collections import Counter
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce import address_kept, addresses_of, decide
-from ferrolb.model import ServiceKey
+from ferrolb.decisions.announce import Election, address_kept, addresses_of
 from ferrolb.platform import clock
 from ferrolb.platform.kube import announced_service_from, subject_of
 from ferrolb.platform.net import answered_by_kernel, read_arp_ignore
@@ -23,9 +22,9 @@ from ferrolb.platform.timeouts import timeout
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ferrolb.decisions.announce import View
+    from ferrolb.decisions.announce import Sharers, View
     from ferrolb.model import EventNote, IPAddress, NodeName, Service
-    from ferrolb.platform.kube import AnnouncedServiceObject, Cache, Change, EndpointIndex
+    from ferrolb.platform.kube import AnnouncedServiceObject, Cache, Change
     from ferrolb.platform.net import KernelInterface
     from ferrolb.platform.reconcile import EventSubject, Recorder
     from ferrolb.protocols.arp_ndp import Interface
@@ -62,7 +61,7 @@ class Leftovers:
         *,
         node: NodeName,
         services: Cache[AnnouncedServiceObject],
-        endpoints: EndpointIndex,
+        sharers: Sharers,
         recorder: Recorder,
         arp_ignore: Callable[[str], int] = read_arp_ignore,
     ) -> None:
@@ -73,7 +72,7 @@ class Leftovers:
         self._arp_ignore = arp_ignore
         self._node = node
         self._services = services
-        self._endpoints = endpoints
+        self._sharers = sharers
         self._recorder = recorder
         self._interfaces: Mapping[int, KernelInterface] = {}
         self._usable: Mapping[int, Interface] = {}
@@ -131,7 +130,7 @@ class Leftovers:
             service = announced_service_from(obj)
             kept = [ip for ip in addresses_of(service) if ip in found]
             is_full = all(reported[found[ip]] >= MAX_REPORTED for ip in kept)
-            if is_full or not self._is_announced(ServiceKey(*key), service, self._view):
+            if is_full or not self._is_announced(service, self._view):
                 continue
             for ip in kept:
                 reported[found[ip]] += 1
@@ -153,14 +152,13 @@ class Leftovers:
             and (view.pools.is_frozen or view.index.pool_of((ip,)) is not None)
         }
 
-    def _is_announced(self, key: ServiceKey, service: Service, view: View) -> bool:
+    def _is_announced(self, service: Service, view: View) -> bool:
         """Return whether some node is elected to announce the Service on layer 2.
 
         With BGP alone, nobody asks for its address by ARP, so the kernel's answers do no harm.
         """
-        now = clock.now()
-        decision = decide(service, self._endpoints.endpoints(key), view, node=self._node, now=now)
-        return decision.verdict.leader is not None
+        contests = Election(view, self._sharers).layer2(service)
+        return any(contest.verdict(now=clock.now()).leader for contest in contests)
 
     def _log(self, ip: IPAddress, interface: str) -> None:
         if (ip, interface) not in self._logged and len(self._logged) < MAX_REPORTED:

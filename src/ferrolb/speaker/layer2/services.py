@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from ferrolb.decisions.announce import (
     Announce,
+    Election,
     Sharers,
     UnannouncedReason,
     WithholdReason,
@@ -14,7 +15,6 @@ from ferrolb.decisions.announce import (
     addresses_of,
     announce_failed,
     is_moved,
-    keyed_parts,
     service_key,
     unusable,
 )
@@ -27,7 +27,7 @@ from ferrolb.speaker.reports import Announced, Reports, log_announced, log_withd
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
-    from ferrolb.decisions.announce import View, Withhold
+    from ferrolb.decisions.announce import Contest, View, Withhold
     from ferrolb.model import EventNote, IPAddress, NodeName, Service
     from ferrolb.platform.kube import (
         AnnouncedServiceObject,
@@ -43,6 +43,15 @@ PROTOCOL: Final = Reports.protocol
 
 _NO_INTERFACE: Final = "noInterface"
 """The reason logged for a withdrawal when this node has none of the advertised interfaces."""
+
+
+class _Gone(NamedTuple):
+    """Stands for the `Contest` of addresses that a Service no longer has."""
+
+    key: ServiceKey
+    service: Service | None
+    endpoints: Endpoints
+    view: View
 
 
 class ServiceAnnouncer:
@@ -65,7 +74,7 @@ class ServiceAnnouncer:
         reports: Reports,
         life: Life,
     ) -> None:
-        self._decision = decide
+        self._decide = decide
         self._node = reports.node
         self._services = services
         self._sharers = sharers
@@ -187,9 +196,8 @@ class ServiceAnnouncer:
         service = None if obj is None else announced_service_from(obj)
         failures: list[EventNote] = []
         recheck_at = None
-        for part_key, part in self._follow_parts(whole, service, view):
-            if (at := self._pass(part_key, part, view, failures)) is not None:
-                recheck_at = earliest(recheck_at, at)
+        for part in self._follow_parts(whole, service, view):
+            recheck_at = earliest(recheck_at, self._pass(part, failures))
         self._report(whole)
         if failures and obj is not None:
             self._reports.failed(whole, subject_of(obj), failures)
@@ -199,31 +207,34 @@ class ServiceAnnouncer:
 
     def _follow_parts(
         self, key: ServiceKey, service: Service | None, view: View
-    ) -> Iterable[tuple[ServiceKey, Service | None]]:
-        """Split a Service into the address groups that each elect a node, and return them by key.
+    ) -> Sequence[Contest | _Gone]:
+        """Split a Service into the address groups that each elect a node.
 
         Groups that no longer exist come last, without addresses, so that they are withdrawn.
         """
-        parts = {key: service} if service is None else keyed_parts(service, view)
-        before = self._part_keys.pop(key, ())
-        if len(parts) > 1:
-            self._part_keys[key] = tuple(parts)
-        elif not before:
-            return parts.items()
-        if before != tuple(parts):
+        before = self._part_keys.pop(key, (key,))
+        contests = [] if service is None else Election(view, self._sharers).layer2(service)
+        keys = tuple(contest.key for contest in contests)
+        if len(keys) > 1:
+            self._part_keys[key] = keys
+        if keys == before:
+            return contests[::-1]
+        if len(keys) > 1 or len(before) > 1:
             self._reports.status_changed(key)
-        emptied = service and replace(service, ingress=())
+        emptied = None if service is None else replace(service, ingress=())
+        gone = [_Gone(old, emptied, Endpoints(), view) for old in before if old not in keys]
         # An address that changes its part is taken by the new one before the old one drops it.
-        return (*reversed(parts.items()), *((old, emptied) for old in before if old not in parts))
+        return [*reversed(contests), *gone]
 
-    def _pass(
-        self, key: ServiceKey, part: Service | None, view: View, failures: list[EventNote]
-    ) -> float | None:
+    def _pass(self, contest: Contest | _Gone, failures: list[EventNote]) -> float | None:
         """Announce or withdraw one address group of a Service; return when to decide it again.
 
         Its warnings are added to `failures`.
         """
-        decision = self._decide(key, part, view)
+        key = contest.key
+        part = contest.service
+        self._announcer.announcer.reach.watch(key, () if part is None else addresses_of(part))
+        decision = self._decide(key, part, contest.endpoints, contest.view)
         self._occupied.discard(key)
         is_kept = isinstance(decision, Announce) and decision.successor is None
         if key in self._given or (self._life.must_reassert and key in self._parts and not is_kept):
@@ -237,13 +248,6 @@ class ServiceAnnouncer:
         for ip, mac in decision.occupied:
             failures.append(address_occupied(ip, mac, node=self._node))
         return decision.recheck_at
-
-    def _decide(self, key: ServiceKey, part: Service | None, view: View) -> Announce | Withhold:
-        self._announcer.announcer.reach.watch(key, () if part is None else addresses_of(part))
-        if part is None:
-            return self._decision(key, None, Endpoints(), view)
-        joint = self._sharers.joint(part, view)
-        return self._decision(key, joint.service, joint.endpoints, view)
 
     def _set_passing(self, key: ServiceKey, *, is_passing: bool) -> None:
         if is_passing and key not in self._passing:

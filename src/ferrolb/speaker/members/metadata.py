@@ -11,14 +11,16 @@ from ferrolb.decisions.election import (
     MARK,
     PROTOCOL,
     Report,
+    Rules,
+    common_rules,
     completed,
     fitness_of,
     is_shortened,
-    knows_draining,
     knows_preferences,
     lost_interfaces,
     reads_full_metadata,
     reports_of,
+    rules_of,
     shortened,
     with_lost,
     with_report,
@@ -86,9 +88,9 @@ class GossipMetadata:
         """What this speaker gossips about its node's readiness and failed interfaces."""
 
     @property
-    def older(self) -> frozenset[NodeName]:
-        """Members that may be MetalLB 0.16.1 or older, which ignores `preferredNodeSelectors`."""
-        return frozenset() if self._peers_prefer else self.unmarked
+    def rules(self) -> Rules:
+        """The rules of the election that all members know."""
+        return common_rules(self._by_node().values(), peers_prefer=self._peers_prefer)
 
     @property
     def unmarked(self) -> frozenset[NodeName]:
@@ -145,18 +147,13 @@ class GossipMetadata:
         self._describe(is_urgent=moves or before.has_api != report.has_api)
 
     @property
-    def all_know_draining(self) -> bool:
-        """Whether every member passes over nodes whose endpoints are terminating."""
-        return all(knows_draining(member.meta) for member in self._gossip.current)
-
-    @property
     def bgp_sessions(self) -> dict[NodeName, frozenset[str]]:
         """The working BGP sessions of the members that report them."""
         by_node = self._by_node().items()
         return {
             name: working_sessions(metadata)
             for name, metadata in by_node
-            if knows_draining(metadata)
+            if Rules.DRAINING in rules_of(metadata)
         }
 
     def publish_sessions(self, sessions: frozenset[str]) -> None:

@@ -8,11 +8,25 @@ from math import inf
 from random import Random
 
 import pytest
-from tests.support.announcing import ad, ends, leader, make_node, make_view, rules_of
+from tests.support.announcing import (
+    ad,
+    ends,
+    gossiping,
+    leader,
+    make_node,
+    make_view,
+    rules_of,
+)
 from tests.support.builders import make_pool, make_service
 
 from ferrolb.decisions.announce import addresses_of, decide, guests_of, parts_of
-from ferrolb.decisions.election import MARK, PROTOCOL, Report, fitness_of, share_out, with_report
+from ferrolb.decisions.election import (
+    MARK,
+    PROTOCOL,
+    Report,
+    share_out,
+    with_report,
+)
 from ferrolb.decisions.failover import settle
 from ferrolb.model import Ingress, NodeName, PoolRules
 from ferrolb.protocols.arp_ndp import segment_of
@@ -40,7 +54,7 @@ def cluster(*ads, members=NODES, subnets=None, marks=None, **settings):
     own = {n: with_report(MARK, replace(NEW, segments=segments.get(n, ()))) for n in members}
     settings.setdefault("nodes", map(make_node, NODES))
     view = make_view(*(ads or [ad()]), members=members, **settings)
-    return replace(view, fitness=fitness_of(own | (marks or {})))
+    return gossiping(view, own | (marks or {}))
 
 
 def having(*ips, name="web", **fields):

@@ -4,12 +4,18 @@ from dataclasses import replace
 from ipaddress import ip_address, ip_network
 
 import pytest
-from tests.support.announcing import A, B, C, ad, ends, make_node, make_view
+from tests.support.announcing import A, B, C, ad, ends, gossiping, make_node, make_view
 from tests.support.builders import make_service
 from tests.support.frames import interface_of
 
 from ferrolb.decisions.announce import PROXY_WAIT_S, Awaited, Pods, Proxy, Reporter, decide
-from ferrolb.decisions.election import MARK, Report, elect, fitness_of, read_report, with_report
+from ferrolb.decisions.election import (
+    MARK,
+    Report,
+    elect,
+    read_report,
+    with_report,
+)
 from ferrolb.decisions.election.metadata import MAX_BYTES, shortened
 from ferrolb.model import FailedInterface
 from ferrolb.protocols.arp_ndp import Reach
@@ -36,7 +42,7 @@ def elected(*reports, advertisement=None, resting=(), service=None, endpoints=No
         nodes=[make_node(node, resting=node in resting) for node in order],
         foreign=[node for node, mark in marks.items() if mark == METALLB],
     )
-    view = replace(view, fitness=fitness_of(marks))
+    view = gossiping(view, marks)
     service, endpoints = service or make_service(status=IP), endpoints or ends(anywhere=True)
     return order.index(decide(service, endpoints, view, node=A).verdict.leader) + 1
 

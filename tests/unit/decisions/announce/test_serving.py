@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
-from tests.support.announcing import A, B, ad, ends, make_node, make_view
+from tests.support.announcing import A, B, ad, ends, gossiping, knowing, make_node, make_view
 from tests.support.builders import make_service
 from tests.support.routing import bgp_ad, parse_routing, peer_object
 
@@ -17,7 +17,7 @@ from ferrolb.decisions.election import (
     PROTOCOL,
     Findings,
     Report,
-    fitness_of,
+    Rules,
     read_report,
     with_report,
 )
@@ -50,7 +50,7 @@ def situation(a, b, **of_b):
         ends(A, B), arriving=arriving, terminating=ending, unready=ending, is_draining=bool(ending)
     )
     view = make_view(ad(), nodes=[make_node(n, resting=states[n] == "maintenance") for n in states])
-    return endpoints, replace(view, fitness=fitness_of(metadata), skips_terminating=True)
+    return endpoints, knowing(gossiping(view, metadata), Rules.DRAINING)
 
 
 def routing(a, b, *, session_of_b=UP, **of_b):

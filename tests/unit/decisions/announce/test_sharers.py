@@ -7,7 +7,11 @@ from tests.support.builders import make_key, make_pool, make_pools, make_service
 
 from ferrolb.decisions.announce import Advertise, Sharers, View, decide, decide_routes
 from ferrolb.decisions.config import BgpConfig
-from ferrolb.model import BgpAdvertisement, BgpPeer, Endpoints, Fitness, L2Advertisement, Node
+from ferrolb.decisions.election import (
+    CURRENT_RULES,
+    METALLB_RULES,
+)
+from ferrolb.model import BgpAdvertisement, BgpPeer, Endpoints, L2Advertisement, Node
 
 NODES = "1234"
 VIEW = View(
@@ -15,7 +19,7 @@ VIEW = View(
     advertisements={"p": (L2Advertisement(name="all", nodes=frozenset(NODES)),)},
     nodes={name: Node(name=name) for name in NODES},
     members=frozenset("123"),
-    fitness=Fitness(elects_for_sharers=True),
+    rules=CURRENT_RULES,
 )
 BGP = BgpConfig(
     peers=(BgpPeer(name="r", my_asn=1, peer_asn=1),), defaults=(BgpAdvertisement(name="all"),)
@@ -75,7 +79,7 @@ def test_the_nodes_that_suit_all_or_else_the_oldest(homes, nodes, warned):
 
 
 def test_beside_an_older_speaker_each_goes_by_its_own_endpoints():
-    assert Cluster("1", "2").candidates(replace(VIEW, fitness=Fitness())) == ["1", "2"]
+    assert Cluster("1", "2").candidates(replace(VIEW, rules=METALLB_RULES)) == ["1", "2"]
 
 
 def test_a_dual_stack_service_ties_its_two_addresses_together():

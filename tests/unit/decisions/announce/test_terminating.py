@@ -1,15 +1,27 @@
 """With the policy Local, traffic leaves a node whose endpoints terminate before they are gone."""
 
 import json
-from dataclasses import replace
 from typing import Any
 
 import pytest
-from tests.support.announcing import A_WINS, A, B, ad, leader, make_node, make_view, match
+from tests.support.announcing import (
+    A_WINS,
+    A,
+    B,
+    ad,
+    knowing,
+    leader,
+    make_node,
+    make_view,
+    match,
+)
 from tests.support.builders import make_service
 from tests.support.routing import bgp_ad, parse_routing, peer_object
 
 from ferrolb.decisions.announce import Advertise, decide, decide_routes, session_id
+from ferrolb.decisions.election import (
+    Rules,
+)
 from ferrolb.model import Endpoints
 from ferrolb.platform.kube import decode_endpoint_slice
 from ferrolb.platform.kube.decoding.speaker_objects import endpoints_from
@@ -63,14 +75,14 @@ def routes(*objects: Any, up=("router",), ends=ROLLOUT, service=LOCAL, **view: A
 def test_traffic_moves_only_from_terminating_to_ready_endpoints(slices: Any, moves: bool) -> None:
     ends = endpoints(*slices)
     assert routes(ends=ends) == (set() if moves else {"router/4"})
-    view = replace(make_view(ad()), skips_terminating=True)
+    view = knowing(make_view(ad()), Rules.DRAINING)
     assert leader(view, LOCAL, ends) == (B if moves else A)
 
 
 def test_the_policy_cluster_is_not_affected() -> None:
     service = make_service(status=A_WINS)
     assert routes(service=service)
-    assert leader(replace(make_view(ad()), skips_terminating=True), service, ROLLOUT) == A
+    assert leader(knowing(make_view(ad()), Rules.DRAINING), service, ROLLOUT) == A
 
 
 def test_the_route_stays_unless_the_other_node_is_known_to_announce() -> None:
@@ -114,9 +126,9 @@ def test_layer_2_keeps_the_owner_beside_speakers_without_the_rule() -> None:
 
 def test_layer_2_keeps_the_owner_if_the_other_node_lacks_the_interface() -> None:
     view = make_view(ad(interfaces=["eth1"]), lost={B: frozenset({"eth1"})})
-    assert leader(replace(view, skips_terminating=True), LOCAL, ROLLOUT) == A
+    assert leader(knowing(view, Rules.DRAINING), LOCAL, ROLLOUT) == A
 
 
 def test_the_old_owner_stays_a_candidate_for_the_handover() -> None:
-    view = replace(make_view(ad()), skips_terminating=True)
+    view = knowing(make_view(ad()), Rules.DRAINING)
     assert decide(LOCAL, ROLLOUT, view, node=A).verdict.order == (B, A)

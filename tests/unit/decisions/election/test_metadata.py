@@ -6,15 +6,17 @@ from ferrolb.decisions.election import (
     MARK_WATCHING,
     PROTOCOL,
     Report,
+    Rules,
+    common_rules,
     completed,
     fitness_of,
     is_shortened,
     is_watching,
-    knows_draining,
     knows_preferences,
     lost_interfaces,
     protocol_of,
     read_report,
+    rules_of,
     shortened,
     with_report,
     with_sessions,
@@ -58,8 +60,9 @@ def test_sessions_and_lost_interfaces_share_a_mark_that_stays_within_the_limit()
     assert len(full) <= 512
     assert lost_interfaces(full) == {"eth1"}
     assert is_watching(full)
-    assert knows_draining(full)
-    assert not any(map(knows_draining, (b"", MARK, MARK_WATCHING, b"ferrolb/2 -drain")))
+    assert Rules.DRAINING in rules_of(full)
+    for older in (b"", MARK, MARK_WATCHING, b"ferrolb/2 -drain"):
+        assert Rules.DRAINING not in rules_of(older)
 
 
 def long_mark(**report):
@@ -82,7 +85,7 @@ def test_the_records_complete_a_mark_but_the_gossip_says_whether_it_has_started(
     mark = completed(shortened(current), other)
     assert working_sessions(shortened(current)) < working_sessions(mark) == SESSIONS
     assert read_report(mark) == read_report(current)
-    assert knows_draining(mark)
+    assert Rules.DRAINING in rules_of(mark)
 
 
 def test_a_mark_stands_alone_if_it_fits_or_the_records_lack_it():
@@ -100,8 +103,9 @@ def test_release_0_5_reads_that_we_place_addresses_but_neither_ping_nor_stand_in
 def test_beside_release_0_5_subnets_count_and_failback_does_not():
     old = b"ferrolb/2 +drain +failback +place +report +standin @0a0b0c0d"
     mixed = fitness_of({"n1": long_mark(), "n2": old})
-    assert (set(mixed.subnets), mixed.knows_failback) == ({"n1", "n2"}, False)
-    assert all(fitness_of({"n1": mark}).knows_failback for mark in (old, long_mark()))
+    assert set(mixed.subnets) == {"n1", "n2"}
+    assert Rules.FAILBACK not in common_rules([long_mark(), old])
+    assert all(Rules.FAILBACK in common_rules([mark]) for mark in (old, long_mark()))
 
 
 @pytest.mark.parametrize("word", [b"", b" #", b" #x", b" #-1", b" #\xff", b" #" + b"9" * 400])

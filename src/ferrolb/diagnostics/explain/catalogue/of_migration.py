@@ -373,6 +373,11 @@ ADDRESSES_MOVE = CORDONED.variant(
     concerns=(Kind.SERVICE,),
 )
 
+ADDRESSES_LEAVE = ADDRESSES_MOVE.variant(
+    "{service:some} would move to another node: {why}",
+    "switch at a time when their connections may break",
+)
+
 ANNOUNCEMENT_ENDS = Entry(
     "announcementEnds",
     Severity.ERROR,
@@ -382,8 +387,13 @@ ANNOUNCEMENT_ENDS = Entry(
         "not apply to shared addresses"
     ),
     ("advertise their pool without serviceSelectors: {command}",),
-    meaning="No node would announce a shared address.",
-    remedy="Advertise its pool without `serviceSelectors`.",
+    meaning="No node would announce a shared address, or a Node's InternalIP.",
+    remedy="Advertise its pool without `serviceSelectors`, or make that Node eligible.",
+)
+
+NO_NODE_LEFT = ANNOUNCEMENT_ENDS.variant(
+    "no node would announce {service:some} on layer 2: {why}",
+    "request another address, or give the right node an endpoint and an L2Advertisement",
 )
 
 SWITCHED = Entry(

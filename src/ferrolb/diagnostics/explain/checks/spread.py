@@ -6,7 +6,6 @@ from collections import Counter, defaultdict
 from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ferrolb.decisions.announce import addresses_of, decide, parts_of
 from ferrolb.decisions.config import FAILBACK, L2_ADVERTISEMENT_KIND, POOL_KIND
 from ferrolb.diagnostics.explain import kubectl
 from ferrolb.diagnostics.explain.catalogue import Finding, of_layer2
@@ -56,17 +55,17 @@ def _by_advertisement(decisions: Decisions) -> dict[str, dict[IPAddress, _Held]]
 
     A shared address counts once, as does a dual-stack pair.
     """
-    snapshot, view = decisions.snapshot, decisions.view
+    snapshot = decisions.snapshot
     found: dict[str, dict[IPAddress, _Held]] = defaultdict(dict)
     for key in sorted(snapshot.layer2.keys() & snapshot.services.keys()):
         # In a large cluster no endpoints are read. An announced Service has at least these.
         assumed = Endpoints(has_usable=True, nodes=frozenset(snapshot.layer2[key]))
         endpoints = snapshot.endpoints.get(key, assumed)
-        for part in parts_of(snapshot.services[key], view):
-            node = decisions.holder_of(part)
-            placing = decide(part, endpoints, view, node=NodeName("")).verdict.placing
+        for contest in decisions.election.layer2(snapshot.services[key], assumed=endpoints):
+            node = decisions.holder_of(contest.service)
+            placing = contest.verdict(owner=node).placing
             if node and placing and placing.spread and node in placing.able:
-                found[placing.spread][addresses_of(part)[0]] = _Held(node, placing)
+                found[placing.spread][contest.addresses[0]] = _Held(node, placing)
     return found
 
 

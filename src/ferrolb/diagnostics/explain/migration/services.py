@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
-from ferrolb.decisions.announce import NodeRule, decide
-from ferrolb.decisions.config import L2_ADVERTISEMENT_KIND, POOL_KIND
+from ferrolb.decisions.announce import NodeRule, WithholdReason, reason_for
+from ferrolb.decisions.config import POOL_KIND
 from ferrolb.diagnostics.explain import kubectl
-from ferrolb.diagnostics.explain.catalogue import Finding, of_migration, of_nodes
+from ferrolb.diagnostics.explain.catalogue import Entry, Finding, of_migration, of_nodes
 from ferrolb.diagnostics.explain.checks.assignments import address_changes
 from ferrolb.diagnostics.explain.checks.check import may_use_layer2
 from ferrolb.diagnostics.explain.configuration import invalid
@@ -17,14 +17,14 @@ from ferrolb.diagnostics.explain.migration import releases
 from ferrolb.diagnostics.explain.pending import can_decide
 from ferrolb.diagnostics.report import Severity, command, name_some
 from ferrolb.diagnostics.snapshot import changes_at_start
-from ferrolb.model import EXCLUDE_LABEL, Annotation, NodeName, array_at, object_at, text_at
+from ferrolb.model import EXCLUDE_LABEL, Annotation, NodeName, object_at, text_at
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ferrolb.decisions.announce import Contest
     from ferrolb.diagnostics.explain.migration.installed import Migration
-    from ferrolb.diagnostics.snapshot import Snapshot
-    from ferrolb.model import Service
+    from ferrolb.model import Service, ServiceKey
 
 _REQUESTS: Final = (
     Annotation.ADDRESS_POOL,
@@ -127,40 +127,34 @@ def open_pools(migration: Migration) -> Iterator[Finding]:
             yield of_migration.POOL_OPENS(pool=name, release=migration.release, fix=fix)
 
 
-def has_newer_selectors(snapshot: Snapshot) -> bool:
-    """Return whether an L2Advertisement has selectors whose rules changed after MetalLB 0.16.1."""
-    return any(
-        array_at(advertisement, "spec", field)
-        for advertisement in snapshot.objects.get(L2_ADVERTISEMENT_KIND, ())
-        for field in ("serviceSelectors", "preferredNodeSelectors")
-    )
-
-
 def announcers(migration: Migration) -> Iterator[Finding]:
-    """Yield findings for Services whose announcing node changes when no MetalLB speaker is left.
-
-    FerroLB's rules for L2Advertisement selectors apply from then on, and may elect another node or
-    none.
-    """
-    snapshot = migration.snapshot
-    if not has_newer_selectors(snapshot):
-        return
-    views = [replace(migration.decisions.view, is_mixed=is_mixed) for is_mixed in (True, False)]
-    moved, silent = [], []
+    """Yield findings for Services whose layer-2 node changes when no MetalLB speaker is left."""
+    decisions = migration.decisions
+    before = decisions.election.by_metallb()
+    after = decisions.election.under(decisions.current_rules)
+    changes: defaultdict[tuple[Entry, str], list[ServiceKey]] = defaultdict(list)
     for service in _served(migration):
-        if endpoints := snapshot.endpoints.get(service.key):
-            now, then = (
-                decide(service, endpoints, view, node=NodeName("")).verdict.leader for view in views
-            )
-            if now and not then:
-                silent.append(service.key)
-            elif now != then:
-                moved.append(service.key)
-    edit = command("kubectl", "edit", "-n", snapshot.installation.namespace, "l2advertisements")
-    if silent:
-        yield of_migration.ANNOUNCEMENT_ENDS(service=silent, command=edit)
-    if moved:
-        yield of_migration.ADDRESSES_MOVE(service=moved)
+        owner = before.layer2(service)[0].verdict().leader
+        if owner and (change := _change(after.layer2(service)[0], owner)):
+            changes[change].append(service.key)
+    namespace = migration.snapshot.installation.namespace
+    edit = command("kubectl", "edit", "-n", namespace, "l2advertisements")
+    for (entry, why), keys in changes.items():
+        yield entry(service=keys, why=why, command=edit)
+
+
+def _change(contest: Contest, owner: NodeName) -> tuple[Entry, str] | None:
+    """Return the finding and its reason if FerroLB would not leave an address on its node."""
+    leader = contest.verdict(owner=owner).leader
+    if leader == owner:
+        return None
+    reason = contest.why_not(owner, owner=owner)
+    if reason is None:
+        return of_migration.ADDRESSES_MOVE, ""
+    if reason is reason_for(WithholdReason.SHARED_IP_WITH_SERVICE_SELECTOR):
+        return of_migration.ANNOUNCEMENT_ENDS, ""
+    entry = of_migration.ADDRESSES_LEAVE if leader else of_migration.NO_NODE_LEFT
+    return entry, reason.forecast.format(owner)
 
 
 def _served(migration: Migration) -> list[Service]:

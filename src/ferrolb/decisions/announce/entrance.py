@@ -1,0 +1,151 @@
+"""The one entrance to the election, for speakers, observer and commands.
+
+A caller supplies the cluster and names a Service. Sharing and splitting of addresses happen here,
+so that no caller can forget them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from ferrolb.decisions.announce.decision import Announce, decide, judge, unfit_reason
+from ferrolb.decisions.announce.parts import addresses_of, keyed_parts
+from ferrolb.decisions.announce.reasons import Reason, WithholdReason, reason_for
+from ferrolb.decisions.announce.routes import decide_routes, is_giving_way
+from ferrolb.decisions.announce.sharers import Joint
+from ferrolb.decisions.announce.verdict import NodeVerdicts
+from ferrolb.decisions.election import METALLB_RULES
+from ferrolb.model import NodeName
+
+if TYPE_CHECKING:
+    from ferrolb.decisions.announce.decision import Withhold
+    from ferrolb.decisions.announce.other_nodes import Sessions
+    from ferrolb.decisions.announce.routes import Advertise
+    from ferrolb.decisions.announce.sharers import Sharers
+    from ferrolb.decisions.announce.view import View
+    from ferrolb.decisions.config import BgpConfig
+    from ferrolb.decisions.election import Rules
+    from ferrolb.model import Endpoints, IPAddress, Service, ServiceKey
+
+_NO_NODE: Final = NodeName("")
+
+
+class Contest(NamedTuple):
+    """The layer-2 election for those addresses of a Service that must be on one node."""
+
+    key: ServiceKey
+    """Unique among all contests; see `keyed_parts`."""
+    service: Service
+    """The Service with only these addresses, and with the traffic policy that decides."""
+    endpoints: Endpoints
+    view: View
+
+    @property
+    def addresses(self) -> tuple[IPAddress, ...]:
+        """The addresses that the winner gets."""
+        return addresses_of(self.service)
+
+    def decide(
+        self, node: NodeName, *, owner: NodeName | None = None, now: float = 0.0
+    ) -> Announce | Withhold:
+        """Return whether `node` announces the addresses, which `owner` has so far."""
+        return decide(self.service, self.endpoints, self.view, node=node, holder=owner, now=now)
+
+    def verdict(self, *, owner: NodeName | None = None, now: float = 0.0) -> NodeVerdicts:
+        """Return the nodes in order; `owner` is first if it keeps the addresses."""
+        return self.decide(_NO_NODE, owner=owner, now=now).verdict
+
+    def ranking(self, *, owner: NodeName | None) -> NodeVerdicts:
+        """Return the nodes by merit alone, as speakers rank them before they place an address."""
+        if unfit_reason(self.service, self.view):
+            return NodeVerdicts()
+        return judge(self.service, self.endpoints, self.view, now=0.0, owner=owner).verdict
+
+    def why_not(self, node: NodeName, *, owner: NodeName | None = None) -> Reason | None:
+        """Return what speaks against a node; None if it wins, or loses only by weight or hash."""
+        decision = self.decide(node, owner=owner)
+        if isinstance(decision, Announce):
+            return None
+        if reason := decision.verdict.reason_against(node):
+            return reason
+        if node not in decision.verdict.order:
+            return reason_for(decision.reason)
+        if self.service.is_local and node in self.endpoints.terminating:
+            return reason_for(WithholdReason.LOCAL_ENDPOINTS_TERMINATING)
+        return None
+
+
+class RouteContest(NamedTuple):
+    """The choice of the nodes that announce a Service by BGP. Each node is decided by itself."""
+
+    service: Service
+    """The Service with the traffic policy that decides."""
+    endpoints: Endpoints
+    view: View
+
+    def decide(
+        self,
+        node: NodeName,
+        bgp: BgpConfig,
+        *,
+        sessions: Sessions = MappingProxyType({}),
+        previous: Advertise | None = None,
+        now: float = 0.0,
+    ) -> Advertise | Withhold:
+        """Return the routes of `node`, whose configuration is `bgp`; see `decide_routes`."""
+        return decide_routes(
+            self.service,
+            self.endpoints,
+            self.view,
+            bgp,
+            node=node,
+            sessions=sessions,
+            previous=previous,
+            now=now,
+        )
+
+    def may_give_way(self, node: NodeName) -> bool:
+        """Return whether `node` would leave its routes to healthier nodes, if there are any."""
+        return is_giving_way(self.service, self.endpoints, self.view, node=node)
+
+
+@dataclass(frozen=True, slots=True)
+class Election:
+    """A cluster, with the `Rules` by which its speakers choose the announcing nodes."""
+
+    view: View
+    sharers: Sharers
+    """Knows every Service's endpoints, and which Services share an address."""
+
+    def under(self, rules: Rules) -> Election:
+        """Return the election in this cluster if all speakers were FerroLB's, with these rules."""
+        return replace(self, view=replace(self.view, rules=rules, foreign=frozenset()))
+
+    def by_metallb(self, rules: Rules = METALLB_RULES) -> Election:
+        """Return the election in this cluster if all speakers were MetalLB's."""
+        foreign = frozenset(self.view.everybody)
+        return replace(self, view=replace(self.view, rules=rules, foreign=foreign))
+
+    def layer2(self, service: Service, *, assumed: Endpoints | None = None) -> list[Contest]:
+        """Return a Service's contests: one, unless it has several addresses of a family.
+
+        The `assumed` endpoints count if no usable one is known.
+        """
+        joint = self._joint(service, None, assumed)
+        parts = keyed_parts(joint.service, self.view)
+        return [Contest(key, part, joint.endpoints, self.view) for key, part in parts.items()]
+
+    def bgp(
+        self, service: Service, bgp: BgpConfig | None, *, assumed: Endpoints | None = None
+    ) -> RouteContest:
+        """Return a Service's contest for routes; `bgp` is the configuration of any node."""
+        joint = self._joint(service, bgp, assumed)
+        return RouteContest(joint.service, joint.endpoints, self.view)
+
+    def _joint(self, service: Service, bgp: BgpConfig | None, assumed: Endpoints | None) -> Joint:
+        joint = self.sharers.joint(service, self.view, bgp)
+        if assumed is None or joint.endpoints.has_usable:
+            return joint
+        return Joint(service, assumed)

@@ -84,11 +84,11 @@ FAULTS = {
         ),
         "layer 2 ignores NetworkUnavailable": (
             "decisions.announce.view:View.excluding_rule",
-            "found.is_network_unavailable",
+            "self.lacks_network(node)",
             "False",
         ),
         "layer 2 ignores nodeSelectors": (
-            "decisions.announce.view:View._find_eligible",
+            "decisions.announce.eligibility:find_eligible",
             "node in listed",
             "True",
         ),
@@ -98,7 +98,7 @@ FAULTS = {
             "True",
         ),
         "layer 2 uses all interfaces": (
-            "decisions.announce.view:interfaces_of",
+            "decisions.announce.eligibility:interfaces_of",
             "all(lists)",
             "not lists",
         ),

@@ -172,7 +172,8 @@ class ConfigurationReconciler:
         """Load and apply the cached pools, advertisements and BGP objects; return the errors."""
         self._metrics.updates.inc()
         objects = self._watches.configuration_objects()
-        by_ref, saved = objects.by_ref(), self._watches.saved_versions()
+        by_ref = objects.by_ref()
+        saved = self._watches.saved_versions()
         passwords = self._bgp.passwords() if self._bgp else None
         reported = read_unsaved(contents(self._watches.own_state))
         before = self._versions.prepare(by_ref, saved, reported=reported, passwords=passwords)
@@ -326,7 +327,9 @@ class ConfigurationReconciler:
 
         Decisions still consult them for a while, so that announcing has no gap during the change.
         """
-        view, before, now = self._view, self._advertisements, self._now()
+        view = self._view
+        before = self._advertisements
+        now = self._now()
         if view is None or before is None:
             self._since = now
             return

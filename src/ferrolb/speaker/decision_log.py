@@ -100,7 +100,8 @@ class DecisionLogger:
         silent_since: Callable[[NodeName], float | None],
     ) -> None:
         """Record the speakers that have failed, left or returned."""
-        working, now = names.difference(failed), clock.now()
+        working = names.difference(failed)
+        now = clock.now()
         for name in sorted(self._working - working):
             silent_s = round(now - (silent_since(name) or now), 2)
             state = "crashed" if name in self._crashed else "silent"
@@ -108,7 +109,8 @@ class DecisionLogger:
             self._log.add("speaker", name, state=state, **{"for": silent_s})
         for name in sorted(working.intersection(self._failed)):
             self._log.add("speaker", name, state="back")
-        self._working, self._failed = working, failed
+        self._working = working
+        self._failed = failed
         self._crashed.clear()
         self._witness = min(working - foreign, default=self._node)
 
@@ -188,7 +190,8 @@ class DecisionLogger:
             if names and names <= view.lost_interfaces.get(self._node, frozenset()):
                 return _NO_NODE, "noInterface"
             return decision.addresses, ""
-        leader, reason = decision.verdict.leader, decision.reason
+        leader = decision.verdict.leader
+        reason = decision.reason
         if leader is not None and not decision.occupied:
             return None if leader == self._node or leader in self._failed else leader, ""
         if leader is None and decision.verdict.excluded:
@@ -256,17 +259,8 @@ def _describe_layer2(
         "noGossip": view.members is None,
         "noAdvertisement": not advertisements,
         "keepsTerminating": service.is_local and Rules.DRAINING not in view.rules,
-        # deleted advertisements still count, or the node that was passed over is not listed, or
-        # it matters which node had the address
-        "partial": (decision.recheck_at is not None and view.former)
-        or has_other_reason
-        or verdict.failback_s
-        or (Rules.FAILBACK in view.rules and view.fitness.starting and not source)
-        or verdict.is_placed
-        or view.fitness.faults
-        or view.node_having(addresses_of(service))
-        or is_draining(service, endpoints, view)
-        or (view.foreign and len(view.everybody) > _MAX_NODES),
+        "partial": has_other_reason
+        or _has_unlogged_inputs(service, endpoints, view, decision, source),
     }
     scores = {name: eligibility.scores[name] for name in nodes if name in eligibility.scores}
     found = {"flags": _words(flags | _flags(service, endpoints)), "nodes": nodes, "scores": scores}
@@ -274,6 +268,27 @@ def _describe_layer2(
         "pool": pool,
         "inputs": {name: value for name, value in found.items() if value},
     }
+
+
+def _has_unlogged_inputs(
+    service: Service,
+    endpoints: Endpoints,
+    view: View,
+    decision: Announce | Withhold,
+    source: NodeName,
+) -> bool:
+    """Return whether an election cannot be repeated from its record."""
+    uses_deleted_objects = decision.recheck_at is not None and view.former
+    depends_on_owner = (
+        decision.verdict.failback_s
+        or is_draining(service, endpoints, view)
+        or (Rules.FAILBACK in view.rules and view.fitness.starting and not source)
+    )
+    depends_on_address = (
+        decision.verdict.is_placed or view.fitness.faults or view.node_having(addresses_of(service))
+    )
+    may_omit_skipped_node = view.foreign and len(view.everybody) > _MAX_NODES
+    return any((uses_deleted_objects, depends_on_owner, depends_on_address, may_omit_skipped_node))
 
 
 def _describe_routes(
@@ -324,7 +339,7 @@ def _node_facts(
     return {
         "deleted": node is None,
         "excludedByLabel": node and node.is_excluded and not view.ignores_exclude_label,
-        "networkUnavailable": node and node.is_network_unavailable,
+        "networkUnavailable": view.lacks_network(name),
         "maintenance": node and node.is_in_maintenance,
         "notServing": view.fault_of(name, addresses_of(service)),
         "notReady": node and not node.is_ready and view.members is None,

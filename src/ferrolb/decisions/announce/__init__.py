@@ -21,6 +21,7 @@ from ferrolb.decisions.announce.decision import (
     unusable,
 )
 from ferrolb.decisions.announce.delivery import Delivery, Obstacle, deliver, explain_undelivered
+from ferrolb.decisions.announce.eligibility import Eligibility, interfaces_of
 from ferrolb.decisions.announce.entrance import Contest, Election, RouteContest
 from ferrolb.decisions.announce.events import (
     IPVS_INTERFACE,
@@ -43,12 +44,7 @@ from ferrolb.decisions.announce.node_health import PodRoutes, Pods, Proxy, Proxy
 from ferrolb.decisions.announce.other_nodes import OtherNodes, Sessions, is_routing, session_id
 from ferrolb.decisions.announce.outages import Outages
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts, parts_of, service_key
-from ferrolb.decisions.announce.ranking import (
-    ElectionGroup,
-    failed_interfaces,
-    is_draining,
-    is_shared,
-)
+from ferrolb.decisions.announce.ranking import failed_interfaces, is_draining
 from ferrolb.decisions.announce.reasons import (
     REASONS,
     Hindrance,
@@ -75,6 +71,7 @@ from ferrolb.decisions.announce.routes import (
     routes_by_peer,
 )
 from ferrolb.decisions.announce.sharers import NO_JOINT_ELECTION, Joint, Sharers
+from ferrolb.decisions.announce.subject import ElectionGroup, is_shared
 from ferrolb.decisions.announce.subnets import attached_nodes
 from ferrolb.decisions.announce.unannounced import (
     DELAY_S,
@@ -85,7 +82,7 @@ from ferrolb.decisions.announce.unannounced import (
 )
 from ferrolb.decisions.announce.unrouted import explain_unrouted
 from ferrolb.decisions.announce.verdict import NodeVerdict, NodeVerdicts, Placing
-from ferrolb.decisions.announce.view import Eligibility, View, interfaces_of
+from ferrolb.decisions.announce.view import View
 from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S
 
 __all__ = [

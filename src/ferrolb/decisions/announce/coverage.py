@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.announce.eligibility import interfaces_of
 from ferrolb.decisions.announce.parts import addresses_of
-from ferrolb.decisions.announce.ranking import is_shared
 from ferrolb.decisions.announce.reasons import Hindrance, NodeRule
+from ferrolb.decisions.announce.subject import is_shared
 from ferrolb.decisions.announce.unannounced import Unannounced, UnannouncedReason
 from ferrolb.decisions.announce.unrouted import explain_unrouted
-from ferrolb.decisions.announce.view import interfaces_of
 from ferrolb.model import EXCLUDE_LABEL, cut_message, join_some, quote, quote_list, quote_some
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from ferrolb.decisions.announce.view import Eligibility, View
+    from ferrolb.decisions.announce.eligibility import Eligibility
+    from ferrolb.decisions.announce.view import View
     from ferrolb.decisions.config import BgpReach
     from ferrolb.model import Endpoints, L2Advertisement, NodeName, PoolName, Service
 

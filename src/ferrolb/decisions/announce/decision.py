@@ -5,19 +5,21 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from ferrolb.decisions.announce.eligibility import interfaces_of
 from ferrolb.decisions.announce.parts import addresses_of
-from ferrolb.decisions.announce.ranking import Subject, is_shared, own_group, rank
+from ferrolb.decisions.announce.ranking import rank
 from ferrolb.decisions.announce.reasons import WithholdReason
+from ferrolb.decisions.announce.subject import Subject, is_shared, own_group
 from ferrolb.decisions.announce.verdict import NodeVerdicts
-from ferrolb.decisions.announce.view import interfaces_of
 from ferrolb.decisions.election import Rules
 from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S, TOGETHER_S
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from ferrolb.decisions.announce.ranking import ElectionGroup
-    from ferrolb.decisions.announce.view import Eligibility, View
+    from ferrolb.decisions.announce.eligibility import Eligibility
+    from ferrolb.decisions.announce.subject import ElectionGroup
+    from ferrolb.decisions.announce.view import View
     from ferrolb.model import (
         Endpoints,
         InterfaceRule,
@@ -162,10 +164,11 @@ def judge(  # noqa: PLR0913 - three have a default
     group = group or own_group(service, addresses, view)
     subject = Subject(service, addresses, endpoints, owner, first, group)
     judged = _judge(subject, view)
-    if view.former and endpoints.has_usable:
-        judge_again = _judge_former if judged.verdict.leader is None else _judge_with_gone
-        judged = judge_again(subject, view, now=now) or judged
-    return judged
+    if not (view.former and endpoints.has_usable):
+        return judged
+    if judged.verdict.leader is None:
+        return _judge_former(subject, view, now=now) or judged
+    return _judge_with_gone(subject, view, now=now) or judged
 
 
 def is_moved(held: Collection[IPAddress], wanted: Collection[IPAddress]) -> bool:
@@ -191,8 +194,9 @@ def unfit_reason(service: Service, view: View) -> WithholdReason | None:
 
 
 def _judge(subject: Subject, view: View) -> Judgement:
-    service, addresses, endpoints, *_ = subject
-    pool = view.pool_of(service, addresses)
+    service = subject.service
+    endpoints = subject.endpoints
+    pool = view.pool_of(service, subject.addresses)
     if pool is None:
         return Judgement(pool=None, reason=WithholdReason.IP_NOT_ALLOWED)
     if not endpoints.has_usable:
@@ -221,8 +225,7 @@ def _judge_former(
     The advertisements of all recent configurations are combined, so that speakers elect the same
     node even if they saw different intermediate configurations.
     """
-    service, addresses, *_ = subject
-    has_pool = view.pool_of(service, addresses) is not None
+    has_pool = view.pool_of(subject.service, subject.addresses) is not None
     found: list[tuple[float, Judgement]] = []
     for former, former_view in zip(view.former, view.former_views(), strict=True):
         if now >= former.ends_at:
@@ -234,7 +237,10 @@ def _judge_former(
         ends_at = former.replaced_at + (HOLD_S if lacks_only_pool else ADVERTISEMENT_HOLD_S)
         if judged.verdict.leader is not None and now < ends_at + TOGETHER_S:
             found.append((ends_at, judged))
-    if not found or now >= (until := found[-1][0]):
+    if not found:
+        return None
+    until, newest = found[-1]
+    if now >= until:
         return None
     advertisements: list[L2Advertisement] = []
     for _, judged in found:
@@ -246,7 +252,7 @@ def _judge_former(
     together = tuple(advertisements)
     eligibility = view.eligibility(together)
     return Judgement(
-        pool=found[-1][1].pool,
+        pool=newest.pool,
         advertisements=together,
         eligibility=eligibility,
         verdict=rank(subject, eligibility, view),
@@ -267,22 +273,25 @@ def _judge_with_gone(
     """
     if Rules.SELECTORS not in view.rules or view.members is None:
         return None
-    service, addresses, *_ = subject
+    service = subject.service
     hold_s = ADVERTISEMENT_HOLD_S if Rules.SHORT_HOLD in view.rules else HOLD_S
     gone: dict[str, L2Advertisement] = {}
-    times: list[float] = []
+    deleted_at: list[float] = []
     for former, former_view in zip(view.former, view.former_views(), strict=True):
-        counts = former.gone and now < former.replaced_at + hold_s + TOGETHER_S
-        pool = former_view.pool_of(service, addresses) if counts else None
-        found = () if pool is None else former_view.advertisements_of(pool, service.labels)
-        if lately := {
-            advertisement.name: advertisement
-            for advertisement in found
-            if advertisement.name in former.gone
-        }:
-            gone |= lately
-            times.append(former.replaced_at)
-    if not gone or now >= (until := times[-1] + hold_s):
+        if not former.gone or now >= former.replaced_at + hold_s + TOGETHER_S:
+            continue
+        pool = former_view.pool_of(service, subject.addresses)
+        if pool is None:
+            continue
+        selecting = former_view.advertisements_of(pool, service.labels)
+        deleted = {each.name: each for each in selecting if each.name in former.gone}
+        if deleted:
+            gone |= deleted
+            deleted_at.append(former.replaced_at)
+    if not gone:
+        return None
+    until = deleted_at[-1] + hold_s
+    if now >= until:
         return None
     judged = _judge(subject, view)
     together = (*judged.advertisements, *(gone[name] for name in sorted(gone)))
@@ -294,7 +303,7 @@ def _judge_with_gone(
         advertisements=together,
         eligibility=eligibility,
         verdict=rank(subject, eligibility, view),
-        recheck_at=min(until, times[0] + hold_s + TOGETHER_S),
+        recheck_at=min(until, deleted_at[0] + hold_s + TOGETHER_S),
     )
 
 

@@ -54,8 +54,11 @@ def deliver(
     sent_versions: set[int] = set()
     obstacles: dict[tuple[int, str], Obstacle] = {}
     for name, routes in decision.routes.items():
-        for route in routes if name in peers else ():
-            peer, version = peers[name], route.prefix.version
+        peer = peers.get(name)
+        if peer is None:
+            continue
+        for route in routes:
+            version = route.prefix.version
             obstacle = (
                 obstacle_of(peer, route) if peer.carries(version) else _no_family(peer, version)
             )

@@ -34,18 +34,6 @@ def session_id(peer: str, version: int) -> str:
     return f"{zlib.crc32(f'{peer}/{version}'.encode()):08x}"
 
 
-def reluctance(view: View, node: NodeName) -> Hindrance:
-    """Return why `node` should leave announcing BGP routes to other nodes, if they can do it.
-
-    The reasons are a speaker that is starting, and node maintenance. If neither applies, the result
-    is `Hindrance.NONE`.
-    """
-    if node in view.fitness.starting:
-        return Hindrance.STARTING
-    is_in_maintenance = node in view.nodes and view.nodes[node].is_in_maintenance
-    return Hindrance.MAINTENANCE if is_in_maintenance else Hindrance.NONE
-
-
 class Outlet(NamedTuple):
     """The routes of one IP version to the router of one BGPPeer."""
 
@@ -132,11 +120,13 @@ class OtherNodes:
         return self.endpoints.arriving if Rules.SERVING in self.view.rules else frozenset()
 
     def _hindrance(self, name: NodeName, outlet: Outlet) -> Hindrance:
-        return max(reluctance(self.view, name), self._fault_of(name, outlet))
+        return max(self.view.hindrance_of(name), self._fault_of(name, outlet))
 
     def _fault_of(self, name: NodeName, outlet: Outlet) -> Hindrance:
-        ips = addresses_of(self.service) if name in self.view.fitness.faults else ()
-        return self.view.fault_of(name, [ip for ip in ips if ip.version == outlet.version])
+        if name not in self.view.fitness.faults:
+            return Hindrance.NONE
+        ips = [ip for ip in addresses_of(self.service) if ip.version == outlet.version]
+        return self.view.fault_of(name, ips)
 
     def _announcing(self, peers: list[BgpPeer], version: int) -> Iterator[NodeName]:
         """Yield the other nodes that announce the Service to one of these BGPPeers.
@@ -145,7 +135,8 @@ class OtherNodes:
         """
         by_id = {session_id(peer.name, version): peer for peer in peers}
         for name in self.view.nodes:
-            up = [by_id[session] for session in self.sessions.get(name, by_id) if session in by_id]
+            working = self.sessions.get(name, by_id)
+            up = [peer for session, peer in by_id.items() if session in working]
             if up and name != self.node and self._is_configured(name, up):
                 yield name
 

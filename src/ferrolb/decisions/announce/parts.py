@@ -40,7 +40,8 @@ def parts_of(service: Service, view: View) -> tuple[Service, ...]:
     """Split a Service into parts with one address per family; usually it is its only part."""
     if len(service.ingress) < 2 or Rules.PLACEMENT not in view.rules:
         return (service,)
-    addresses, counts = addresses_of(service), {4: 0, 6: 0}
+    addresses = addresses_of(service)
+    counts = {4: 0, 6: 0}
     groups: dict[int, list[IPAddress]] = {}
     for ip in dict.fromkeys(addresses):
         groups.setdefault(counts[ip.version], []).append(ip)
@@ -60,7 +61,8 @@ def keyed_parts(service: Service, view: View) -> dict[ServiceKey, Service]:
 
     The first group has the Service's key. The others append their first address to its name.
     """
-    parts, key = parts_of(service, view), service.key
+    parts = parts_of(service, view)
+    key = service.key
     keyed = {key: parts[0]}
     for part in parts[1:]:
         keyed[ServiceKey(key.namespace, f"{key.name}{_SEPARATOR}{part.ingress[0].ip}")] = part

@@ -119,24 +119,39 @@ class Reporter:
 
         Call `on_members` first: the other speakers' reports tell what to expect of this node.
         """
-        self._proxy, self._pods, others = proxy, pods, self._others.values()
-        is_expected = proxy is not Proxy.ABSENT or any(report.has_proxy for report in others)
-        missing = [Awaited.PROXY] if is_expected and proxy is not Proxy.HEALTHY else []
-        if pods is Pods.UNREACHED and self.expects_pod_routes:
-            missing.append(Awaited.PODS)
+        self._proxy = proxy
+        self._pods = pods
+        missing = self._missing()
         if self.awaited is None:
             self.given_up = self.given_up.intersection(missing)
-        elif not is_node_ready:
-            self.awaited, self._node_ready_at = Awaited.NODE, None
-        else:
-            if self._node_ready_at is None:
-                self._node_ready_at = now
-            awaited = missing if now - self._node_ready_at < PROXY_WAIT_S else []
-            own = node_id(self._node)
-            if proxy is Proxy.ABSENT and any(own in report.without_proxy for report in others):
-                awaited = [part for part in awaited if part is not Awaited.PROXY]
-            self.awaited = next(iter(awaited), None)
-            self.given_up = frozenset(() if awaited else missing)
+            return
+        if not is_node_ready:
+            self.awaited = Awaited.NODE
+            self._node_ready_at = None
+            return
+        if self._node_ready_at is None:
+            self._node_ready_at = now
+        awaited = missing if now - self._node_ready_at < PROXY_WAIT_S else []
+        if proxy is Proxy.ABSENT and self._had_no_proxy():
+            awaited = [part for part in awaited if part is not Awaited.PROXY]
+        self.awaited = awaited[0] if awaited else None
+        self.given_up = frozenset(() if awaited else missing)
+
+    def _missing(self) -> list[Awaited]:
+        """Return what this node lacks, of what the other nodes show that it should have."""
+        missing = []
+        others_have_proxy = any(report.has_proxy for report in self._others.values())
+        expects_proxy = others_have_proxy or self._proxy is not Proxy.ABSENT
+        if expects_proxy and self._proxy is not Proxy.HEALTHY:
+            missing.append(Awaited.PROXY)
+        if self._pods is Pods.UNREACHED and self.expects_pod_routes:
+            missing.append(Awaited.PODS)
+        return missing
+
+    def _had_no_proxy(self) -> bool:
+        """Return whether this node's previous speaker had given up waiting for a proxy."""
+        own = node_id(self._node)
+        return any(own in report.without_proxy for report in self._others.values())
 
     def report(self, pools: PoolIndex | None) -> Report:
         """Return this node's readiness and failed interfaces; `pools` is None until known."""
@@ -173,5 +188,6 @@ class Reporter:
 
 def is_recovery(before: Report, after: Report) -> bool:
     """Return whether a node has finished starting or regained an interface, with no new failure."""
-    has_gained = before.is_starting > after.is_starting or len(before.failed) > len(after.failed)
-    return has_gained and set(after.failed) <= set(before.failed)
+    has_started = before.is_starting and not after.is_starting
+    has_regained = len(after.failed) < len(before.failed)
+    return (has_started or has_regained) and set(after.failed) <= set(before.failed)

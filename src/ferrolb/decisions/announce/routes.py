@@ -6,11 +6,11 @@ from dataclasses import dataclass, field, replace
 from ipaddress import ip_network
 from itertools import combinations, compress
 from types import MappingProxyType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.announce.decision import Withhold, unfit_reason
 from ferrolb.decisions.announce.held_routes import HeldRoutes, lost_routes
-from ferrolb.decisions.announce.other_nodes import OtherNodes, Outlet, reluctance
+from ferrolb.decisions.announce.other_nodes import OtherNodes, Outlet
 from ferrolb.decisions.announce.parts import addresses_of
 from ferrolb.decisions.announce.reasons import Hindrance, WithholdReason
 from ferrolb.model import ADVERTISEMENT_HOLD_S, HOLD_S, Route
@@ -31,6 +31,11 @@ if TYPE_CHECKING:
         PoolName,
         Service,
     )
+
+_HINDERED: Final = {
+    Hindrance.MAINTENANCE: WithholdReason.NODE_IN_MAINTENANCE,
+    Hindrance.STARTING: WithholdReason.NODE_STARTING,
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -162,7 +167,8 @@ def _with_held(
 def is_giving_way(service: Service, endpoints: Endpoints, view: View, *, node: NodeName) -> bool:
     """Return whether `node` would leave the Service's routes to healthier nodes, if any."""
     is_doubtful = node in view.fitness.faults or node in endpoints.arriving
-    return is_doubtful or bool(reluctance(view, node)) or _is_terminating(service, endpoints, node)
+    is_hindered = view.hindrance_of(node) is not Hindrance.NONE
+    return is_doubtful or is_hindered or _is_terminating(service, endpoints, node)
 
 
 def _is_terminating(service: Service, endpoints: Endpoints, node: NodeName) -> bool:
@@ -181,34 +187,34 @@ def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
         for address in wanted.addresses
         if peer.name in wanted.routes and peer.carries(address.version)
     ]
-    hindrance = reluctance(others.view, others.node)
+    hindrance = others.view.hindrance_of(others.node)
     if hindrance and any(map(others.can_take_over, outlets)):
-        if hindrance is Hindrance.STARTING:
-            return Withhold(reason=WithholdReason.NODE_STARTING)
-        return Withhold(reason=WithholdReason.NODE_IN_MAINTENANCE)
-    is_terminating = _is_terminating(others.service, others.endpoints, others.node)
-    kept = {
-        (outlet.peer.name, outlet.version)
-        for outlet in outlets
-        if not (
-            others.serves_better(outlet) or (is_terminating and others.has_ready_endpoint(outlet))
-        )
-    }
+        return Withhold(reason=_HINDERED[hindrance])
+    kept = {(outlet.peer.name, outlet.version) for outlet in outlets if _keeps(outlet, others)}
     if len(kept) == len(outlets):
         return wanted
     if not kept:
-        reason = WithholdReason.NODE_NOT_SERVING
-        if is_terminating:
-            reason = WithholdReason.LOCAL_ENDPOINTS_TERMINATING
-        elif others.node in others.endpoints.arriving:
-            reason = WithholdReason.LOCAL_ENDPOINTS_ARRIVING
-        return Withhold(reason=reason)
-    routes = {
-        name: left
+        return Withhold(reason=_why_none_is_kept(others))
+    remaining = {
+        name: tuple(route for route in routes if (name, route.prefix.version) in kept)
         for name, routes in wanted.routes.items()
-        if (left := tuple(route for route in routes if (name, route.prefix.version) in kept))
     }
-    return replace(wanted, routes=routes)
+    return replace(wanted, routes={name: routes for name, routes in remaining.items() if routes})
+
+
+def _keeps(outlet: Outlet, others: OtherNodes) -> bool:
+    if others.serves_better(outlet):
+        return False
+    is_terminating = _is_terminating(others.service, others.endpoints, others.node)
+    return not (is_terminating and others.has_ready_endpoint(outlet))
+
+
+def _why_none_is_kept(others: OtherNodes) -> WithholdReason:
+    if _is_terminating(others.service, others.endpoints, others.node):
+        return WithholdReason.LOCAL_ENDPOINTS_TERMINATING
+    if others.node in others.endpoints.arriving:
+        return WithholdReason.LOCAL_ENDPOINTS_ARRIVING
+    return WithholdReason.NODE_NOT_SERVING
 
 
 def routes_by_peer(
@@ -224,8 +230,10 @@ def routes_by_peer(
     for by_peer in services:
         for name, routes in by_peer.items():
             peer = peers_by_name.get(name)
-            for route in routes if peer is not None else ():
-                if peer is not None and peer.carries(route.prefix.version):
+            if peer is None:
+                continue
+            for route in routes:
+                if peer.carries(route.prefix.version):
                     _add(route, found[name])
     return {name: tuple(routes.values()) for name, routes in found.items()}
 
@@ -263,9 +271,9 @@ def _contradict(
 
 
 def _node_reason(view: View, node: NodeName) -> WithholdReason | None:
-    found = view.nodes.get(node)
-    if found is not None and found.is_network_unavailable:
+    if view.lacks_network(node):
         return WithholdReason.NODE_NETWORK_UNAVAILABLE
+    found = view.nodes.get(node)
     if found is not None and found.is_excluded and not view.ignores_exclude_label:
         return WithholdReason.NODE_LABELED_EXCLUDE_BALANCERS
     return None

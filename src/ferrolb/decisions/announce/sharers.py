@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.decisions.announce.other_nodes import is_routing
 from ferrolb.decisions.announce.parts import addresses_of
-from ferrolb.decisions.announce.ranking import is_shared
+from ferrolb.decisions.announce.subject import is_shared
 from ferrolb.decisions.election import Rules
 from ferrolb.model import OTHER_PODS_ANNOTATION, Endpoints, is_served, quote
 
@@ -79,10 +79,8 @@ class Sharers:
     def on_service(self, key: ServiceKey, service: Service | None) -> set[ServiceKey]:
         """Record a Service, or its deletion; return the Services to decide again."""
         concerned = self._outdate(key)
-        for ip in set(addresses_of(self._services.pop(key))) if key in self._services else ():
-            self._by_address[ip].remove(key)
-            if not self._by_address[ip]:
-                del self._by_address[ip]
+        if key in self._services:
+            self._remove(key)
         if service is None or not (service.is_load_balancer and is_shared(service)):
             return concerned
         if is_served(service.load_balancer_class, self._lb_class):
@@ -92,6 +90,12 @@ class Sharers:
                 concerned |= self._outdate(next(iter(keys), key))
                 keys.add(key)
         return concerned
+
+    def _remove(self, key: ServiceKey) -> None:
+        for ip in set(addresses_of(self._services.pop(key))):
+            self._by_address[ip].remove(key)
+            if not self._by_address[ip]:
+                del self._by_address[ip]
 
     def on_endpoints(self, key: ServiceKey) -> set[ServiceKey]:
         """Note that a Service's endpoints have changed; return the Services to decide again."""
@@ -116,15 +120,17 @@ class Sharers:
         these may announce, the oldest Service decides.
         """
         own = Joint(service, self._endpoints_of(service.key))
-        if not (Rules.SHARERS in view.rules and service.key in self._services):
+        if service.key not in self._services or Rules.SHARERS not in view.rules:
             return own
         group = self._group_of(service.key)
-        if (oldest := group.oldest) is None or not _has_endpoints(own):
+        oldest = group.oldest
+        if oldest is None or not _has_endpoints(own):
             return own
         if _may_announce(oldest.service, group.common.nodes, view, bgp):
             return Joint(replace(service, is_local=True), group.common)
         is_local = oldest.service.is_local
-        suits = not service.is_local or (is_local and oldest.endpoints.nodes <= own.endpoints.nodes)
+        stays_on_own_nodes = is_local and oldest.endpoints.nodes <= own.endpoints.nodes
+        suits = stays_on_own_nodes or not service.is_local
         return Joint(
             replace(service, is_local=is_local),
             oldest.endpoints,
@@ -142,18 +148,23 @@ class Sharers:
     def _group_of(self, key: ServiceKey) -> _Group:
         if key not in self._groups:
             keys = self._connected(key)
-            group = _Group(keys, any(self._services[member].is_local for member in keys))
-            members = (Joint(self._services[member], self._endpoints_of(member)) for member in keys)
-            serving = list(filter(_has_endpoints, members)) if group.has_local else []
-            local = [member.endpoints for member in serving if member.service.is_local]
-            if local and len(serving) > 1:
-                group = replace(group, oldest=min(serving, key=_age), common=_common(local))
-            self._groups.update(dict.fromkeys(keys, group))
+            self._groups.update(dict.fromkeys(keys, self._describe(keys)))
         return self._groups[key]
+
+    def _describe(self, keys: frozenset[ServiceKey]) -> _Group:
+        if not any(self._services[key].is_local for key in keys):
+            return _Group(keys, has_local=False)
+        members = (Joint(self._services[key], self._endpoints_of(key)) for key in keys)
+        serving = list(filter(_has_endpoints, members))
+        local = [member.endpoints for member in serving if member.service.is_local]
+        if not local or len(serving) == 1:
+            return _Group(keys, has_local=True)
+        return _Group(keys, has_local=True, oldest=min(serving, key=_age), common=_common(local))
 
     def _connected(self, key: ServiceKey) -> frozenset[ServiceKey]:
         """Follow common addresses: both addresses of a dual-stack Service are on one node."""
-        found, unvisited = {key}, [key]
+        found = {key}
+        unvisited = [key]
         seen: set[IPAddress] = set()
         while unvisited:
             for ip in set(addresses_of(self._services[unvisited.pop()])) - seen:

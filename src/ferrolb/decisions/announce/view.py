@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from operator import attrgetter
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final
 
+from ferrolb.decisions.announce.eligibility import Eligibility, find_eligible
 from ferrolb.decisions.announce.pool_index import PoolIndex
 from ferrolb.decisions.announce.reasons import Hindrance, NodeRule
 from ferrolb.decisions.announce.verdict import NodeVerdict, NodeVerdicts
 from ferrolb.decisions.election import RULES_WITHOUT_GOSSIP, Rules
 from ferrolb.model import (
-    FailedInterface,
     FaultStage,
     Fitness,
-    InterfaceRule,
     IPAddress,
     L2Advertisement,
     Node,
@@ -43,101 +40,6 @@ hundred bytes per node.
 """
 
 _NO_POOLS: Final = PoolSet()
-
-_NODE: Final = attrgetter("node")
-
-
-@dataclass(frozen=True, kw_only=True)
-class Eligibility:
-    """The nodes that a set of L2Advertisements allows to announce, and what ranks them.
-
-    It ignores endpoints, so it is computed once for all Services with these advertisements.
-    """
-
-    candidates: tuple[NodeName, ...]
-    """The nodes that may announce, sorted by name."""
-    excluded: tuple[NodeVerdict, ...]
-    """The nodes that may not announce, each with the reason, sorted by name."""
-    listed: frozenset[NodeName]
-    """The nodes that any of the L2Advertisements selects, whether or not they may announce."""
-    scores: Mapping[NodeName, int]
-    """Each node's total weight from `preferredNodeSelectors`; an unlisted node has weight 0."""
-    has_selectors: bool
-    """Whether any of the advertisements has `serviceSelectors`."""
-    hindered: Mapping[NodeName, Hindrance] = field(default_factory=lambda: MappingProxyType({}))
-    """The nodes that may announce, but rank below healthier nodes, each with the reason."""
-    foreign: frozenset[NodeName] = frozenset()
-    """The nodes that run MetalLB's speaker.
-
-    They never take over the addresses of a node just because it is in maintenance or otherwise
-    impaired (`hindered`).
-    """
-    failed: Mapping[NodeName, Sequence[FailedInterface]] = field(
-        default_factory=lambda: MappingProxyType({})
-    )
-    """For each candidate node, its failed interfaces among those that the advertisements allow."""
-    failback_s: float = 0.0
-    """The longest failback delay among the L2Advertisements, in seconds.
-
-    For so long, an address stays on its node after a higher-ranked node has appeared.
-    """
-    has_failback_rule: bool = False
-    """Whether the user has said if addresses return: by a failback, or by preferred nodes."""
-    spread: str = ""
-    """The name of the first advertisement with the placement `spread`; empty if there is none."""
-    evens_out: bool = False
-    """Whether a `spread` advertisement moves addresses off working nodes to balance them."""
-    subnet_bound: frozenset[NodeName] = frozenset()
-    """Nodes that may announce only addresses of their own subnets.
-
-    Every advertisement that selects them has the annotation `ferrolb.io/nodes: in-subnet`.
-    """
-
-    def among(self, homes: Collection[NodeName]) -> tuple[NodeName, ...]:
-        """Return those of these nodes that the L2Advertisements let announce, sorted by name."""
-        return tuple(sorted(self.eligible.intersection(homes)))
-
-    def all_but(self, kept: Sequence[NodeName]) -> tuple[NodeVerdict, ...]:
-        """Return why each node outside `kept` may not announce.
-
-        A node that the advertisements allow gets the reason that it has no endpoint.
-        """
-        verdicts = list(self._without_endpoints)
-        for node in sorted(kept, reverse=True):
-            del verdicts[bisect_left(verdicts, node, key=_NODE)]
-        return tuple(verdicts)
-
-    @cached_property
-    def by_rule(self) -> Mapping[NodeRule, Sequence[NodeName]]:
-        """All nodes, grouped by why they may not announce a Service that has no endpoints.
-
-        The nodes that the advertisements allow are listed under `NO_ENDPOINT`.
-        """
-        found: dict[NodeRule, list[NodeName]] = {rule: [] for rule in NodeRule}
-        for verdict in self._without_endpoints:
-            found[verdict.rule].append(verdict.node)
-        return found
-
-    @cached_property
-    def eligible(self) -> frozenset[NodeName]:
-        """The `candidates` as a set."""
-        return frozenset(self.candidates)
-
-    @cached_property
-    def allowed(self) -> frozenset[NodeName]:
-        """The `candidates`, and the nodes that would be candidates if their speaker ran."""
-        absent = (each.node for each in self.excluded if each.rule is NodeRule.NOT_A_MEMBER)
-        return self.eligible.union(absent)
-
-    @cached_property
-    def _without_endpoints(self) -> Sequence[NodeVerdict]:
-        lacking = (NodeVerdict(node, NodeRule.NO_ENDPOINT) for node in self.candidates)
-        return sorted((*self.excluded, *lacking), key=_NODE)
-
-    def failed_for(self, addresses: Collection[IPAddress]) -> dict[NodeName, FailedInterface]:
-        """Return the eligible nodes whose interface for these IPs has failed, with the failure."""
-        pairs = ((node, failure) for node, failures in self.failed.items() for failure in failures)
-        return {node: failure for node, failure in pairs if failure.serves(addresses)}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -221,7 +123,10 @@ class View:
         """Return the only Node whose InternalIP is one of these addresses, if any."""
         if Rules.NODE_ADDRESSES not in self.rules:
             return None
-        return next(filter(None, map(self._by_internal_ip.get, addresses)), None)
+        for ip in addresses:
+            if node := self._by_internal_ip.get(ip):
+                return node
+        return None
 
     @cached_property
     def _by_internal_ip(self) -> Mapping[object, NodeName | None]:
@@ -316,7 +221,7 @@ class View:
         if found is None:
             if len(self._eligibilities) >= MAX_ELIGIBILITIES:
                 self._eligibilities.clear()
-            found = self._eligibilities[key] = self._find_eligible(advertisements)
+            found = self._eligibilities[key] = find_eligible(advertisements, self)
         return found
 
     def refuses_sharing(self, eligibility: Eligibility) -> bool:
@@ -374,92 +279,22 @@ class View:
         found = self.nodes.get(node)
         if found is not None and found.is_excluded and not self.ignores_exclude_label:
             return NodeRule.EXCLUDED_BY_LABEL
-        if found is not None and found.is_network_unavailable:
+        if self.lacks_network(node):
             return NodeRule.NETWORK_UNAVAILABLE
         if self.members is not None and node not in self.members:
             return NodeRule.NOT_A_MEMBER
         return None
 
-    def _find_eligible(self, advertisements: tuple[L2Advertisement, ...]) -> Eligibility:
-        listed = frozenset[NodeName]().union(
-            *(advertisement.nodes for advertisement in advertisements)
-        )
-        candidates: list[NodeName] = []
-        excluded: list[NodeVerdict] = []
-        for node in self.everybody:
-            rule = self.excluding_rule(node) if node in listed else NodeRule.NOT_SELECTED
-            if rule is None:
-                candidates.append(node)
-            else:
-                excluded.append(NodeVerdict(node, rule))
-        scores: dict[NodeName, int] = {}
-        for advertisement in advertisements if Rules.SELECTORS in self.rules else ():
-            for node, weight in advertisement.preferred.items():
-                scores[node] = scores.get(node, 0) + weight
-        hindrances = {
-            node: self._hindrance(node, advertisements)
-            for node in candidates
-            if node not in self.foreign
-        }
-        placed = advertisements if Rules.PLACEMENT in self.rules else ()
-        bound = frozenset[NodeName]().union(
-            *(advertisement.nodes for advertisement in placed if advertisement.is_in_subnet)
-        )
-        return Eligibility(
-            candidates=tuple(candidates),
-            excluded=tuple(excluded),
-            listed=listed,
-            scores=MappingProxyType(scores),
-            has_selectors=any(advertisement.service_selectors for advertisement in advertisements),
-            hindered={node: hindrance for node, hindrance in hindrances.items() if hindrance},
-            foreign=self.foreign,
-            failback_s=max(
-                (advertisement.failback_s for advertisement in advertisements), default=0.0
-            ),
-            has_failback_rule=any(
-                each.asks_for_failback or each.failback_s or each.preferred
-                for each in advertisements
-            ),
-            spread=min(
-                (advertisement.name for advertisement in placed if advertisement.is_spread),
-                default="",
-            ),
-            evens_out=any(
-                advertisement.is_spread and advertisement.evens_out for advertisement in placed
-            ),
-            subnet_bound=bound.difference(
-                *(advertisement.nodes for advertisement in placed if not advertisement.is_in_subnet)
-            ),
-            failed={
-                node: [
-                    failure
-                    for failure in failures
-                    if interfaces_of(advertisements, node).admits(failure.name)
-                ]
-                for node, failures in self.fitness.failed.items()
-                if node in hindrances
-            },
-        )
+    def lacks_network(self, node: NodeName) -> bool:
+        """Return whether the condition `NetworkUnavailable` keeps a node from announcing."""
+        found = self.nodes.get(node)
+        return found is not None and found.is_network_unavailable
 
-    def _hindrance(self, node: NodeName, advertisements: tuple[L2Advertisement, ...]) -> Hindrance:
-        if lost := self.lost_interfaces.get(node):
-            names = interfaces_of(advertisements, node).names
-            if names is not None and names <= lost:
-                return Hindrance.NO_INTERFACE
+    def hindrance_of(self, node: NodeName) -> Hindrance:
+        """Return why a node leaves all addresses and routes to other nodes, if they can serve."""
         if node in self.fitness.starting:
             return Hindrance.STARTING
         found = self.nodes.get(node)
-        if found is None:
-            return Hindrance.NONE
-        if self.members is None and not found.is_ready:
-            return Hindrance.NOT_READY
-        return Hindrance.MAINTENANCE if found.is_in_maintenance else Hindrance.NONE
-
-
-def interfaces_of(advertisements: Sequence[L2Advertisement], node: NodeName) -> InterfaceRule:
-    """Return the interfaces that a node may use, by all advertisements that select it."""
-    lists = [
-        advertisement.interfaces for advertisement in advertisements if node in advertisement.nodes
-    ]
-    names = frozenset[str]().union(*lists)
-    return InterfaceRule(names) if all(lists) else InterfaceRule(preferred=names)
+        if found is not None and found.is_in_maintenance:
+            return Hindrance.MAINTENANCE
+        return Hindrance.NONE

@@ -70,7 +70,9 @@ class Cluster:
 
     def on_changed(self) -> None:
         """Drop all cached results, because the speakers or their interfaces have changed."""
-        self._views, self._by_mac, self._stands_in = {}, None, {}
+        self._views = {}
+        self._by_mac = None
+        self._stands_in = {}
 
     def on_macs_changed(self) -> None:
         """Drop the MAC-to-node index, because a speaker may have published other MAC addresses."""
@@ -149,10 +151,8 @@ class Cluster:
         ip: IPAddress,
     ) -> Iterator[tuple[NodeInterface, NodeInterface]]:
         """Pair own interfaces with those on the same segment by which `node` answers for `ip`."""
-        others, usable = (
-            self._interfaces(node),
-            answering_interfaces(interfaces, InterfaceRule(), ip),
-        )
+        others = self._interfaces(node)
+        usable = answering_interfaces(interfaces, InterfaceRule(), ip)
         for other in answering_interfaces(others, rule, ip):
             there = _segments(other, others)
             yield from ((own, other) for own in usable if there & _segments(own, interfaces))
@@ -160,7 +160,8 @@ class Cluster:
     def neighbours(self, interface: NodeInterface) -> Iterator[EchoTarget]:
         """Yield other nodes with an address on an interface's segment, running speakers first."""
         local = [own.ip for own in interface.addresses]  # each node may have the same local bridge
-        running, others = self._speakers.running, self._facts.keys() - {self._node}
+        running = self._speakers.running
+        others = self._facts.keys() - {self._node}
         for name in (*sorted(others & running), *sorted(others - running)):
             found = (other.address_beside(ip) for other in self._interfaces(name) for ip in local)
             if address := next((ip for ip in found if ip is not None and ip not in local), None):
@@ -198,12 +199,15 @@ class Cluster:
 
 def _demoted(election: Judgement, nodes: frozenset[NodeName]) -> Judgement:
     """Put these nodes behind the others that are fit."""
-    ranking, placing = election.verdict, election.verdict.placing
+    ranking = election.verdict
+    placing = election.verdict.placing
     ahead = [node for node in ranking.order if node not in nodes and node not in ranking.unfit]
     if not ahead:
         return election
-    order = tuple(dict.fromkeys((*ahead, *sorted(ranking.order, key=ranking.unfit.__contains__))))
-    placing = placing and replace(placing, able=frozenset(ahead))
+    unfit_last = sorted(ranking.order, key=lambda node: node in ranking.unfit)
+    order = tuple(dict.fromkeys((*ahead, *unfit_last)))
+    if placing is not None:
+        placing = replace(placing, able=frozenset(ahead))
     return replace(election, verdict=replace(ranking, order=order, placing=placing))
 
 

@@ -38,7 +38,9 @@ if TYPE_CHECKING:
 
 def by_plain_rule(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     """Find the next state of an address while some speaker keeps no records."""
-    announcement, state, record = ev.announcement, ev.announcement.state, ev.group.record
+    announcement = ev.announcement
+    state = ev.announcement.state
+    record = ev.group.record
     election = judge(ev.service, ev.endpoints, ev.view, now=ev.now)
     is_outbid = record is not None and record.node != ctx.node
     ctx.plan.discard(ev.group.ip, now=ev.now)
@@ -59,12 +61,13 @@ def by_plain_rule(ctx: Context, ev: Evaluation) -> Announce | Withhold:
 def _as_elected(
     ctx: Context, ev: Evaluation, election: Judgement, *, is_outbid: bool
 ) -> Announce | Withhold:
-    """Announce, and correct the record, which will count again.
+    """Announce, and keep the ownership record current for when all speakers use records again.
 
     A node without the API server defers to a rival, whose view is newer. The rival must answer
     probes and also be a gossip member, because a switch may answer probes for a dead node.
     """
-    state, members = ev.announcement.state, ev.view.members
+    state = ev.announcement.state
+    members = ev.view.members
     rival = state.rival if isinstance(state, Elected | Deferring) else None
     if rival is not None and not ctx.has_api and (members is None or rival.node in members):
         target = ProbeTarget(rival.interface, ev.announcement.ip, rival.at)
@@ -77,9 +80,12 @@ def _as_elected(
             ev.dependencies.append(target)
         else:
             rival = None
-    # Two views that differ correct the record in turns, so not at once.
-    since = min(state.outbid_since, ev.now) if is_outbid and isinstance(state, Elected) else inf
-    is_due = since == inf or ev.wait_until(since + DISPUTE_S)
+    # Two speakers with different views would overwrite the record in turns, so each waits.
+    since = inf
+    is_due = True
+    if is_outbid and isinstance(state, Elected):
+        since = min(state.outbid_since, ev.now)
+        is_due = ev.wait_until(since + DISPUTE_S)
     decision = announce(ctx, ev, election, Elected(inf if is_due else since, rival))
     if is_due and isinstance(decision, Announce):
         take(ctx, ev, election)

@@ -68,7 +68,8 @@ class Announcers:
         self._present = present
         self._running = state.running_speakers.intersection(state.snapshot.nodes) - drained
         self._facts = present.facts
-        view, has_gossip = state.view, state.view.members is not None
+        view = state.view
+        has_gossip = state.view.members is not None
         self._named = view.named_interfaces()
         self._lost = {node: self._lost_interfaces(facts) for node, facts in self._facts.items()}
         self._view = replace(
@@ -269,7 +270,8 @@ def _session_of(peer: BgpPeer) -> BgpPeer:
 
 def _pinned(present: Decisions) -> frozenset[IPAddress]:
     """Return the addresses that stay on their nodes without siblings, having or having had some."""
-    view, services = present.view, present.snapshot.services.values()
+    view = present.view
+    services = present.snapshot.services.values()
     apart = (each for each in services if parts_of(each, view)[1:] and not is_shared(each))
     pinned = view.pinned.union(*map(addresses_of, apart))
     return pinned if Rules.RECORD_PER_ADDRESS in view.rules else frozenset()
@@ -277,7 +279,8 @@ def _pinned(present: Decisions) -> frozenset[IPAddress]:
 
 def _election_keys(present: Decisions) -> dict[IPAddress, IPAddress]:
     """Return by what each announced address is elected, which it keeps through any edit."""
-    view, services = present.view, present.snapshot.services
+    view = present.view
+    services = present.snapshot.services
     announced = (services[key] for key in sorted(present.snapshot.layer2) if key in services)
     groups = (addresses_of(part) for service in announced for part in parts_of(service, view))
     keys = {ip: view.election_keys.get(ip, group[0]) for group in groups for ip in group}

@@ -191,7 +191,8 @@ class RouteAnnouncer:
         self._reports.withdrawn(key, reason)
 
     def _report(self, key: ServiceKey) -> None:
-        decision, subject = self._wanted.get(key), find_subject(self._services, key)
+        decision = self._wanted.get(key)
+        subject = find_subject(self._services, key)
         if decision is None or subject is None:
             return
         delivery = deliver(decision, self._peers, self._backend.obstacle)
@@ -214,7 +215,8 @@ class RouteAnnouncer:
                 self._warnings.tell()
 
     def _explain(self, key: ServiceKey) -> Unannounced | str | None:
-        obj, delivery = self._services.get(key), self._reports.delivery_of(key)
+        obj = self._services.get(key)
+        delivery = self._reports.delivery_of(key)
         if obj is None or not (delivery.missing or key in self._without_peer):
             return None
         contest = self._contest(obj)

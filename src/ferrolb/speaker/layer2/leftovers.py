@@ -91,7 +91,8 @@ class Leftovers:
         `interfaces` are all of them; `usable` are those on which clients' ARP or NDP requests are
         answered.
         """
-        self._interfaces, self._usable = interfaces, usable
+        self._interfaces = interfaces
+        self._usable = usable
         self._changed.set()
 
     def set_view(self, view: View, *, own: frozenset[str]) -> None:
@@ -100,7 +101,8 @@ class Leftovers:
         `own` are the Node's own IPs, which are ignored. A Service gets a Node's IP only by
         requesting it, and the controller already warns about that.
         """
-        self._view, self._own = view, own
+        self._view = view
+        self._own = own
         self._changed.set()
 
     def on_service(self, _: Change[AnnouncedServiceObject]) -> None:

@@ -105,7 +105,8 @@ class ServiceAnnouncer:
 
         `usable` are the interfaces that can send frames now.
         """
-        before, self._interface_names = self._interface_names, names
+        before = self._interface_names
+        self._interface_names = names
         self._usable_interfaces = usable
         return names != before
 
@@ -169,9 +170,11 @@ class ServiceAnnouncer:
         Each names the node that has the Service now. That node may have announced it all along, and
         so sends no event itself; the Service's latest event would then wrongly name this node.
         """
-        given, self._given = self._given, {}
+        given = self._given
+        self._given = {}
         async for key in in_pieces(given):
-            obj, leader = self._services.get(service_key(key)), given[key]
+            obj = self._services.get(service_key(key))
+            leader = given[key]
             if obj is not None and leader is not None and leader != self._node:
                 self._reports.assigned(subject_of(obj), leader)
 
@@ -294,7 +297,8 @@ class ServiceAnnouncer:
 
     def _report(self, key: ServiceKey) -> None:
         """Update a Service's metrics, events and status from all its addresses announced here."""
-        before, keys = self._announced.get(key), self._part_keys.get(key)
+        before = self._announced.get(key)
+        keys = self._part_keys.get(key)
         now = self._parts.get(key) if keys is None else self._sum(keys)
         if now is not None and (obj := self._services.get(key)) is not None:
             self._announced[key] = now

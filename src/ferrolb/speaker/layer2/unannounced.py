@@ -107,7 +107,8 @@ class UnannouncedReporter:
     def set_view(self, view: View) -> None:
         """Find unannounced Services by this snapshot of configuration, nodes and speakers."""
         if view.members != self._view.members:
-            self._asked, self._ask_at = 0, float("-inf")
+            self._asked = 0
+            self._ask_at = float("-inf")
         self._view = view
         self._view_without_gossip = replace(view, members=None)
         self._view_by_pods = self._with_working()

@@ -141,7 +141,8 @@ class GossipMetadata:
         It is sent at once if readiness, failed interfaces, findings or access to the API server
         have changed, since elections depend on them.
         """
-        before, self.report = self.report, report
+        before = self.report
+        self.report = report
         moves = (before.is_starting, before.failed) != (report.is_starting, report.failed)
         moves |= before.findings != report.findings
         self._describe(is_urgent=moves or before.has_api != report.has_api)
@@ -202,7 +203,8 @@ class GossipMetadata:
 
     def warn_if_truncated(self) -> None:
         """Log once when some members cannot read all of this speaker's metadata."""
-        before, metadata = self._is_truncated, self.encode()
+        before = self._is_truncated
+        metadata = self.encode()
         self._is_truncated = shortened(metadata) != metadata and not self._all_read_full_copies()
         if self._is_truncated and not before:
             lost = set(metadata.split()).difference(shortened(metadata).split())

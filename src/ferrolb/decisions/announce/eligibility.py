@@ -1,0 +1,198 @@
+"""Which nodes a set of L2Advertisements lets announce, whatever the Service."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import Counter
+from dataclasses import dataclass, field
+from functools import cached_property
+from operator import attrgetter
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Final
+
+from ferrolb.decisions.announce.reasons import Hindrance, NodeRule
+from ferrolb.decisions.announce.verdict import NodeVerdict
+from ferrolb.decisions.election import Rules
+from ferrolb.model import InterfaceRule
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+    from ferrolb.decisions.announce.view import View
+    from ferrolb.model import FailedInterface, IPAddress, L2Advertisement, NodeName
+
+_NODE: Final = attrgetter("node")
+
+
+@dataclass(frozen=True, kw_only=True)
+class Eligibility:
+    """The nodes that a set of L2Advertisements allows to announce, and what ranks them.
+
+    It ignores endpoints, so it is computed once for all Services with these advertisements.
+    """
+
+    candidates: tuple[NodeName, ...]
+    """The nodes that may announce, sorted by name."""
+    excluded: tuple[NodeVerdict, ...]
+    """The nodes that may not announce, each with the reason, sorted by name."""
+    listed: frozenset[NodeName]
+    """The nodes that any of the L2Advertisements selects, whether or not they may announce."""
+    scores: Mapping[NodeName, int]
+    """Each node's total weight from `preferredNodeSelectors`; an unlisted node has weight 0."""
+    has_selectors: bool
+    """Whether any of the advertisements has `serviceSelectors`."""
+    hindered: Mapping[NodeName, Hindrance] = field(default_factory=lambda: MappingProxyType({}))
+    """The nodes that may announce, but rank below healthier nodes, each with the reason."""
+    foreign: frozenset[NodeName] = frozenset()
+    """The nodes that run MetalLB's speaker.
+
+    They never take over the addresses of a node just because it is in maintenance or otherwise
+    impaired (`hindered`).
+    """
+    failed: Mapping[NodeName, Sequence[FailedInterface]] = field(
+        default_factory=lambda: MappingProxyType({})
+    )
+    """For each candidate node, its failed interfaces among those that the advertisements allow."""
+    failback_s: float = 0.0
+    """The longest failback delay among the L2Advertisements, in seconds.
+
+    For so long, an address stays on its node after a higher-ranked node has appeared.
+    """
+    has_failback_rule: bool = False
+    """Whether the user has said if addresses return: by a failback, or by preferred nodes."""
+    spread: str = ""
+    """The name of the first advertisement with the placement `spread`; empty if there is none."""
+    evens_out: bool = False
+    """Whether a `spread` advertisement moves addresses off working nodes to balance them."""
+    subnet_bound: frozenset[NodeName] = frozenset()
+    """Nodes that may announce only addresses of their own subnets.
+
+    Every advertisement that selects them has the annotation `ferrolb.io/nodes: in-subnet`.
+    """
+
+    def among(self, homes: Collection[NodeName]) -> tuple[NodeName, ...]:
+        """Return those of these nodes that the L2Advertisements let announce, sorted by name."""
+        return tuple(sorted(self.eligible.intersection(homes)))
+
+    def all_but(self, kept: Sequence[NodeName]) -> tuple[NodeVerdict, ...]:
+        """Return why each node outside `kept` may not announce.
+
+        A node that the advertisements allow gets the reason that it has no endpoint.
+        """
+        verdicts = list(self._without_endpoints)
+        for node in sorted(kept, reverse=True):
+            del verdicts[bisect_left(verdicts, node, key=_NODE)]
+        return tuple(verdicts)
+
+    @cached_property
+    def by_rule(self) -> Mapping[NodeRule, Sequence[NodeName]]:
+        """All nodes, grouped by why they may not announce a Service that has no endpoints.
+
+        The nodes that the advertisements allow are listed under `NO_ENDPOINT`.
+        """
+        found: dict[NodeRule, list[NodeName]] = {rule: [] for rule in NodeRule}
+        for verdict in self._without_endpoints:
+            found[verdict.rule].append(verdict.node)
+        return found
+
+    @cached_property
+    def eligible(self) -> frozenset[NodeName]:
+        """The `candidates` as a set."""
+        return frozenset(self.candidates)
+
+    @cached_property
+    def allowed(self) -> frozenset[NodeName]:
+        """The `candidates`, and the nodes that would be candidates if their speaker ran."""
+        absent = (each.node for each in self.excluded if each.rule is NodeRule.NOT_A_MEMBER)
+        return self.eligible.union(absent)
+
+    @cached_property
+    def _without_endpoints(self) -> Sequence[NodeVerdict]:
+        lacking = (NodeVerdict(node, NodeRule.NO_ENDPOINT) for node in self.candidates)
+        return sorted((*self.excluded, *lacking), key=_NODE)
+
+    def failed_for(self, addresses: Collection[IPAddress]) -> dict[NodeName, FailedInterface]:
+        """Return the eligible nodes whose interface for these IPs has failed, with the failure."""
+        return {
+            node: failure
+            for node, failures in self.failed.items()
+            for failure in failures
+            if failure.serves(addresses)
+        }
+
+
+def find_eligible(advertisements: Sequence[L2Advertisement], view: View) -> Eligibility:
+    """Return which nodes may announce under these L2Advertisements; `View` caches the result."""
+    listed = _selected(advertisements)
+    candidates: list[NodeName] = []
+    excluded: list[NodeVerdict] = []
+    for node in view.everybody:
+        rule = view.excluding_rule(node) if node in listed else NodeRule.NOT_SELECTED
+        if rule is None:
+            candidates.append(node)
+        else:
+            excluded.append(NodeVerdict(node, rule))
+    ours = [node for node in candidates if node not in view.foreign]
+    hindrances = {node: _hindrance(node, advertisements, view) for node in ours}
+    placing = advertisements if Rules.PLACEMENT in view.rules else ()
+    spreading = [each for each in placing if each.is_spread]
+    bound = _selected(each for each in placing if each.is_in_subnet)
+    unbound = _selected(each for each in placing if not each.is_in_subnet)
+    return Eligibility(
+        candidates=tuple(candidates),
+        excluded=tuple(excluded),
+        listed=listed,
+        scores=_scores(advertisements if Rules.SELECTORS in view.rules else ()),
+        has_selectors=any(each.service_selectors for each in advertisements),
+        hindered={node: hindrance for node, hindrance in hindrances.items() if hindrance},
+        foreign=view.foreign,
+        failed={
+            node: _failed(node, advertisements, view)
+            for node in ours
+            if node in view.fitness.failed
+        },
+        failback_s=max((each.failback_s for each in advertisements), default=0.0),
+        has_failback_rule=any(
+            each.asks_for_failback or each.failback_s or each.preferred for each in advertisements
+        ),
+        spread=min((each.name for each in spreading), default=""),
+        evens_out=any(each.evens_out for each in spreading),
+        subnet_bound=bound - unbound,
+    )
+
+
+def _selected(advertisements: Iterable[L2Advertisement]) -> frozenset[NodeName]:
+    return frozenset(node for advertisement in advertisements for node in advertisement.nodes)
+
+
+def _scores(advertisements: Iterable[L2Advertisement]) -> Mapping[NodeName, int]:
+    scores: Counter[NodeName] = Counter()
+    for advertisement in advertisements:
+        scores.update(advertisement.preferred)
+    return MappingProxyType(dict(scores))
+
+
+def _failed(
+    node: NodeName, advertisements: Sequence[L2Advertisement], view: View
+) -> list[FailedInterface]:
+    allowed = interfaces_of(advertisements, node)
+    return [interface for interface in view.fitness.failed[node] if allowed.admits(interface.name)]
+
+
+def _hindrance(node: NodeName, advertisements: Sequence[L2Advertisement], view: View) -> Hindrance:
+    if lost := view.lost_interfaces.get(node):
+        names = interfaces_of(advertisements, node).names
+        if names is not None and names <= lost:
+            return Hindrance.NO_INTERFACE
+    if view.members is None and not view.nodes[node].is_ready:
+        return Hindrance.NOT_READY
+    return view.hindrance_of(node)
+
+
+def interfaces_of(advertisements: Sequence[L2Advertisement], node: NodeName) -> InterfaceRule:
+    """Return the interfaces that a node may use, by all advertisements that select it."""
+    lists = [
+        advertisement.interfaces for advertisement in advertisements if node in advertisement.nodes
+    ]
+    names = frozenset[str]().union(*lists)
+    return InterfaceRule(names) if all(lists) else InterfaceRule(preferred=names)

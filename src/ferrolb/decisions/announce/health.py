@@ -1,0 +1,121 @@
+"""Moves healthy nodes ahead of impaired ones in the ranking for an address."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypeAlias
+
+from ferrolb.decisions.announce.reasons import Hindrance
+from ferrolb.decisions.election import Rules
+from ferrolb.model import FaultCause
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from ferrolb.decisions.announce.eligibility import Eligibility
+    from ferrolb.decisions.announce.subject import Subject
+    from ferrolb.decisions.announce.view import View
+    from ferrolb.model import FailedInterface, NodeName
+
+Order: TypeAlias = "tuple[NodeName, ...]"
+"""Nodes, the best first."""
+
+
+def in_front(order: Order, first: Iterable[NodeName]) -> Order:
+    """Move those nodes of `first` to the front that are in the order."""
+    front = (node for node in first if node in order)
+    return tuple(dict.fromkeys((*front, *order)))
+
+
+class Health:
+    """How well each eligible node can serve one address."""
+
+    def __init__(self, subject: Subject, eligibility: Eligibility, view: View) -> None:
+        self._view = view
+        self._addresses = subject.group.addresses
+        self._endpoints = subject.endpoints
+        self._is_local = subject.service.is_local
+        self._failed = eligibility.failed_for(self._addresses)
+        self.hindered = dict(eligibility.hindered)
+        """The worst hindrance of each impaired node, apart from failed interfaces."""
+        for node in view.fitness.faults:
+            self._hinder(node, view.fault_of(node, self._addresses))
+
+    def _hinder(self, node: NodeName, hindrance: Hindrance) -> None:
+        if hindrance > self.hindered.get(node, Hindrance.NONE):
+            self.hindered[node] = hindrance
+
+    def unfit(self, order: Order) -> frozenset[NodeName]:
+        """Return the nodes that may not announce, because another is healthier."""
+        impaired = {*self.hindered, *self._failed, *self._endpoints.terminating}
+        if not impaired or impaired.isdisjoint(order):
+            return frozenset()
+        best = self.fittest_first(order)[0]
+        return frozenset(
+            node
+            for node in impaired.intersection(order)
+            if self.fittest_first((node, best))[0] != node
+        )
+
+    def fittest_first(self, order: Order) -> Order:
+        """Reorder the nodes if the first is impaired, or has only terminating endpoints."""
+        if not order:
+            return order
+        failed = self._failed
+        hindered = self.hindered
+        if failed and failed.keys() >= set(order):
+            # a node without NDP still serves IPv4, so it is better than one without a link
+            failed = {node: failure for node, failure in failed.items() if not failure.lacks_ndp}
+        if failed and not failed.keys() >= set(order):  # if all have failed, the rest decides
+            hindered = hindered | dict.fromkeys(failed, Hindrance.NO_INTERFACE)
+        if order[0] in hindered:
+            order = self._hindered_last(order, hindered, self._attached(failed.values()))
+        is_terminating = self._is_local and order[0] in self._endpoints.terminating
+        if is_terminating and Rules.DRAINING in self._view.rules:
+            order = self._ready_first(order, hindered)
+        return order
+
+    def _attached(self, failed: Iterable[FailedInterface]) -> set[NodeName]:
+        """Return the nodes on a segment that another node has lost.
+
+        They are preferred, because that segment's clients may not reach the others.
+        """
+        fitness = self._view.fitness
+        lost = {segment for interface in failed for segment in interface.segments}
+        for node in fitness.faults:
+            for fault in fitness.faults_for(node, self._addresses):
+                if fault.cause is FaultCause.SEGMENT:
+                    lost.update(fault.segments)
+        return {node for node, segments in fitness.segments.items() if segments & lost}
+
+    def _hindered_last(
+        self, order: Order, hindered: Mapping[NodeName, Hindrance], attached: set[NodeName]
+    ) -> Order:
+        """Sort the nodes by health; equal ones keep their order.
+
+        A node with MetalLB's speaker is never put first: it does not know of this reordering, so
+        it would not announce the address.
+        """
+
+        def impairment(node: NodeName) -> tuple[bool, bool, Hindrance]:
+            hindrance = hindered.get(node, Hindrance.NONE)
+            is_broken = hindrance >= Hindrance.NOT_SERVING
+            is_elsewhere = not is_broken and node not in attached
+            return is_broken, is_elsewhere, hindrance
+
+        by_health = tuple(sorted(order, key=impairment))
+        ours = [node for node in by_health if node not in self._view.foreign]
+        return in_front(by_health, ours[:1])
+
+    def _ready_first(self, order: Order, hindered: Mapping[NodeName, Hindrance]) -> Order:
+        """Put the best node with a ready endpoint in front, if such a node can announce.
+
+        The node that was first stays in the list, so it keeps answering ARP and NDP until the new
+        one has announced the address.
+        """
+
+        def hindrance(node: NodeName) -> Hindrance:
+            return hindered.get(node, Hindrance.NONE)
+
+        ready = self._endpoints.ready
+        able = [node for node in order if node in ready and hindrance(node) < Hindrance.STARTING]
+        return in_front(order, sorted(able, key=hindrance)[:1])

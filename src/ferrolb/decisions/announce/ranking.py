@@ -43,7 +43,7 @@ def rank(subject: Subject, eligibility: Eligibility, view: View) -> NodeVerdicts
     """Rank the nodes that may announce a Service, and say why each other node is excluded.
 
     Each step overrides those before it: weights and hash, the Service's other addresses, the
-    owner, and the nodes' health.
+    nodes' health, and an owner that is fit to keep the address.
     """
     candidates, excluded = _candidates(subject, eligibility, view)
     order = elect(subject.group.key, candidates, scores=eligibility.scores)
@@ -57,9 +57,8 @@ def rank(subject: Subject, eligibility: Eligibility, view: View) -> NodeVerdicts
         unfit &= before_rollout.unfit(order)
         if has_owners:
             failback_s = inf
-        # Without a known owner, the address stays only if the order stays.
-        if subject.first or not has_owners:
-            health = before_rollout
+        else:
+            health = before_rollout  # the address stays only if the order does
 
     siblings = _siblings(subject.service)
     if order and siblings:
@@ -75,11 +74,12 @@ def rank(subject: Subject, eligibility: Eligibility, view: View) -> NodeVerdicts
         )
         failback_s = inf  # the plan for all addresses decides on moves
 
+    order = health.fittest_first(order)
     if subject.first and (failback_s or not view.pinned.isdisjoint(subject.addresses)):
-        order = in_front(order, subject.first)
+        order = in_front(order, (node for node in subject.first if node not in unfit))
     has_other_key = subject.group.key != subject.addresses[0]
     return NodeVerdicts(
-        order=health.fittest_first(order),
+        order=order,
         excluded=excluded,
         failback_s=failback_s,
         placing=placing,

@@ -66,7 +66,7 @@ class Layer2:
         If it is the same node, compare the interfaces too.
         """
         contest = self._ferrolb.layer2(service)[0]
-        verdict = contest.verdict()
+        verdict = contest.verdict(owner=min(shown, default=None))
         if verdict.placing:
             return [not_comparable(Subject.NODE, _PLACED)]
         order = verdict.order
@@ -123,6 +123,6 @@ class Layer2:
 
 
 def _named_interfaces(contest: Contest, node: NodeName) -> frozenset[str]:
-    decision = contest.decide(node)
+    decision = contest.decide(node, owner=node)
     names = decision.interfaces.names if isinstance(decision, Announce) else None
     return names or frozenset()

@@ -272,8 +272,12 @@ def _uncertain(comparison: Comparison, effects: Sequence[Effect]) -> Iterator[st
         yield f"which earlier version of the invalid {name_some(sorted(invalid))} is in force"
     if before.snapshot.installation.is_metallb:
         yield "where MetalLB would decide differently: these are FerroLB's rules"
-    if "Pod" in before.snapshot.unread:
-        yield f"which speakers run: {before.snapshot.unread['Pod']}"
+    shown_by = {
+        "Pod": "which speakers run",
+        "ServiceL2Status": "whether addresses stay on their nodes",
+    }
+    unread = before.snapshot.unread
+    yield from (f"{what}: {unread[kind]}" for kind, what in shown_by.items() if kind in unread)
     if names := comparison.announcers.unseen_interfaces():
         yield f"whether nodes have {name_some(sorted(names))} without an IP address (assumed not)"
     if len(comparison.assignments.chosen) > 1:

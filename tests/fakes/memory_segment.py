@@ -72,6 +72,9 @@ class FastMembership(Membership):
 
     keep_lifelines = ping
 
+    def send_user_by_tcp(self, address, data, *, now):
+        self.send_user(address, data)
+
     def send_user(self, address, data):
         message = UserMessage(self.address, data)
         for driver in self.drivers:

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 
 from tests.fakes.memory_api import MemoryApi, merge
@@ -21,6 +22,13 @@ LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 MARK = "metallb.io/ip-allocated-from-pool"
 COMMON = {"namespace": OWN, "port": 0, "health_probe_port": 0}
 NOWHERE = {"addresses": [], "layer2": None, "bgp": {}}
+
+
+def network_down(*, age_s=0):
+    """Return the condition that calico-node writes when it stops."""
+    at = datetime.now(UTC) - timedelta(seconds=age_s)
+    condition = {"type": "NetworkUnavailable", "status": "True", "reason": "CalicoIsDown"}
+    return condition | {"lastTransitionTime": f"{at:%Y-%m-%dT%H:%M:%SZ}"}
 
 
 class MemoryCluster:

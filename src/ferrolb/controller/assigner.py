@@ -26,6 +26,7 @@ from ferrolb.controller.standby_adoption import StandbyAdoption
 from ferrolb.controller.watches import Watches
 from ferrolb.decisions.announce import View
 from ferrolb.decisions.assign import Engine, Urgency
+from ferrolb.decisions.election import CURRENT_RULES
 from ferrolb.model import TAKEAWAY_DELAY_S, ServiceKey
 from ferrolb.platform.kube import (
     EventRecorder,
@@ -148,6 +149,7 @@ class Assigner:
             watches=self.watches,
             recorder=self._recorder,
             view=View(
+                rules=CURRENT_RULES,
                 lb_class=options.lb_class,
                 ignores_exclude_label=options.ignores_exclude_label,
             ),

@@ -75,6 +75,8 @@ class Node:
     """
     is_in_maintenance: bool = False
     internal_ips: tuple[str, ...] = ()
+    is_plugin_restarting: bool = False
+    """Whether `NetworkUnavailable` so far only means that the network plugin's agent restarts."""
 
     @property
     def is_excluded(self) -> bool:

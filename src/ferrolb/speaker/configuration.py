@@ -89,7 +89,7 @@ class ConfigurationReconciler:
     `put_in_force` is called with each new view and, if only Nodes have changed, their names.
     """
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - four have a default
         self,
         shared: Shared,
         *,
@@ -98,11 +98,12 @@ class ConfigurationReconciler:
         bgp: BgpConfiguration | None = None,
         file_errors: tuple[ConfigError, ...] = (),
         used_addresses: Callable[[], Mapping[IPAddress, MacAddress]] = dict,
+        on_nodes: Callable[[], None] = lambda: None,
     ) -> None:
         """Create the reconciler, with no configuration loaded yet.
 
         `file_errors` are errors in the files that the speaker read at its start. They are reported
-        together with the errors in Kubernetes objects.
+        together with the errors in Kubernetes objects. `on_nodes` is to queue `NODES`.
         """
         self._options = shared.options
         self._watches = shared.watches
@@ -128,7 +129,9 @@ class ConfigurationReconciler:
         self._rules = RULES_WITHOUT_GOSSIP
         self._view: View | None = None
         # with gossip, a speaker shows by itself whether its node works
-        self._nodes = NodeIndex(self._watches.nodes, with_readiness=self._options.gossip is None)
+        self._nodes = NodeIndex(
+            self._watches.nodes, with_readiness=self._options.gossip is None, on_change=on_nodes
+        )
         self._former: tuple[Former, ...] = ()
         self._since = 0.0  # when the view's configuration came into force
         self._said = ConfigurationLog(get_logger(controller="ConfigReconciler"), self._metrics)

@@ -207,6 +207,7 @@ class _Speaker:
             bgp=self._bgp.configuration,
             file_errors=interfaces.file_errors,
             used_addresses=lambda: speakers.foreign_hosts(is_replaceable=True),
+            on_nodes=lambda: self._config_queue.add(NODES),
         )
         self._expiry = Timer(self._expire)
         self._config_queue = QueueDriver("configuration", self._configure, observer=shared.failures)

@@ -6,7 +6,7 @@ so that no caller can forget them.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -20,6 +20,8 @@ from ferrolb.decisions.election import METALLB_RULES
 from ferrolb.model import NodeName
 
 if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
     from ferrolb.decisions.announce.decision import Withhold
     from ferrolb.decisions.announce.other_nodes import Sessions
     from ferrolb.decisions.announce.routes import Advertise
@@ -84,6 +86,8 @@ class RouteContest(NamedTuple):
     """The Service with the traffic policy that decides."""
     endpoints: Endpoints
     view: View
+    announcers: frozenset[NodeName]
+    """The nodes that are known to announce the Service so far."""
 
     def decide(
         self,
@@ -103,6 +107,7 @@ class RouteContest(NamedTuple):
             node=node,
             sessions=sessions,
             previous=previous,
+            is_announcing=node in self.announcers,
             now=now,
         )
 
@@ -118,6 +123,8 @@ class Election:
     view: View
     sharers: Sharers
     """Knows every Service's endpoints, and which Services share an address."""
+    bgp_announcers: Mapping[ServiceKey, Collection[NodeName]] = field(default_factory=dict)
+    """The nodes with a ServiceBGPStatus. A speaker goes by its own previous decision instead."""
 
     def under(self, rules: Rules) -> Election:
         """Return the election in this cluster if all speakers were FerroLB's, with these rules."""
@@ -142,7 +149,8 @@ class Election:
     ) -> RouteContest:
         """Return a Service's contest for routes; `bgp` is the configuration of any node."""
         joint = self._joint(service, bgp, assumed)
-        return RouteContest(joint.service, joint.endpoints, self.view)
+        announcers = frozenset(self.bgp_announcers.get(service.key, ()))
+        return RouteContest(joint.service, joint.endpoints, self.view, announcers)
 
     def _joint(self, service: Service, bgp: BgpConfig | None, assumed: Endpoints | None) -> Joint:
         joint = self.sharers.joint(service, self.view, bgp)

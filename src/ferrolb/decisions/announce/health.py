@@ -37,6 +37,10 @@ class Health:
         self._failed = eligibility.failed_for(self._addresses)
         self.hindered = dict(eligibility.hindered)
         """The worst hindrance of each impaired node, apart from failed interfaces."""
+        owner = subject.owner
+        if owner and self.hindered.get(owner) is Hindrance.PLUGIN_RESTARTING:
+            del self.hindered[owner]
+            self._hinder(owner, view.hindrance_of(owner, is_announcing=True))
         for node in view.fitness.faults:
             self._hinder(node, view.fault_of(node, self._addresses))
 

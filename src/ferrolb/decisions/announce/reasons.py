@@ -42,6 +42,8 @@ class Hindrance(IntEnum):
     RECOVERING = auto()
     """The node has lost the address by the forwarding check, and has not passed it for long."""
     MAINTENANCE = auto()
+    PLUGIN_RESTARTING = auto()
+    """The node's network plugin restarts. It does not count for what the node announces already."""
     STARTING = auto()
     """The node's speaker still waits for the Node, service proxy or Pod network to be ready."""
     NOT_SERVING = auto()
@@ -81,6 +83,8 @@ class WithholdReason(StrEnum):
 
     It applies only if another node announces the Service to one of this node's BGP routers.
     """
+    NODE_PLUGIN_RESTARTING = "networkPluginRestarting"
+    """FerroLB only: the route is new, this node's network plugin restarts, and others have it."""
     NODE_NOT_SERVING = "nodeNotServing"
     """FerroLB only: this node fails the forwarding check, or did lately, and others have routes."""
     LOCAL_ENDPOINTS_ARRIVING = "localEndpointsArriving"
@@ -270,6 +274,14 @@ REASONS: Final = (
         recovery="{} had a ready endpoint",
         forecast="its endpoints on {} are terminating",
         is_fault=IsFault.NEVER,
+    ),
+    Reason(
+        code="networkPluginRestarting",
+        word="pluginRestarting",
+        found_as=(Hindrance.PLUGIN_RESTARTING, WithholdReason.NODE_PLUGIN_RESTARTING),
+        phrase="the network plugin of {} was restarting",
+        recovery="the network plugin of {} had restarted",
+        forecast="the network plugin of {} is restarting",
     ),
     Reason(
         code="cutOff",

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
 _HINDERED: Final = {
     Hindrance.MAINTENANCE: WithholdReason.NODE_IN_MAINTENANCE,
+    Hindrance.PLUGIN_RESTARTING: WithholdReason.NODE_PLUGIN_RESTARTING,
     Hindrance.STARTING: WithholdReason.NODE_STARTING,
 }
 
@@ -62,7 +63,7 @@ class Advertise:
         return None if self.held is None else min(self.held.ends.values())
 
 
-def decide_routes(  # noqa: PLR0913 - three have a default
+def decide_routes(  # noqa: PLR0913 - four have a default
     service: Service | None,
     endpoints: Endpoints,
     view: View,
@@ -71,13 +72,14 @@ def decide_routes(  # noqa: PLR0913 - three have a default
     node: NodeName,
     sessions: Sessions = MappingProxyType({}),
     previous: Advertise | None = None,
+    is_announcing: bool = False,
     now: float = 0.0,
 ) -> Advertise | Withhold:
     """Return the routes that `node` announces for a Service; None is a deleted Service.
 
     `bgp` is that node's configuration. Of several reasons against announcing, the first in
     MetalLB's order is returned. Routes of the `previous` decision that only the configuration
-    takes away stay for some seconds.
+    takes away stay for some seconds. `is_announcing` tells of such a decision if it is not at hand.
     """
     if service is None:
         return Withhold(reason=WithholdReason.SERVICE_DELETED)
@@ -104,7 +106,7 @@ def decide_routes(  # noqa: PLR0913 - three have a default
         bgp=bgp,
         sessions=sessions,
     )
-    return _give_way(wanted, others)
+    return _give_way(wanted, others, is_announcing=is_announcing or previous is not None)
 
 
 def _configured(service: Service, view: View, bgp: BgpConfig) -> Advertise | Withhold:
@@ -175,7 +177,9 @@ def _is_terminating(service: Service, endpoints: Endpoints, node: NodeName) -> b
     return service.is_local and node in endpoints.terminating
 
 
-def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
+def _give_way(
+    wanted: Advertise, others: OtherNodes, *, is_announcing: bool
+) -> Advertise | Withhold:
     """Remove from `wanted` the routes that this node should leave to other nodes.
 
     That applies while it is starting or in maintenance, may not serve, or has only terminating
@@ -187,7 +191,7 @@ def _give_way(wanted: Advertise, others: OtherNodes) -> Advertise | Withhold:
         for address in wanted.addresses
         if peer.name in wanted.routes and peer.carries(address.version)
     ]
-    hindrance = others.view.hindrance_of(others.node)
+    hindrance = others.view.hindrance_of(others.node, is_announcing=is_announcing)
     if hindrance and any(map(others.can_take_over, outlets)):
         return Withhold(reason=_HINDERED[hindrance])
     kept = {(outlet.peer.name, outlet.version) for outlet in outlets if _keeps(outlet, others)}

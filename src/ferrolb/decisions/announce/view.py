@@ -288,12 +288,26 @@ class View:
     def lacks_network(self, node: NodeName) -> bool:
         """Return whether the condition `NetworkUnavailable` keeps a node from announcing."""
         found = self.nodes.get(node)
-        return found is not None and found.is_network_unavailable
+        is_unavailable = found is not None and found.is_network_unavailable
+        return is_unavailable and node not in self.restarting_plugins
 
-    def hindrance_of(self, node: NodeName) -> Hindrance:
-        """Return why a node leaves all addresses and routes to other nodes, if they can serve."""
+    @cached_property
+    def restarting_plugins(self) -> frozenset[NodeName]:
+        """The nodes that go on forwarding while their network plugin restarts.
+
+        A node whose speaker is starting is not among them: it may have been rebooted.
+        """
+        if Rules.PLUGIN_RESTARTS not in self.rules:
+            return frozenset()
+        names = frozenset(name for name, node in self.nodes.items() if node.is_plugin_restarting)
+        return names - self.fitness.starting
+
+    def hindrance_of(self, node: NodeName, *, is_announcing: bool = False) -> Hindrance:
+        """Return why a node leaves an address or route to other nodes, if they can serve it."""
         if node in self.fitness.starting:
             return Hindrance.STARTING
+        if node in self.restarting_plugins and not is_announcing:
+            return Hindrance.PLUGIN_RESTARTING
         found = self.nodes.get(node)
         if found is not None and found.is_in_maintenance:
             return Hindrance.MAINTENANCE

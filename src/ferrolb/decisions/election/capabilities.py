@@ -7,8 +7,9 @@ A speaker publishes one number, such as `#2`. Each includes those before it:
 | 0 | MetalLB, FerroLB up to 0.5, `--failover-profile=metallb` | |
 | 1 | FerroLB 0.6 | records, echoes, lifelines, stand-ins, failback, `spread`, long metadata |
 | 2 | later ones | a record for each address, which names its election key |
-| 3 | this release | ranks a speaker without the API server last; detours for its messages |
+| 3 | FerroLB 0.7 | ranks a speaker without the API server last; detours for its messages |
 | | | announces a shared address by the endpoints of all its Services |
+| 4 | this release | a node keeps its addresses while its network plugin restarts |
 
 Within protocol 0, single words tell the releases apart. Give a new ability a new number, or a word
 if it also applies with `--failover-profile=metallb`.
@@ -32,7 +33,7 @@ RECORD_PER_ADDRESS: Final = 2
 API_REPORTS: Final = 3
 DETOURS: Final = 3
 
-PROTOCOL: Final = 3
+PROTOCOL: Final = 4
 """The protocol of this release."""
 
 
@@ -60,6 +61,8 @@ class Rules(Flag):
     """The forwarding check ranks nodes, and a rollout moves an address only if it must."""
     NODE_ADDRESSES = auto()
     """A Node's InternalIP is announced by that node alone."""
+    PLUGIN_RESTARTS = auto()
+    """A node whose network plugin restarts keeps what it announces, but is avoided otherwise."""
     KEPT_CONNECTIONS = auto()
     """With `--keep-connections`: a move breaks no connection, so a rollout need not delay it."""
 
@@ -87,6 +90,7 @@ _RULES_BY_PROTOCOL: Final = {
     1: Rules.FAILBACK,
     2: Rules.RECORD_PER_ADDRESS,
     3: Rules.SHARERS,
+    4: Rules.PLUGIN_RESTARTS,
 }
 
 

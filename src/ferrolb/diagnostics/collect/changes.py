@@ -101,8 +101,10 @@ async def read_change(survey: Survey, intent: Intent) -> Change:
         survey.require("Namespace")
     if intent.drained:
         survey.require("Node")
+    # An address may stay on the node that has it. A route does so only while a plugin restarts.
+    nodes = survey.snapshot().nodes.values()
+    await survey.read_announcements(with_bgp=any(node.is_plugin_restarting for node in nodes))
     if _has_own_annotations(survey.snapshot(), intent.applied):
-        await survey.read_announcements()  # it may matter which node has each address
         survey.require("ServiceL2Status")
     draft = _Draft(survey.snapshot())
     for target in dict.fromkeys(deleted):
@@ -272,7 +274,8 @@ class _Draft:
                 self._reselected.append(service.key)
             return Step(target, content, service=service)
         if resource is kube.NODES:
-            return Step(target, content, node=kube.node_from(kube.decode_node(_encoded(content))))
+            node = kube.node_from(kube.decode_node(_encoded(content)), now=self._snapshot.now)
+            return Step(target, content, node=node)
         check = kube.decode_endpoint_slice if resource is kube.ENDPOINT_SLICES else kube.decode_raw
         check(_encoded(content))
         return Step(target, content)

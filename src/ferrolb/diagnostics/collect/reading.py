@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
 import msgspec
@@ -120,6 +121,7 @@ class Survey:
         )
         self._unread.pop(kube.ADDRESS_POOLS.kind, None)  # obsolete, so roles rarely include it
         unique = {(pod.namespace, pod.name): pod for listed in pods for pod in listed if pod}
+        node_from = partial(kube.node_from, now=self.snapshot().now)
         self._snapshot = replace(
             self._snapshot,
             installation=find_installation(
@@ -128,7 +130,7 @@ class Survey:
                 namespace=self._lb_namespace,
                 lb_class=lb_class,
             ),
-            nodes={node.name: node for node in map(kube.node_from, nodes)},
+            nodes={node.name: node for node in map(node_from, nodes)},
             node_addresses={
                 NodeName(node.metadata.name): tuple(map(parse_address, node.addresses))
                 for node in nodes
@@ -330,7 +332,9 @@ class Survey:
             backends = {**self._snapshot.backends, key: found}
             self._snapshot = replace(self._snapshot, backends=backends)
 
-    async def read_announcements(self, key: ServiceKey | None = None, *, node: str = "") -> None:
+    async def read_announcements(
+        self, key: ServiceKey | None = None, *, node: str = "", with_bgp: bool = True
+    ) -> None:
         """Read the ServiceL2Status and ServiceBGPStatus of one Service, one node, or all."""
         labels = {kube.NODE_LABEL: node} if node else {}
         if key:
@@ -339,10 +343,10 @@ class Survey:
                 "metallb.io/service-namespace": key.namespace,
             }
         query = Query(namespace=self._snapshot.installation.namespace, labels=labels)
-        layer2, bgp = await asyncio.gather(
-            self._read(kube.SERVICE_L2_STATUSES, query, _decode_with_addresses),
-            self._read(kube.SERVICE_BGP_STATUSES, query, kube.decode_bgp_status),
-        )
+        layer2 = await self._read(kube.SERVICE_L2_STATUSES, query, _decode_with_addresses)
+        bgp = []
+        if with_bgp:
+            bgp = await self._read(kube.SERVICE_BGP_STATUSES, query, kube.decode_bgp_status)
         self._snapshot = replace(
             self._snapshot,
             layer2={

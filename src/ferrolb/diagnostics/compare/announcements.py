@@ -40,6 +40,8 @@ version it means that only after one object of the kind has been seen.
 _CONNECT_S: Final = 10.0
 """The connect time-out of MetalLB's native BGP, during which a lock also blocks its layer 2."""
 
+_PLUGIN_RESTARTS: Final = "a network plugin restarts; FerroLB would keep what MetalLB has moved"
+
 _VERSION: Final = re.compile(r":v?(0)\.(\d{1,4})\.(\d{1,4})")
 
 
@@ -118,6 +120,8 @@ class AnnouncementComparer:
         }
         component = f"speaker on {self._only}" if self._only else "speaker"
         self._obstacle = find_obstacle(snapshot, pods.values(), component=component)
+        if any(node.is_plugin_restarting for node in snapshot.nodes.values()):
+            self._obstacle = self._obstacle or _PLUGIN_RESTARTS
         self._version = min((_version_of(pod.image) for pod in pods.values()), default=())
         self._nodes = frozenset(() if self._obstacle else pods)
         self._start_election()

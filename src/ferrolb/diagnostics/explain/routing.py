@@ -222,12 +222,22 @@ class Routing:
                     if advertisement.selects(self._service.labels)
                 )
                 found = no_peer(decisions, node, advertisement=first)
+            case _:
+                found = self._unable(node, reason)
+        return found
+
+    def _unable(self, node: NodeName, reason: WithholdReason) -> Finding:
+        """Return why a node has no routes although the configuration gives it some."""
+        decisions = self._decisions
+        match reason:
             case WithholdReason.NODE_STARTING:
                 found = starting(decisions, node) or of_nodes.STARTING(node=node)
             case WithholdReason.NODE_NOT_SERVING if fault := self._not_serving(node):
                 found = fault
             case WithholdReason.NODE_IN_MAINTENANCE:
                 found = of_nodes.IN_MAINTENANCE(node=node)
+            case WithholdReason.NODE_PLUGIN_RESTARTING:
+                found = of_nodes.PLUGIN_RESTARTING(node=node)
             case _:
                 found = exclusions.node_obstacle(decisions, node) or exclusions.endpoint_obstacle(
                     decisions, self._service, node

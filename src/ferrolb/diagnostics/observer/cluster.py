@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 from ferrolb.decisions.config import read_conditions
@@ -57,7 +58,7 @@ class Cluster:
         self.watches: Final[dict[str, WatchedKind[Any]]] = {}
         """The caches that the caller must keep current, by kind."""
         self._is_changed = True
-        self._gaps: object = None
+        self._unwatched: object = None  # what can change without a watch event
         self._nodes = self.add(kube.NODES, kube.decode_node)
         self._namespaces = self.add(kube.NAMESPACES, kube.decode_namespace)
         self._pods = self.add(kube.PODS, _decode_pod, namespace)
@@ -92,16 +93,23 @@ class Cluster:
             for resource in absent
             if resource not in _DISPENSABLE
         }
-        if not self._is_changed and self._gaps == (absent, unread):
+        now = datetime.now(UTC)
+        restarting = [
+            obj.metadata.name for obj in self._nodes.values() if obj.plugin_restart_left_s(now)
+        ]
+        unwatched = (absent, unread, restarting)
+        if not self._is_changed and self._unwatched == unwatched:
             return None
-        self._is_changed, self._gaps = False, (absent, unread)
+        self._is_changed = False
+        self._unwatched = unwatched
+        nodes = (kube.node_from(obj, now=now) for obj in self._nodes.values())
         objects = {
             kind: [obj.content for obj in cache.values()] for kind, cache in self._objects.items()
         }
         pods = [pod.value for pod in self._pods.values() if pod.value]
         return Snapshot(
             installation=find_installation(pods, objects, namespace=self.namespace),
-            nodes={node.name: node for node in map(kube.node_from, self._nodes.values())},
+            nodes={node.name: node for node in nodes},
             node_addresses={
                 NodeName(node.metadata.name): tuple(map(parse_address, node.addresses))
                 for node in self._nodes.values()

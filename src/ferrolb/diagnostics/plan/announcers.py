@@ -135,6 +135,7 @@ class Announcers:
             frozenset(ip.version for ip in ips),
             tuple(advertisement.selects(service.labels) for advertisement in self._selecting),
             contest.endpoints if contest.service.is_local else contest.endpoints.has_usable,
+            contest.announcers,
         )
         if key not in self._routings:
             self._routings[key] = self._route(contest)

@@ -280,7 +280,7 @@ class Decisions:
     @cached_property
     def election(self) -> Election:
         """The election as the installed speakers hold it."""
-        return Election(self.view, self.sharers)
+        return Election(self.view, self.sharers, self.snapshot.bgp)
 
     @cached_property
     def rules(self) -> Rules:

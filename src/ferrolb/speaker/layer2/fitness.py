@@ -169,7 +169,8 @@ class FitnessReporter:
         self._has_kubelet = self._has_kubelet or await self._find_kubelet()
         if not is_at_rest or self._is_decisive(Awaited.PODS):
             self._pods = await self._way_to_pods()
-        is_ready = node is not None and node.is_ready
+        # after a reboot, the conditions from before it would pass for a restart of the plugin
+        is_ready = node is not None and node.is_ready and node.plugin_stopped_at is None
         reporter.on_health(
             is_node_ready=is_ready, proxy=proxy, pods=self._pods, now=self._shared.now()
         )

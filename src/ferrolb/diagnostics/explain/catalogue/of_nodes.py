@@ -32,6 +32,15 @@ NETWORK_UNAVAILABLE = Entry(
     remedy="Repair the CNI plugin.",
 )
 
+PLUGIN_RESTARTING = Entry(
+    "networkPluginRestarting",
+    Severity.WARNING,
+    (Kind.NODE,),
+    "the network plugin is restarting, so new routes are left to other nodes",
+    meaning="[calico-node restarts](failover.md#when-calico-restarts) on the node.",
+    remedy="Wait for the new calico-node Pod.",
+)
+
 _SELECTORS: Final = "the nodeSelectors of {ref.kind} {ref.name:q} do not match"
 
 _BY_HAND: Final = ByHand("correct the nodeSelectors")

@@ -9,7 +9,8 @@ slices of known Services would save little, and cost a list for each new Service
 from __future__ import annotations
 
 import sys
-from datetime import datetime
+from contextlib import suppress
+from datetime import UTC, datetime
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
@@ -52,6 +53,14 @@ class _Condition(msgspec.Struct, frozen=True, gc=False):
 
 # Nodes
 
+PLUGIN_RESTART_S: Final = 60.0
+"""How long `CalicoIsDown` is taken for a restart, during which the kernel goes on forwarding."""
+
+
+class _NodeCondition(_Condition, frozen=True, gc=False):
+    reason: str | None = None
+    lastTransitionTime: str | None = None
+
 
 class _NodeAddress(msgspec.Struct, frozen=True, gc=False):
     type: str = ""
@@ -59,7 +68,7 @@ class _NodeAddress(msgspec.Struct, frozen=True, gc=False):
 
 
 class _NodeStatus(msgspec.Struct, frozen=True, gc=False):
-    conditions: tuple[_Condition, ...] | None = None
+    conditions: tuple[_NodeCondition, ...] | None = None
     addresses: tuple[_NodeAddress, ...] | None = None
 
 
@@ -120,6 +129,18 @@ class NodeObject(msgspec.Struct, frozen=True, gc=False):
     unknown_annotations: tuple[str, ...] = ()
     """Names of the Node's annotations that look like ours, but have no effect on a Node."""
     internal_ips: tuple[str, ...] = ()
+    plugin_stopped_at: datetime | None = None
+    """When calico-node set `NetworkUnavailable` as it stopped, by the node's clock."""
+
+    def plugin_restart_left_s(self, now: datetime) -> float:
+        """Return for how much longer the network plugin counts as restarting; 0 if it does not.
+
+        A node that is cordoned or not ready is more likely shutting down.
+        """
+        if self.plugin_stopped_at is None or self.is_cordoned or not self.is_ready:
+            return 0.0
+        age_s = max((now - self.plugin_stopped_at).total_seconds(), 0.0)
+        return max(PLUGIN_RESTART_S - age_s, 0.0)
 
 
 _node_decoder: Final = msgspec.json.Decoder(_NodeWire)
@@ -148,13 +169,30 @@ def decode_node(data: bytes | msgspec.Raw) -> NodeObject:
         is_cordoned=bool(wire.spec and wire.spec.unschedulable),
         has_control_plane_taint=bool(wire.spec and _CONTROL_PLANE in (wire.spec.taints or ())),
         unknown_annotations=unknown_annotations(data, _NodeAnnotations.__struct_encode_fields__),
+        plugin_stopped_at=_plugin_stopped_at(conditions or ()),
     )
 
 
+def _plugin_stopped_at(conditions: Iterable[_NodeCondition]) -> datetime | None:
+    for condition in conditions:
+        stated = (condition.type, condition.status, condition.reason)
+        if stated == ("NetworkUnavailable", "True", "CalicoIsDown"):
+            with suppress(ValueError, OverflowError):
+                return datetime.fromisoformat(condition.lastTransitionTime or "").astimezone(UTC)
+    return None
+
+
 def node_from(
-    obj: NodeObject, *, labels: Iterable[str] | None = None, with_readiness: bool = True
+    obj: NodeObject,
+    *,
+    labels: Iterable[str] | None = None,
+    with_readiness: bool = True,
+    now: datetime | None = None,
 ) -> Node:
-    """Convert an API Node to a `model.Node`; with `labels`, keep only those label keys."""
+    """Convert an API Node to a `model.Node`; with `labels`, keep only those label keys.
+
+    Without `now`, a restart of the network plugin cannot be told from its failure.
+    """
     own = obj.metadata.labels or {}
     return Node(
         name=NodeName(obj.metadata.name),
@@ -163,6 +201,7 @@ def node_from(
         is_ready=obj.is_ready or not with_readiness,
         is_in_maintenance=is_maintenance(obj.metadata.maintenance) is True,
         internal_ips=obj.internal_ips,
+        is_plugin_restarting=now is not None and obj.plugin_restart_left_s(now) > 0,
     )
 
 

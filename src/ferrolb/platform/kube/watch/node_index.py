@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from ferrolb.model import EXCLUDE_LABEL, NodeName
+from ferrolb.platform import clock
 from ferrolb.platform.kube.decoding.speaker_objects import node_from
 
 if TYPE_CHECKING:
@@ -27,7 +30,8 @@ class NodeIndex:
     ) -> None:
         """Create an index that subscribes to the cache of Nodes.
 
-        Without `with_readiness`, every Node counts as ready.
+        Without `with_readiness`, every Node counts as ready. `on_change` is also called when a
+        network plugin's time to restart is over, which no watch reports.
         """
         self._cache = cache
         self._on_change = on_change
@@ -36,6 +40,9 @@ class NodeIndex:
         self._nodes: dict[NodeName, Node] = {}
         self.changed: set[NodeName] = set()
         """The Nodes that have come, gone or changed since `nodes` was last called."""
+        # Counted from the first sight, so a wrong clock or a renewed condition cannot extend it.
+        self._plugin_deadlines: dict[NodeName, float] = {}
+        self._timer = clock.Timer(self._end_plugin_restarts)
         cache.subscribe(self._follow)
 
     def nodes(self, labels: frozenset[str]) -> dict[NodeName, Node]:
@@ -58,10 +65,30 @@ class NodeIndex:
                 return
             if node is None:
                 del self._nodes[name]
+                self._plugin_deadlines.pop(name, None)
             else:
                 self._nodes[name] = node
             self.changed.add(name)
         self._on_change()
 
     def _reduce(self, obj: NodeObject) -> Node:
-        return node_from(obj, labels=self._labels, with_readiness=self._with_readiness)
+        node = node_from(obj, labels=self._labels, with_readiness=self._with_readiness)
+        if obj.plugin_stopped_at is None:
+            self._plugin_deadlines.pop(node.name, None)
+            return node
+        deadline = clock.now() + obj.plugin_restart_left_s(datetime.now(UTC))
+        deadline = min(deadline, self._plugin_deadlines.get(node.name, deadline))
+        self._plugin_deadlines[node.name] = deadline
+        if deadline <= clock.now():
+            return node
+        self._timer.set_no_later_than(deadline)
+        return replace(node, is_plugin_restarting=True)
+
+    def _end_plugin_restarts(self) -> None:
+        for name, deadline in self._plugin_deadlines.items():
+            if deadline > clock.now():
+                self._timer.set_no_later_than(deadline)
+            elif self._nodes[name].is_plugin_restarting:
+                self._nodes[name] = replace(self._nodes[name], is_plugin_restarting=False)
+                self.changed.add(name)
+                self._on_change()

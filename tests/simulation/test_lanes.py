@@ -242,6 +242,21 @@ class TestAnOwnerWithoutASpeaker:
         world.run(5.5)
         assert world.deserted == {owner.name}
 
+    @pytest.mark.parametrize(("nodes", "pods"), [(2, 1), (2, 2), (3, 3)])
+    @pytest.mark.parametrize("cut_s", [1, 3, 12])
+    def test_keeps_it_if_its_probers_are_cut_off(self, seed, nodes, pods, cut_s):
+        world, _, owner = settled(seed, nodes, pods=pods)
+        probers = [node for node in world.nodes.values() if node is not owner]
+        world.stop(owner.name)
+        world.run(2)
+        for prober in probers:
+            prober.faults.add("no-vlan")
+        world.run(cut_s)
+        for prober in probers:
+            prober.faults.clear()
+        world.run(10)
+        assert not world.deserted
+
     def test_keeps_it_while_one_prober_gets_through(self, seed):
         world, app, owner = settled(seed, 3)
         app.refused = {app.homes[0]}

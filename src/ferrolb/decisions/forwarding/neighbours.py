@@ -28,6 +28,8 @@ class Neighbour(NamedTuple):
 
     source: IPAddress
     """This node's address there."""
+    address: IPAddress
+    """The other node's address there."""
     interface: NodeInterface
     """The other node's interface there."""
     all_interfaces: Sequence[NodeInterface]
@@ -75,15 +77,21 @@ class Neighbours:
         sources = [address.ip for address in own.addresses if address.version == entrance.version]
         found = {}
         for name, peer in self._ctx.peers.items():
-            matches = (
-                Neighbour(source, other, peer.interfaces)
-                for other in peer.interfaces
-                for source in sources
-                if other.address_beside(source) not in (None, source)
-            )
-            if neighbour := next(matches, None):
+            if neighbour := _on_same_subnet(sources, peer.interfaces):
                 found[name] = neighbour
         return found
+
+
+def _on_same_subnet(
+    sources: Sequence[IPAddress], interfaces: Sequence[NodeInterface]
+) -> Neighbour | None:
+    """Return the first of another node's interfaces that shares a subnet with a source."""
+    for interface in interfaces:
+        for source in sources:
+            address = interface.address_beside(source)
+            if address is not None and address != source:
+                return Neighbour(source, address, interface, interfaces)
+    return None
 
 
 def _is_control(node: NodeName, target: Target) -> bool:

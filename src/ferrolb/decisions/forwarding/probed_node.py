@@ -19,7 +19,7 @@ from ferrolb.decisions.forwarding.trials import PROOF, SILENT
 from ferrolb.model import AddressRanges, FaultCause, ProbeOutcome
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from ferrolb.decisions.forwarding.context import Context
     from ferrolb.decisions.forwarding.jobs import Syn
@@ -171,16 +171,23 @@ class ProbedNode:
             served=AddressRanges.exactly(target.ip for target in self._served()),
         )
 
-    def is_deserted(self) -> bool:
-        """Return whether the node has no speaker, and a lane that worked fails for all probers."""
+    def unattended_entrances(self) -> list[Entrance]:
+        """Return where probes have passed through the node, if it has no speaker now."""
+        if self._has_speaker:
+            return []
+        return [sample.lane.entrance for sample, trial in self._trials() if trial.has_passed]
+
+    def is_deserted(self, connected_since: Callable[[str], float]) -> bool:
+        """Return whether the node has no speaker, and a lane that worked fails for all probers.
+
+        Failures count only since this node has been connected on the lane's interface.
+        """
         if self._has_speaker:
             return False
         lapsed = {
             lane
             for lane, sample in self.samples.items()
-            for since in (sample.silent_since, sample.uncleared_since)
-            if since > self._absent_since - RECENT_S
-            and sample.probed_at + ROUND_S >= max(since, self._absent_since) + UNSERVED_S
+            if self._has_lapsed(sample, connected_since(lane.entrance.interface))
         }
         if not lapsed:
             return False
@@ -202,6 +209,14 @@ class ProbedNode:
                 yield pool, ProbeOutcome.LOSSY if is_answering else ProbeOutcome.SILENT
             elif is_answering and not trials:
                 yield pool, ProbeOutcome.INCOMPLETE
+
+    def _has_lapsed(self, sample: Sample, connected_since: float) -> bool:
+        """Return whether a lane that worked recently has failed for `UNSERVED_S`."""
+        beginnings = (sample.silent_since, sample.uncleared_since)
+        recent = (since for since in beginnings if since > self._absent_since - RECENT_S)
+        failing_since = min(recent, default=inf)
+        counts_since = max(failing_since, self._absent_since, connected_since)
+        return sample.probed_at + ROUND_S >= counts_since + UNSERVED_S
 
     def _results_for_each_address(self) -> ProbeResults:
         """Return results for a speaker of 0.7, which would take a sample for all addresses."""

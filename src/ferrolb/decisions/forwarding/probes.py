@@ -55,6 +55,7 @@ class Probes:
         self._singles: list[tuple[ProbedNode, Batch]] = []
         self._round: dict[Trial, tuple[Sample, Batch]] = {}
         self._sent_at: deque[float] = deque()
+        self._passed_on: set[str] = set()  # the interfaces where a probe of the last round passed
         self.results: frozenset[ProbeResults] = frozenset()
 
     def plan(self) -> None:
@@ -93,15 +94,18 @@ class Probes:
             if node not in before:
                 node.resume()
             node.begin_round()
+            self._seek_witnesses(node)
         self.results = frozenset(filter(None, map(ProbedNode.results, self._active)))
         self._fill_round()
         return [syn for _, batch in self._round.values() for syn in batch.syns]
 
     def end_round(self, replies: Iterator[Reply]) -> None:
         """Consume the replies to the probes that `begin_round` has returned."""
+        self._passed_on = set()
         for trial, (sample, batch) in self._round.items():
             own = [*islice(replies, len(batch.syns))]
             if Reply.PASSED in own:
+                self._passed_on.add(trial.target.interface)
                 self._segments.on_heard(trial.target.interface)
             elif trial.is_answering:
                 self._segments.on_doubt(trial.target.interface)
@@ -110,12 +114,19 @@ class Probes:
 
     def deserted(self) -> list[NodeName]:
         """Return the nodes that keep addresses without a speaker, but no longer serve."""
-        return [node.name for node in self._active if node.is_deserted()]
+        connected_since = self._segments.connected_since
+        return [node.name for node in self._active if node.is_deserted(connected_since)]
 
     def by_pool(self) -> dict[tuple[NodeName, PoolName], ProbeOutcome]:
         """Return what each pool's probes show about each probed node."""
         nodes = self._current.values()
         return {(node.name, pool): outcome for node in nodes for pool, outcome in node.by_pool()}
+
+    def _seek_witnesses(self, node: ProbedNode) -> None:
+        """Check that this node is connected, where failed probes would end a restart grace."""
+        for entrance in node.unattended_entrances():
+            if entrance.interface not in self._passed_on:
+                self._segments.seek_witness(entrance.interface, node.entrances[entrance].address)
 
     def _absent(self) -> list[ProbedNode]:
         return [node for node in self._former.values() if node.name not in self._ctx.peers]

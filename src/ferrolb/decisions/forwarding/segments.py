@@ -12,7 +12,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.decisions.election import SegmentHost
-from ferrolb.decisions.forwarding.jobs import HostQuery
+from ferrolb.decisions.forwarding.jobs import ROUND_S, HostQuery
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -36,6 +36,12 @@ CONTROLS: Final = 3
 
 MAX_HOSTS: Final = 5
 
+BREAK_S: Final = 2.5 * ROUND_S
+"""If nothing answers on an interface for so long, this node may have been cut off meanwhile.
+
+One round without an answer is taken for a lost packet.
+"""
+
 
 class Segments:
     """Asks known hosts by ARP or NDP, for this node and as the control of others."""
@@ -47,6 +53,7 @@ class Segments:
         self._hosts_of = hosts_of
         self._budget = budget
         self._heard_at: dict[str, float] = {}
+        self._connected_since: dict[str, float] = {}
         self._best: dict[str, IPAddress] = {}  # the last host that has answered any node
         self._misses: dict[str, int] = {}
         self._wanted: set[SegmentHost] = set()
@@ -60,7 +67,8 @@ class Segments:
         """Follow a change of the addresses or interfaces."""
         own = (each for each in self._ctx.targets.values() if each.admits(self._ctx.node))
         self.serving = {each.interface: each.ip for each in own if each.interface}
-        for known in (self._heard_at, self._best, self._misses, self.missed):
+        tables = (self._heard_at, self._connected_since, self._best, self._misses, self.missed)
+        for known in tables:
             for name in known.keys() - self._ctx.interfaces.keys():
                 del known[name]
         for name in [name for name in self.missed if not self._hosts(name)]:
@@ -85,9 +93,21 @@ class Segments:
 
     def on_heard(self, name: str) -> None:
         """Note that some host has answered through an interface."""
+        asked_at = self._ctx.now - ROUND_S
+        self._connected_since[name] = min(self.connected_since(name), asked_at)
         self._heard_at[name], self._misses[name] = self._ctx.now, 0
         self.missed.pop(name, None)
         self.cut_off.discard(name)
+
+    def connected_since(self, name: str) -> float:
+        """Return since when hosts have answered on an interface without a break, or infinity."""
+        if self._ctx.now > self._heard_at.get(name, -inf) + BREAK_S:
+            return inf
+        return self._connected_since[name]
+
+    def seek_witness(self, name: str, node: IPAddress) -> None:
+        """Ask a node's kernel and one other host, to show that this node is connected."""
+        self._ctx.jobs.start(("witness", name), self._ask_witnesses(name, node))
 
     def on_doubt(self, name: str) -> None:
         """Ask more often for a while, if the interface has worked before."""
@@ -104,6 +124,12 @@ class Segments:
         yield from self._ask(name, count=1)
         if self._misses.get(name):
             self.on_doubt(name)
+
+    def _ask_witnesses(self, name: str, node: IPAddress) -> Job:
+        others = [ip for ip in self._hosts(name) if ip != node]
+        answers = yield self._within_budget(name, [node, *others[:1]])
+        if any(answers):
+            self.on_heard(name)
 
     def _search(self, name: str) -> Job:
         heard_at = self._heard_at.get(name)

@@ -35,6 +35,26 @@ def test_it_stays_if_the_port_that_fails_is_that_of_the_successor():
     assert (world.moves, world.answers(ip)) == ([], {owner.name})
 
 
+def test_it_stays_if_the_successor_loses_its_only_port():
+    world, ip, (owner, other) = started(nodes=2)
+    world.strike(owner, "stopped")
+    world.run(2)
+    world.strike(other, "cut", 5.0)
+    world.run(10)
+    assert (world.moves, world.answers(ip)) == ([], {owner.name})
+
+
+@pytest.mark.parametrize("cut_s", [0.0, 5.0])
+@pytest.mark.parametrize("setup", [{"has_second_card": True}, {}], ids=str)
+def test_it_leaves_an_owner_without_rules_once_the_successor_is_connected(setup, cut_s):
+    world, ip, (owner, other) = started(nodes=2, **setup)
+    world.strike(owner, "stopped")
+    world.run(2)
+    world.strike(owner, "no_rules")
+    world.strike(other, "cut", cut_s)
+    assert cut_s + 2.5 < time_to_move(world, ip, within_s=cut_s + 6) < cut_s + 6
+
+
 def test_it_does_not_return_to_a_port_that_does_not_forward_yet():
     world, ip, (owner, other) = started(nodes=2, has_second_card=True)
     world.strike(owner, "no_carrier", 2.0)

@@ -23,7 +23,6 @@ _PROGRAMS: Final[dict[str, tuple[str, str]]] = {
     ),
     "envtest": ("ferrolb.cli.envtest", "Run a real Kubernetes API server for tests."),
     "lab": ("ferrolb.cli.lab", "Run a cluster's network on this machine."),
-    "bgp": ("ferrolb.cli.bgp", "Show the BGP sessions of the speaker on this node."),
     "demo": ("ferrolb.cli.demo", "Run a demo cluster with a failover."),
 }
 """Non-diagnostic subcommands: the module with each click `command`, and its line in the help."""
@@ -34,6 +33,7 @@ _QUESTIONS: Final[dict[str, tuple[str, str]]] = {
     "status": ("ferrolb.cli.status", "Show what is wrong now, and what is nearly full."),
     "preflight": ("ferrolb.cli.preflight", "Find problems in the cluster and its network."),
     "ui": ("ferrolb.cli.ui", "Show problems, pools, nodes and moves on a web page."),
+    "bgp": ("ferrolb.cli.bgp", "Show the BGP sessions of the speaker on this node."),
     "gather": ("ferrolb.cli.gather", "Save objects and logs for a bug report, without secrets."),
     "reservations": ("ferrolb.cli.reservations", "Print patches that keep today's addresses."),
     "migrate": ("ferrolb.cli.migrate", "Prepare the switch from MetalLB, and the way back."),
@@ -41,6 +41,8 @@ _QUESTIONS: Final[dict[str, tuple[str, str]]] = {
 """Diagnostic commands: the module that holds each click command, and its line in the help."""
 
 _COMMANDS: Final = _QUESTIONS | _PROGRAMS
+
+_LINUX_ONLY: Final = frozenset({*_PROGRAMS, "bgp"})
 
 
 def _is_installed(program: str) -> bool:
@@ -58,7 +60,7 @@ def _only_on_linux(program: str) -> click.Command:
         program,
         context_settings={"ignore_unknown_options": True, "allow_extra_args": True},
         callback=refuse,
-        help=_PROGRAMS[program][1],
+        help=_COMMANDS[program][1],
         add_help_option=False,
     )
 
@@ -74,7 +76,7 @@ class _Group(click.Group):
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in _COMMANDS or not _is_installed(cmd_name):
             return super().get_command(ctx, cmd_name)
-        if cmd_name in _PROGRAMS and sys.platform != "linux":
+        if cmd_name in _LINUX_ONLY and sys.platform != "linux":
             return _only_on_linux(cmd_name)
         command = importlib.import_module(_COMMANDS[cmd_name][0]).command
         return command if isinstance(command, click.Command) else None
@@ -106,6 +108,8 @@ class _Group(click.Group):
     context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
     epilog="""\b
 Examples:
+  ferrolb status                                 see what is wrong in the cluster
+  ferrolb explain service shop/web               see why a Service works or not
   ferrolb demo                                   see what it does, in under a minute
   ferrolb devserver --write-kubeconfig kc        a cluster to try things on
   ferrolb controller --kubeconfig kc             give addresses there

@@ -47,7 +47,9 @@ go to the folder of --results instead, and no page is written unless it is named
     help="Measure only this, also if it has results; may be repeated.",
 )
 @click.option(
-    "--runs", type=click.IntRange(1), help="Of `speakers` and `bgp` (default 3), or `trouble` (5)."
+    "--runs",
+    type=click.IntRange(1),
+    help="Of `speakers`, `bgp` and `rest` (default 3), or `trouble` (5).",
 )
 @click.option(
     "--row",
@@ -130,7 +132,7 @@ def main(  # noqa: PLR0913 - one for each option
     if page and done:
         text = trouble_table.with_table(to_page(done, missing, sizes), Results(PUBLISHED))
         page.write_text(text, encoding="utf-8")
-    click.echo(to_table(done, sizes))
+    click.echo(to_table(done, sizes, cases or CASES))
     sys.exit(bool(missing))
 
 

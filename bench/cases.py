@@ -50,7 +50,7 @@ CASES: Final = {
     "replies": Case(replies.measure, by_turns=False),
     "controller": Case(controller.measure),
     "reservations": Case(reservations.measure, by_turns=False),
-    "rest": Case(rest.measure),
+    "rest": Case(rest.measure, is_repeated=True),
     "large": Case(large.measure_changes, by_turns=False),
     "pods": Case(pods.measure, by_turns=False),
 }

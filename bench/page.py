@@ -1,18 +1,22 @@
 """Fills the template `page.md` with the results and the sizes."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from statistics import median
 from typing import Final
 
+from bench.baseline import BASELINE
 from bench.cases import Step
 from bench.machine import machine, python
-from bench.rows import SECTIONS, Row
+from bench.rows import HEADLINES, SECTIONS, Row
 from bench.saved import Done
 from bench.trial import Product, Sizes
 
 _TEMPLATE: Final = Path(__file__).with_name("page.md")
+
+_NOISE_RATIO: Final = 1.2
+"""Single samples that differ by no more than this factor show no winner."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,34 +33,69 @@ class _Line:
         return median(self.ours) / median(self.theirs) if is_defined else None
 
     @property
+    def is_measured(self) -> bool:
+        return bool(self.ours or self.theirs)
+
+    @property
+    def winner(self) -> Product | None:
+        """None unless the samples show a difference."""
+        if self.row.is_control or not (self.ours and self.theirs):
+            return None
+        if _is_clearly_less(self.ours, self.theirs):
+            return Product.FERROLB
+        if _is_clearly_less(self.theirs, self.ours):
+            return Product.METALLB
+        return None
+
+    @property
     def is_met(self) -> bool | None:
         """None without a goal, or without the figures to judge it."""
         if self.row.max_value is not None and self.ours:
-            return median(self.ours) <= self.row.max_value
+            judged = max(self.ours) if self.row.judges_worst else median(self.ours)
+            return judged <= self.row.max_value
         if self.row.max_ratio is not None and self.ours and self.theirs:
             return median(self.ours) <= self.row.max_ratio * median(self.theirs)
         return None
 
-    def cells(self) -> list[str]:
-        row, goal = self.row, ""
-        ratio = "" if self.ratio is None else _number(self.ratio, digits=2)
-        if self.ratio and self.ratio > 1 and ratio != "1":
-            ratio = f"**{ratio}**"
-        if self.is_met is not None:
-            limit = (
-                f"{row.max_ratio:g}" if row.max_ratio else f"{row.max_value:g} {row.unit}".strip()
-            )
-            goal = f"{limit}: {'met' if self.is_met else '**missed**'}"
-        return [row.label, _cell(self.ours, row.unit), _cell(self.theirs, row.unit), ratio, goal]
+    def comparison(self) -> list[str]:
+        """Return the cells for both products, the ratio and the winner."""
+        return [
+            _cell(self.ours, self.row.unit) or "not measured",
+            _cell(self.theirs, self.row.unit),
+            "" if self.ratio is None else _number(self.ratio, digits=2),
+            self.winner or "",
+        ]
+
+    def goal(self) -> str:
+        if self.is_met is None:
+            return ""
+        row = self.row
+        limit = f"{row.max_ratio:g}" if row.max_ratio else f"{row.max_value:g} {row.unit}".strip()
+        return f"{limit}: {'met' if self.is_met else '**missed**'}"
 
 
-def to_table(done: Mapping[Step, Done], sizes: Sizes) -> str:
-    """Return the table of all rows that have a value."""
-    table = ["| less is better | FerroLB | MetalLB | ratio | goal |", "|---|---|---|---|---|"]
+def to_table(done: Mapping[Step, Done], sizes: Sizes, cases: Collection[str]) -> str:
+    """Return the table of all rows of these cases."""
+    table = [
+        "| less is better | FerroLB | MetalLB | ratio | winner | goal |",
+        "|---|---|---|---|---|---|",
+    ]
     for case, (title, _) in SECTIONS.items():
-        if lines := list(_lines(done, case)):
-            table.append(f"| **{title.format_map(asdict(sizes))}** | | | | |")
-            table += (f"| {' | '.join(line.cells())} |" for line in lines)
+        if case in cases:
+            table.append(f"| **{title.format_map(asdict(sizes))}** | | | | | |")
+            table += (
+                _table_row(line.row.label, *line.comparison(), line.goal())
+                for line in _lines(done, case)
+            )
+    return "\n".join(table)
+
+
+def _headlines(done: Mapping[Step, Done], sizes: Sizes) -> str:
+    table = ["| less is better | FerroLB | MetalLB | ratio | winner |", "|---|---|---|---|---|"]
+    for (case, figure), label in HEADLINES.items():
+        [line] = (line for line in _lines(done, case) if line.row.figure == figure)
+        if line.is_measured:
+            table.append(_table_row(label.format_map(asdict(sizes)), *line.comparison()))
     return "\n".join(table)
 
 
@@ -70,7 +109,9 @@ def to_page(done: Mapping[Step, Done], missing: Sequence[Step], sizes: Sizes) ->
     results = done.values()
     took_s = sum(result.took_s for result in results)
     return _TEMPLATE.read_text(encoding="utf-8").format(
-        table="\n\n".join(filter(None, [to_table(done, sizes), reasons, lacking])),
+        headlines=_headlines(done, sizes),
+        baseline=BASELINE,
+        table="\n\n".join(filter(None, [to_table(done, sizes, SECTIONS), reasons, lacking])),
         date=min(result.date for result in results),
         commit=" and ".join(sorted({result.commit for result in results})),
         minutes=took_s / 60,
@@ -88,8 +129,18 @@ def _lines(done: Mapping[Step, Done], case: str) -> Iterator[_Line]:
             values.setdefault((product, figure), []).append(value)
     for row in SECTIONS[case].rows:
         ours, theirs = (values.get((product, row.figure), []) for product in Product)
-        if ours or theirs:
-            yield _Line(row, ours, theirs)
+        yield _Line(row, ours, theirs)
+
+
+def _is_clearly_less(values: Sequence[float], others: Sequence[float]) -> bool:
+    if max(values) >= min(others):
+        return False
+    is_repeated = len(values) > 1 and len(others) > 1
+    return is_repeated or median(others) > _NOISE_RATIO * median(values)
+
+
+def _table_row(*cells: str) -> str:
+    return f"| {' | '.join(cells)} |"
 
 
 def _cell(values: Sequence[float], unit: str) -> str:

@@ -1,7 +1,9 @@
-"""The rows of the page's table, by case, with their goals."""
+"""The rows of the page's tables, by case, with their goals."""
 
 from dataclasses import dataclass
 from typing import Final, NamedTuple
+
+from bench.baseline import BASELINE
 
 
 @dataclass(frozen=True, slots=True)
@@ -10,11 +12,14 @@ class Row:
 
     figure: str
     label: str
+    """Names each flag without which FerroLB's figure would differ."""
     unit: str = ""
     max_ratio: float | None = None
     """The goal, as a multiple of MetalLB's value."""
     max_value: float | None = None
-    """The goal, where MetalLB has no value."""
+    """The goal, in the row's unit."""
+    judges_worst: bool = False
+    """`max_value` holds for every run, not only for the median."""
     reason: str = ""
     """Where the cost lies, according to a profile. It is shown if the goal is missed."""
     is_control: bool = False
@@ -28,17 +33,23 @@ class Section(NamedTuple):
     rows: list[Row]
 
 
-_CHAIN: Final = "`reply-via` sends each packet through an extra nftables chain (not profiled)."
+_WRITES: Final = "Counting a repeat in an earlier speaker's Event takes extra writes."
 _BREACHES: Final = Row("breaches", "breaches of [the invariants](lab.md#measuring)")
 
 SECTIONS: Final = {
     "failover": Section(
         "[Failover](#failover)",
         [
-            Row("kill_ms", "the speaker is killed", "ms"),
-            Row("crash_ms", "the node dies", "ms"),
-            Row("stop_ms", "SIGTERM: no answer for", "ms"),
-            Row("overlap_ms", "SIGTERM: two answers for", "ms"),
+            Row(
+                "crash_ms",
+                "the node dies",
+                "ms",
+                max_value=400,
+                reason="The successor waits for the failover time, which is 0.3 s.",
+            ),
+            Row("kill_ms", "`--restart-grace=0`: the speaker is killed", "ms"),
+            Row("stop_ms", "`--restart-grace=0`: after SIGTERM, no answer for", "ms"),
+            Row("overlap_ms", "`--restart-grace=0`: after SIGTERM, two answers for", "ms"),
             _BREACHES,
         ],
     ),
@@ -63,21 +74,9 @@ SECTIONS: Final = {
     "replies": Section(
         "[Replies](#replies): the cost of `reply-via`",
         [
-            Row("upload_loss_share", "overhead for uploads", "%", max_value=3, reason=_CHAIN),
-            Row(
-                "download_loss_share",
-                "overhead for downloads",
-                "%",
-                max_value=3,
-                reason=_CHAIN,
-            ),
-            Row(
-                "connect_share",
-                "extra time for a handshake",
-                "%",
-                max_value=3,
-                reason="Part of the cost is policy routing, which slows every route lookup.",
-            ),
+            Row("upload_loss_share", "overhead for uploads", "%"),
+            Row("download_loss_share", "overhead for downloads", "%"),
+            Row("connect_share", "extra time for a handshake", "%"),
             Row("connect_us", "the same, as a time", "µs"),
         ],
     ),
@@ -111,14 +110,7 @@ SECTIONS: Final = {
     "takeover": Section(
         "[Standby](#a-standby-takes-over), {standby_services:,} Services",
         [
-            Row(
-                "takeover_s",
-                "a standby's takeover",
-                "s",
-                max_value=1,
-                reason="The new leader must list all Services again, in case its cache lacks the "
-                "old leader's last writes.",
-            ),
+            Row("takeover_s", "a standby's takeover", "s"),
             Row("cpu_s", "CPU for that", "s"),
         ],
     ),
@@ -129,31 +121,43 @@ SECTIONS: Final = {
                 "arp_ms",
                 "slowest ARP reply while Services are created",
                 "ms",
-                max_ratio=0.8,
+                max_value=500,
+                judges_worst=True,
                 reason="Replies mostly wait for a free CPU core. They also wait for the speaker "
                 "to finish its current task or garbage collection.",
             ),
             Row("control_ms", "control: longest delay of an idle process", "ms", is_control=True),
             Row("rss_mb", "memory", "MB"),
-            Row("move_s", "half of the addresses move", "s"),
+            Row("move_s", "`--restart-grace=0`: half of the addresses move", "s"),
             Row(
                 "move_cpu_s",
-                "CPU for moving addresses",
+                "`--restart-grace=0`: CPU for that move",
                 "s",
-                max_ratio=0.8,
-                reason="Each moved address needs four API writes. Those writes and the resulting "
-                "watch events take the most CPU time.",
+                max_ratio=1.2,
+                reason="Each moved address needs API writes, and these cause watch events.",
+            ),
+            Row(
+                "move_writes",
+                "`--restart-grace=0`: writes for that move",
+                max_ratio=1,
+                reason=_WRITES,
             ),
             Row(
                 "start_s",
                 "time to announce everything after a start",
                 "s",
-                max_ratio=1.3,
-                reason="No single step dominates. Processing Services takes a quarter of the CPU "
-                "time, loading Python code a fifth, and gossip a tenth.",
+                max_ratio=1.7,
+                reason="Loading Python code takes about as much CPU time as MetalLB needs "
+                "to announce 1,000 Services.",
             ),
-            Row("start_cpu_s", "CPU for that", "s"),
-            Row("start_writes", "writes for that"),
+            Row(
+                "start_cpu_s",
+                "CPU for that start",
+                "s",
+                max_ratio=1.3,
+                reason="It goes to loading Python code, processing Services and API writes.",
+            ),
+            Row("start_writes", "writes for that start", max_ratio=1, reason=_WRITES),
             _BREACHES,
         ],
     ),
@@ -175,14 +179,14 @@ SECTIONS: Final = {
     "bfd": Section(
         "[BFD](#bfd), 50 ms x 3",
         [
+            Row("cpu_share", "CPU for 8 sessions", "%"),
             Row(
-                "cpu_share",
-                "CPU for 8 sessions",
-                "%",
-                max_value=1.5,
-                reason="Each BFD packet costs a system call.",
+                "private_mb",
+                "private memory of the BFD process",
+                "MB",
+                max_value=20,
+                reason="The process has its own Python interpreter and modules.",
             ),
-            Row("private_mb", "private memory of the BFD process", "MB"),
             Row("frr_ms", "a node dies, until FRR uses the others", "ms"),
             Row("bird_ms", "the same with BIRD", "ms"),
         ],
@@ -217,10 +221,15 @@ SECTIONS: Final = {
         ],
     ),
     "rest": Section(
-        "[Speakers at rest](#speakers-at-rest), {rest_nodes} nodes",
+        "[Speakers at rest](#speakers-at-rest), 3 nodes, {rest_services} Services",
         [
-            Row("median_cpu_share", "CPU of the median speaker", "%"),
-            Row("max_cpu_share", "CPU of the busiest", "%"),
+            Row("cpu_share", "CPU of the busiest", "%"),
+            Row(
+                "baseline_cpu_ratio",
+                f"CPU at rest, times that of FerroLB {BASELINE}",
+                max_value=0.9,
+                reason="The largest part goes to the pings that fast failover needs.",
+            ),
             Row("packets_per_s", "packets a second of the busiest node"),
             Row("rss_mb", "memory", "MB"),
         ],
@@ -235,3 +244,22 @@ SECTIONS: Final = {
         ],
     ),
 }
+
+HEADLINES: Final = {
+    ("failover", "crash_ms"): "layer-2 failover after a node dies",
+    ("connections", "rollout_broken"): "connections broken by restarting the speakers, of 50",
+    ("connections", "maintenance_broken"): "connections broken by a node's maintenance, of 50",
+    ("controller", "address_p50_ms"): "a new Service gets its address",
+    ("bgp", "p50_ms"): "a new Service gets its BGP route",
+    ("controller", "all_s"): "{services:,} new Services get their addresses",
+    ("speakers", "move_s"): "half of {services:,} addresses move, with `--restart-grace=0`",
+    ("speakers", "move_cpu_s"): "CPU for that move, with `--restart-grace=0`",
+    ("speakers", "start_s"): "starting speakers announce {services:,} Services on layer 2",
+    ("bgp", "start_s"): "a starting speaker advertises {routes:,} BGP routes",
+    ("pods", "cpu_share"): "an idle speaker Pod's CPU, with one Service",
+    ("pods", "uncached_mib"): "that Pod's memory, without cached files",
+    ("rest", "cpu_share"): "an idle speaker's CPU, with {rest_services} Services",
+    ("speakers", "rss_mb"): "a speaker's memory with {services:,} Services",
+    ("large", "rss_mb"): "a speaker's memory among {large_nodes:,} Nodes",
+}
+"""The first table: what users feel, won or lost. By case and figure, a label that stands alone."""

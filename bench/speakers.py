@@ -105,14 +105,15 @@ class _Speakers:
         owners = self._owners()
         owned = {node: {ip for ip in owners if owners[ip] == node} for node in self._nodes}
         victim = max(self._nodes, key=lambda node: len(owned[node]))
+        writes_before = self._quiet()
         before = self._usages()
         with self._trial.phase("move"):
             struck = self._stage.judge.fault("kill", victim)
             last = self._await_claims(struck.at, owned[victim], but=victim)
-        self._quiet()
+        writes = self._quiet() - writes_before
         after = self._usages(but=victim)
         cpu_s = max(after[node].cpu_s - before[node].cpu_s for node in after)
-        self._trial.record(move_s=last - struck.at, move_cpu_s=cpu_s)
+        self._trial.record(move_s=last - struck.at, move_cpu_s=cpu_s, move_writes=writes)
         return victim
 
     def start(self, *, killed: NodeName) -> None:

@@ -27,7 +27,7 @@ class Sizes:
     standby_services: int = 10_000
     large_nodes: int = 2_000
     outage_nodes: int = 500
-    rest_nodes: int = 10
+    rest_services: int = 10
     samples: int = 100
     """Of a latency."""
     faults: int = 5
@@ -46,7 +46,6 @@ TINY: Final = Sizes(
     standby_services=20,
     large_nodes=40,
     outage_nodes=40,
-    rest_nodes=3,
     samples=3,
     faults=1,
     repeats=1,

@@ -37,6 +37,18 @@ def usage_of(lab: Lab, host: str, pid: int) -> Usage:
     )
 
 
+def run_time_s(lab: Lab, host: str, pid: int) -> float:
+    """Return the CPU time of a process's living threads; `Usage` is too coarse for an idle one.
+
+    Raises:
+        BenchError: it has ended.
+    """
+    done = lab.exec(host, ["sh", "-c", f"cat /proc/{pid}/task/*/schedstat"])
+    if done.returncode:
+        raise BenchError(f"no figures of process {pid} on {host}: {done.stderr.strip()}")
+    return sum(int(line.split()[0]) for line in done.stdout.splitlines()) / 1e9
+
+
 @dataclass(frozen=True, slots=True)
 class ContainerUsage:
     """Of one container at a moment, as the kubelet reports it to `kubectl top`."""

@@ -14,13 +14,16 @@ CHART: Final = ROOT / "docs" / "images" / "ordinary-trouble.svg"
 
 _TITLE: Final = "Seconds without service after one event"
 _COLOURS: Final = {Product.FERROLB: "#0a5bc4", Product.METALLB: "#bc4c00"}
-_WIDTH, _LEFT, _TOP, _LONGEST_BAR, _ROW, _BAR = 760, 410, 48, 300, 32, 12
+_WIDTH, _LEFT, _TOP, _LONGEST_BAR, _ROW, _BAR = 760, 410, 48, 240, 32, 12
+_ARROW: Final = 300
+"""The length of an outage that did not end: beyond every bar."""
 
 
 def to_chart(results: Results) -> str:
     """Return an SVG of the rows in which either product has a noticeable outage."""
     rows = list(_outages(results))
-    longest_s = max((each.seconds for _, pair in rows for each in pair), default=1.0)
+    ended_s = [each.seconds for _, pair in rows for each in pair if not each.lasts]
+    longest_s = max([TOLERANCE_S, *ended_s])
     height = _TOP + _ROW * len(rows) + 8
     parts = [
         f"<title>{_TITLE}</title>",
@@ -33,8 +36,12 @@ def to_chart(results: Results) -> str:
         top = _TOP + _ROW * number
         parts.append(_text(_LEFT - 10, top + 16, label, 'text-anchor="end"'))
         for place, (product, outage) in enumerate(zip(Product, pair, strict=True)):
-            length = max(1, round(_LONGEST_BAR * outage.seconds / longest_s))
-            parts += _bar(_LEFT, top + _BAR * place, length, product, str(outage))
+            y = top + _BAR * place
+            if outage.lasts:
+                parts += _arrow(y, product, str(outage))
+            else:
+                length = max(1, round(_LONGEST_BAR * outage.seconds / longest_s))
+                parts += _bar(_LEFT, y, length, product, str(outage))
     head = (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{_WIDTH}" height="{height}" '
         f'viewBox="0 0 {_WIDTH} {height}" role="img" fill="#1f2328" '
@@ -55,6 +62,15 @@ def _bar(x: int, y: int, length: int, product: Product, caption: str) -> list[st
     return [
         f'<rect x="{x}" y="{y}" width="{length}" height="{_BAR - 1}" fill="{_COLOURS[product]}"/>',
         _text(x + length + 5, y + 10, caption, 'font-size="12"'),
+    ]
+
+
+def _arrow(y: int, product: Product, caption: str) -> list[str]:
+    shaft = _ARROW - 14
+    outline = f"M{_LEFT} {y}h{shaft}v-4l14 9.5l-14 9.5v-4h-{shaft}z"
+    return [
+        f'<path d="{outline}" fill="{_COLOURS[product]}"/>',
+        _text(_LEFT + _ARROW + 5, y + 10, caption, 'font-size="12"'),
     ]
 
 

@@ -9,7 +9,7 @@ from bench import __main__ as command
 from bench import saved
 from bench.cases import CASES
 from bench.programs import ROOT, BenchError
-from bench.rows import SECTIONS
+from bench.rows import HEADLINES, SECTIONS
 from click.testing import CliRunner
 
 
@@ -47,15 +47,18 @@ def bench(tmp_path, monkeypatch):
     return bench
 
 
-def test_one_table_has_every_row_won_or_lost_and_a_missed_goal_has_its_reason(bench):
+def test_a_short_table_precedes_every_row_and_a_missed_goal_has_its_reason(bench):
     assert bench.run().exit_code == 0
-    page, trouble = bench.page.read_text().split("## Ordinary trouble")
+    first, page, trouble = re.split("## All figures|## Ordinary trouble", bench.page.read_text())
+    assert first.count("\n| ") == 1 + len(HEADLINES) == 16
+    assert "| layer-2 failover after a node dies | 1 ms | 4 ms | 0.25 | FerroLB |" in first
     assert "| `death` |" in trouble
     assert page.count("\n| ") == 1 + sum(1 + len(section.rows) for section in SECTIONS.values())
-    assert "| the node dies | 1 ms | 4 ms | 0.25 |  |" in page
-    assert "| CPU for moving addresses | 6 s (1 to 11) | 4 s | **1.5** | 0.8: **missed** |" in page
-    assert "| a standby's takeover | 1 s |  |  | 1 s: met |" in page
-    assert len(re.findall(r" misses its goal\. \w", page)) == page.count("**missed**") == 4
+    assert "not measured" not in page
+    assert "| the node dies | 1 ms | 4 ms | 0.25 | FerroLB | 400 ms: met |" in page
+    assert "| CPU for that start | 6 s (1 to 11) | 4 s | 1.5 |  | 1.3: **missed** |" in page
+    assert "| a standby's takeover | 1 s |  |  |  |  |" in page
+    assert len(re.findall(r" misses its goal\. \w", page)) == page.count("**missed**") == 6
 
 
 def test_the_page_has_each_heading_that_the_manual_links_to(bench):
@@ -67,10 +70,10 @@ def test_the_page_has_each_heading_that_the_manual_links_to(bench):
 
 
 def test_a_step_that_fails_is_left_out_and_alone_is_repeated(bench):
-    result = bench.run(broken="rest MetalLB")
+    result = bench.run(broken="failover MetalLB")
     assert (result.exit_code, "no lab" in result.output) == (1, True)
-    assert "Not measured: rest-MetalLB-1." in bench.page.read_text()
-    assert (bench.run().exit_code, bench.measured) == (0, ["rest MetalLB"])
+    assert "Not measured: failover-MetalLB-1." in bench.page.read_text()
+    assert (bench.run().exit_code, bench.measured) == (0, ["failover MetalLB"])
     assert "Not measured" not in bench.page.read_text()
 
 

@@ -86,3 +86,8 @@ def test_the_manual_shows_every_row_with_the_published_samples():
     assert "| `death` |" in page
     assert with_table(page, Results(PUBLISHED)) == page
     assert to_chart(Results(PUBLISHED)) == CHART.read_text()
+
+
+def test_only_an_outage_that_does_not_end_is_an_arrow(measure, tmp_path):
+    measure(3 * [harm(lasts=True)])
+    assert to_chart(Results(tmp_path / "trouble.jsonl")).count("<path") == 1

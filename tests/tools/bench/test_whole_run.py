@@ -17,3 +17,4 @@ def test_a_case_fills_each_of_its_rows(case, tmp_path, monkeypatch):
     table = subprocess.check_output(argv, cwd=ROOT, text=True, timeout=120)
     labels = [line.split("|")[1].strip() for line in table.splitlines()[3:]]
     assert labels == [row.label for row in SECTIONS[case].rows]
+    assert "not measured" not in table

@@ -7,7 +7,7 @@ from tests.support.ownership_pairs import EVENTS, ROLES, Case, case_of, faults_o
 from tests.support.ownership_world import ANNOTATIONS, Network, Setup
 from tests.support.repetitions import variants
 
-from ferrolb.decisions.failover import as_successor, speakers, takeovers, watch
+from ferrolb.decisions.failover import owner_macs, speakers, takeovers, watch
 from ferrolb.protocols.arp_ndp import ArpBudget
 from ferrolb.protocols.records import Replica
 
@@ -85,7 +85,7 @@ def a_node_that_is_cut_off_takes_over(patch):
 
 
 def nobody_stands_in(patch):
-    patch.setattr(as_successor, "_shared_segments", lambda *_: [])
+    patch.setattr(owner_macs, "shared_segments", lambda *_: [])
 
 
 def frames_are_not_counted(patch):

@@ -39,20 +39,22 @@ class Context:
     has_api: bool = True
     api_answered_at: float = -inf
     is_plain: bool = False
+    """Whether the election alone decides, as in MetalLB, because some speaker keeps no records."""
     has_reported: bool = False
     """Whether the elections know if this node is ready."""
     has_decided: bool = False
     """Whether this speaker has seen every Service."""
     is_leaving: bool = False
+    """Whether this speaker is about to exit."""
     muted: frozenset[str] = frozenset()
     """The interfaces that must send no ARP or NDP replies or announcements after losing carrier."""
     took_at: dict[NodeName, float] = field(default_factory=dict)
     """When each member has last taken an address."""
     open_ports: set[NodeName] = field(default_factory=set)
-    """The nodes whose `GossipPort` has accepted."""
+    """The nodes ahead in line for an address that have accepted a connection to the gossip port."""
     was_alone: bool = False
     """Whether the gossip has lost all other speakers, and none has sent its records since."""
     claims: dict[NodeName, PeerAnnouncement] = field(default_factory=dict)
-    """Where owners were last heard that have published no interfaces, being outside the gossip."""
+    """The last ARP or NDP frame of each owner outside the gossip, which reveals its MAC address."""
     strangers: set[NodeName] = field(default_factory=set)
-    """Those of these owners whose speaker has answered a unicast probe."""
+    """The owners outside the gossip whose speaker has answered a unicast probe."""

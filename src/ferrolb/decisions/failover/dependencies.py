@@ -33,7 +33,7 @@ class SpeakerPing:
 
 @dataclass(frozen=True, slots=True)
 class GossipPort:
-    """One connection to a node's gossip port, which its kernel accepts also for a hung speaker."""
+    """A request to connect once to a node's gossip port. It accepts even if the speaker hangs."""
 
     node: NodeName
 
@@ -108,7 +108,8 @@ class Dependencies:
 
     def set(self, key: ServiceKey | None, dependencies: Iterable[Dependency]) -> None:
         """Replace the probes and nodes that a Service depends on; start new ones, stop unused."""
-        before, current = self._by_key.pop(key, ()), dict.fromkeys(dependencies)
+        before = self._by_key.pop(key, ())
+        current = dict.fromkeys(dependencies)
         if current:
             self._by_key[key] = current
         for dependency in current:

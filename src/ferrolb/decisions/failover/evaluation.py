@@ -33,7 +33,7 @@ class Evaluation:
     vacant_since: float = inf
 
     def note_vacancy(self) -> float:
-        """Note that the address needs another node; return since when it has without a break."""
+        """Note that the address needs another node, and return when that need began."""
         self.vacant_since = min(self.announcement.vacant_since, self.now)
         return self.vacant_since
 

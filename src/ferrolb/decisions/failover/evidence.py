@@ -20,6 +20,7 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from ferrolb.decisions.failover.dependencies import EchoTarget
+from ferrolb.decisions.failover.speakers import NO_GRACE
 from ferrolb.decisions.failover.watch import Health
 
 if TYPE_CHECKING:
@@ -51,9 +52,11 @@ class Assessment:
     speaker: Presence = Presence.RUNNING
     is_member: bool = True
     kernel: Health = Health.ANSWERING
+    """Whether the node answers at its gossip address."""
     health: Health = Health.ANSWERING
     """The worse of `kernel` and the node's health on the segments that were asked about."""
     grace_end: float = inf
+    """When the node loses its addresses unless its speaker returns; `NO_GRACE` for at once."""
     has_veto: bool = True
     """Whether its speaker can stop a takeover by answering a probe."""
     reason: str = ""
@@ -112,9 +115,13 @@ class Evidence:
         return self._speakers.fails_probes(node)
 
     def has_lost_all(self, owner: NodeName) -> bool:
-        """Return whether the gossip has given up on `owner` and on a third node, and is alone."""
-        is_alone = len(self._speakers.members) <= 1 and not self._speakers.has_ended(owner)
-        return is_alone and len(self._facts.keys() - {owner}) > 1
+        """Return whether this speaker has lost contact with `owner` and all of the other nodes.
+
+        That suggests that this node is cut off. It is False in a cluster of two nodes.
+        """
+        is_alone = len(self._speakers.members) <= 1
+        knew_third_node = len(self._facts.keys() - {owner}) > 1
+        return is_alone and knew_third_node and not self._speakers.has_ended(owner)
 
     def working(self) -> Set[NodeName]:
         """Return the nodes that have a running speaker, and do not count as dead."""
@@ -123,15 +130,21 @@ class Evidence:
     def verdict(
         self, node: NodeName, segments: Iterable[EchoTarget] = (), *, now: float
     ) -> Assessment:
-        """Judge a node, and its addresses on the serving `segments` if its speaker is absent."""
-        speakers, kernel = self._speakers, self._watch.health(EchoTarget(node))
+        """Return whether a node can keep its addresses.
+
+        If its speaker is down, also use the pings on `segments`.
+        """
+        speakers = self._speakers
+        kernel = self._watch.health(EchoTarget(node))
         if node in speakers.running:
             if kernel is Health.ANSWERING:
                 return Assessment(node=node)
             return Assessment(node=node, kernel=kernel, health=kernel, reason=_unreached(node))
-        grace_end, cause = speakers.grace_end(node, now=now), speakers.why_no_grace(node)
+        grace_end = speakers.grace_end(node, now=now)
+        cause = speakers.why_no_grace(node)
         if node in self._facts and self._facts[node].is_shutting_down:
-            grace_end, cause = -inf, "its kubelet has stopped"
+            grace_end = NO_GRACE
+            cause = "its kubelet has stopped"
         health = max((kernel, *map(self._watch.segment_health, segments)))
         presence = self._presence(node, now)
         absence = "is not heard" if presence is Presence.UNHEARD else "has ended"
@@ -155,9 +168,10 @@ class Evidence:
     def with_health(
         self, verdict: Assessment, segments: Iterable[EchoTarget], *, now: float
     ) -> Assessment:
-        """Judge a node again, unless it has lost its addresses whatever its health is."""
-        is_final = verdict.grace_end == -inf
-        return verdict if is_final else self.verdict(verdict.node, segments, now=now)
+        """Update a verdict with the pings on `segments`, unless the node's grace was cut short."""
+        if verdict.grace_end == NO_GRACE:
+            return verdict
+        return self.verdict(verdict.node, segments, now=now)
 
     def _presence(self, node: NodeName, now: float) -> Presence:
         if self._speakers.is_leaving(node, now=now):

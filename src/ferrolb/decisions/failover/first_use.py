@@ -27,6 +27,9 @@ NEIGHBOURS: Final = 3
 A host that answers for all of them is an ARP proxy (RFC 1027), and owns none.
 """
 
+_STRIDE: Final = 21
+"""Scatters the nearby addresses, since one host may own several in a row. It must be odd."""
+
 
 class FirstUse:
     """Checks by ARP or NDP that no host outside the cluster uses a Service's new addresses."""
@@ -47,30 +50,41 @@ class FirstUse:
         self, ev: Evaluation, interfaces: Callable[[IPAddress], Sequence[NodeInterface]]
     ) -> tuple[Occupied, ...]:
         """Probe a Service's new addresses by ARP or NDP; return those that outside hosts use."""
-        for ip in [ip for ip in ev.announcement.addresses if ip in ev.announcement.unchecked]:
+        announcement = ev.announcement
+        for ip in announcement.addresses:
+            if ip not in announcement.unchecked:
+                continue
             targets = [ProbeTarget(interface.name, ip) for interface in interfaces(ip)]
-            is_open = any(self._prober[target].is_pending for target in targets)
-            for target in targets:
-                mac = self._prober[target].answer
-                if mac is None or self._node_at(mac) is not None:
-                    continue
-                nearby = [ProbeTarget(target.interface, other) for other in self._nearby(ip)]
-                ev.dependencies += nearby
-                if any(self._prober[other].is_pending for other in nearby):
-                    is_open = True
-                elif not nearby or any(self._prober[other].answer != mac for other in nearby):
-                    is_sure = (
-                        self._prober[target].answers > 1 and not ev.announcement.may_be_announced
-                    )
-                    ev.foreign_hosts[ip] = ForeignHost(mac, is_replaceable=is_sure)
-                    is_open = True
-                    break
-            if is_open:
-                ev.dependencies += targets
+            if self._check_address(ev, ip, targets):
+                announcement.unchecked.remove(ip)
             else:
-                ev.announcement.unchecked.remove(ip)
+                ev.dependencies += targets
         return tuple(Occupied(ip, host.mac) for ip, host in ev.foreign_hosts.items())
 
+    def _check_address(self, ev: Evaluation, ip: IPAddress, targets: list[ProbeTarget]) -> bool:
+        """Return whether an address is known to be free. Note in `ev` a host that uses it."""
+        is_pending = any(self._prober[target].is_pending for target in targets)
+        for target in targets:
+            result = self._prober[target]
+            mac = result.answer
+            if mac is None or self._node_at(mac) is not None:
+                continue
+            nearby = [ProbeTarget(target.interface, other) for other in self._nearby(ip)]
+            ev.dependencies += nearby
+            if any(self._prober[other].is_pending for other in nearby):
+                is_pending = True
+            elif not self._is_arp_proxy(mac, nearby):
+                is_replaceable = result.answers > 1 and not ev.announcement.may_be_announced
+                ev.foreign_hosts[ip] = ForeignHost(mac, is_replaceable)
+                return False
+        return not is_pending
+
+    def _is_arp_proxy(self, mac: MacAddress, nearby: list[ProbeTarget]) -> bool:
+        return bool(nearby) and all(self._prober[target].answer == mac for target in nearby)
+
     def _nearby(self, ip: IPAddress) -> Iterator[IPAddress]:
-        others = (type(ip)(int(ip) ^ (0x15 * number & 0xFF)) for number in range(1, 0x100))
-        return islice((other for other in others if not self._groups.having(other)), NEIGHBOURS)
+        """Yield a few addresses that differ from `ip` in the last byte, and that no Service has."""
+        masks = (number * _STRIDE % 256 for number in range(1, 256))
+        others = (type(ip)(int(ip) ^ mask) for mask in masks)
+        unused = (other for other in others if not self._groups.having(other))
+        return islice(unused, NEIGHBOURS)

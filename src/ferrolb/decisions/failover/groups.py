@@ -60,7 +60,7 @@ class Groups:
     def __init__(
         self, replica: Replica, plan: Plan, *, changed: Callable[[Announcement], None]
     ) -> None:
-        """Create no groups. `changed` is called for each Service whose record is another now."""
+        """Start without groups. `changed` is called for each Service whose record changes."""
         self._replica = replica
         self._plan = plan
         self._changed = changed
@@ -99,7 +99,7 @@ class Groups:
     def put(
         self, announcement: Announcement, addresses: tuple[IPAddress, ...], *, now: float
     ) -> None:
-        """Give a Service other addresses; with none, forget it."""
+        """Set a Service's addresses, and update the groups. Without addresses, forget it."""
         touched = [*announcement.addresses, *addresses]
         if self._is_per_address and any(ip in self._groups for ip in addresses):
             released = filter(self._replica.is_released, addresses)
@@ -107,7 +107,8 @@ class Groups:
         self._index(announcement, ())
         # An address that passes between the parts of one Service does not join them.
         service = service_key(announcement.key)
-        for other in [other for ip in addresses for other in self.having(ip)]:
+        sharers = [other for ip in addresses for other in self.having(ip)]
+        for other in sharers:
             if service_key(other.key) == service:
                 touched += other.addresses
                 kept = tuple(ip for ip in other.addresses if ip not in addresses)
@@ -118,34 +119,45 @@ class Groups:
     def on_record(self, ip: IPAddress, *, now: float) -> None:
         """Follow a new record of an address, unless it splits the group."""
         self._void.pop(ip, None)
-        if (group := self._groups.get(ip)) is None:
+        group = self._groups.get(ip)
+        if group is None:
             return
         group.is_aligned = False
-        if self._splits(group, self._replica.records[ip]):
+        record = self._replica.records[ip]
+        if self._splits(group, record):
             group.split_since = min(group.split_since, now)
-        elif group.record is None or self._replica.records[ip] != group.record.copy_for(ip):
+        elif group.record is None or record != group.record.copy_for(ip):
             self.follow_best(group)
         for announcement in self.having(ip):
             self._changed(announcement)
 
     def follow_best(self, group: AddressGroup) -> None:
         """Let the record with precedence decide for all addresses of a group."""
-        before, group.record = group.record, self._best(group.addresses)
-        group.split_since, group.is_aligned = inf, False
-        for announcement in () if group.record == before else group.announcements:
-            self._changed(announcement)
+        before = group.record
+        group.record = self._best(group.addresses)
+        group.split_since = inf
+        group.is_aligned = False
+        if group.record != before:
+            for announcement in group.announcements:
+                self._changed(announcement)
+
+    def _records_of(self, addresses: Iterable[IPAddress]) -> Iterator[Record]:
+        """Yield the records of those addresses that have one."""
+        return filter(None, map(self._replica.records.get, addresses))
 
     def _splits(self, group: AddressGroup, record: Record) -> bool:
+        """Return whether a record moves its address away from the rest of the group."""
         if group.record is None or group.record.node == record.node:
             return False
-        known = filter(None, map(self._replica.records.get, reversed(group.addresses)))
+        known = self._records_of(reversed(group.addresses))
         return any(other.node != record.node for other in known)
 
     def moved(self, group: AddressGroup) -> set[IPAddress]:
         """Return the addresses of a split group that another node has taken."""
-        if group.split_since == inf or (record := group.record) is None:
+        record = group.record
+        if record is None or group.split_since == inf:
             return set()
-        own = filter(None, map(self._replica.records.get, group.addresses - self._void.keys()))
+        own = self._records_of(group.addresses - self._void.keys())
         return {each.ip for each in own if each.node != record.node and each.term > record.term}
 
     def is_incomplete(self, group: AddressGroup) -> bool:
@@ -168,9 +180,12 @@ class Groups:
         skips: int = 0,
         now: float,
     ) -> None:
-        """Make a node the owner of all addresses of a group, with the next term after `skips`."""
-        known = filter(None, map(self._replica.records.get, group.addresses))
-        term = min(1 + skips + max((record.term for record in known), default=0), MAX_TERM)
+        """Make a node the owner of all addresses of a group.
+
+        The new record has the next term, or leaves out `skips` terms that others may have written.
+        """
+        last_term = max((record.term for record in self._records_of(group.addresses)), default=0)
+        term = min(last_term + 1 + skips, MAX_TERM)
         election = self.election_of(group)
         key = group.ip if election is None else election.key
         record = Record(key, term, node, tuple(withheld)[:MAX_WITHHELD], is_pinned=is_pinned)
@@ -178,7 +193,8 @@ class Groups:
 
     def align(self, group: AddressGroup, *, now: float) -> None:
         """Give each address of a group a copy of the record that decides."""
-        if group.is_aligned or (record := group.record) is None:
+        record = group.record
+        if record is None or group.is_aligned:
             return
         if any(ip in self._void for ip in group.addresses):
             self.write(group, record.node, record.withheld, is_pinned=record.is_pinned, now=now)
@@ -186,17 +202,18 @@ class Groups:
             self.copy(record, group, now=now)
 
     def copy(self, record: Record, group: AddressGroup, *, now: float) -> None:
-        """Write a record for each address of a group to which it is news, and tell all speakers."""
+        """Copy a record to each address of a group that has an older one, and tell all speakers."""
         for ip in group.addresses:
             if self._replica.write(record.copy_for(ip), now=now):
                 self.on_record(ip, now=now)
         group.is_aligned = True
 
     def _best(self, addresses: Iterable[IPAddress]) -> Record | None:
-        records = self._replica.records
-        known = [records[ip] for ip in addresses if ip in records]
-        found = [record for record in known if record.ip not in self._void] or known
-        return min(dict.fromkeys(found), key=self._replica.precedence, default=None)
+        """Return the record with precedence. A void one counts only if there is no other."""
+        known = list(self._records_of(addresses))
+        valid = [record for record in known if record.ip not in self._void]
+        distinct = dict.fromkeys(valid or known)
+        return min(distinct, key=self._replica.precedence, default=None)
 
     def _index(self, announcement: Announcement, addresses: tuple[IPAddress, ...]) -> None:
         key = announcement.key
@@ -206,8 +223,10 @@ class Groups:
             if not self._having[ip]:
                 del self._having[ip]
         announcement.addresses = addresses
+        if addresses:
+            self.announcements[key] = announcement
         for ip in addresses:
-            self.announcements[key] = self._having.setdefault(ip, {})[key] = announcement
+            self._having.setdefault(ip, {})[key] = announcement
 
     def _regroup(self, touched: Collection[IPAddress], now: float) -> None:
         """Dissolve the groups of these addresses, and form them anew."""
@@ -215,10 +234,13 @@ class Groups:
         former = {ip: self._groups.pop(ip) for group in dissolved for ip in group.addresses}
         before = {each: group for group in dissolved for each in group.announcements}
         for start in (*former, *touched):
-            if start in self._groups or (group := self._connected_to(start)) is None:
+            if start in self._groups:
                 continue
-            self._groups |= dict.fromkeys(group.addresses, group)
+            group = self._connected_to(start)
+            if group is None:
+                continue
             for ip in group.addresses:
+                self._groups[ip] = group
                 if ip in self._void:
                     self._replica.use(ip)
                 elif ip not in former:
@@ -229,6 +251,7 @@ class Groups:
         self._let_go(former, now)
 
     def _let_go(self, addresses: Iterable[IPAddress], now: float) -> None:
+        """Release the records and the places in the plan that no group needs any more."""
         for ip in addresses:
             if ip not in self._groups:
                 self._void.pop(ip, None)
@@ -237,7 +260,9 @@ class Groups:
                 self._plan.discard(ip, now=now)
 
     def _connected_to(self, start: IPAddress) -> AddressGroup | None:
-        found, waiting = {start: None}, [start]
+        """Return the group of all addresses that Services link to `start`; None if it is unused."""
+        found = {start: None}
+        waiting = [start]
         announcements: dict[Announcement, None] = {}
         while waiting:
             for announcement in self._linked_by(waiting.pop()):
@@ -248,7 +273,8 @@ class Groups:
         if not announcements:
             return None
         first = min((each.ip for each in announcements), key=lambda ip: (ip.version, int(ip)))
-        addresses = tuple({first: None} | found)
+        del found[first]
+        addresses = (first, *found)
         checksum = zlib.crc32(b"".join(sorted(ip.packed for ip in addresses)))
         return AddressGroup(addresses, [*announcements], checksum, self._best(addresses))
 
@@ -256,6 +282,7 @@ class Groups:
         return (each for each in self.having(ip) if ip in self._links(each))
 
     def _links(self, announcement: Announcement) -> tuple[IPAddress, ...]:
+        """Return the addresses that a Service ties to one node."""
         return announcement.addresses if self._is_per_address else announcement.addresses[:1]
 
 

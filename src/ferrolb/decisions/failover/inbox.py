@@ -56,7 +56,9 @@ class Inbox:
     def __init__(
         self, ctx: Context, dependencies: Dependencies, speakers: Speakers, watch: EchoMonitor
     ) -> None:
-        self._ctx, self._groups, self._pending = ctx, ctx.groups, ctx.pending
+        self._ctx = ctx
+        self._groups = ctx.groups
+        self._pending = ctx.pending
         self._dependencies = dependencies
         self._speakers = speakers
         self._watch = watch
@@ -89,7 +91,9 @@ class Inbox:
         """
         if self._groups.having(ip):
             self.on_client(interface, client, now=now)
-        owner, mac = self._stand_in(interface, ip) if is_broadcast else (None, None)
+        if not is_broadcast:
+            return None
+        owner, mac = self._stand_in(interface, ip)
         if owner is None:
             return None
         since = self._speakers.absent_since(owner)
@@ -99,10 +103,14 @@ class Inbox:
             self._end_grace(owner, _NO_STAND_IN)
         elif asked.is_unheard:
             self._end_grace(owner, _UNHEARD)
-        if since < inf:
+        is_absent = since < inf
+        if is_absent:
             return mac
+        if not (mac and asked.is_repeated):
+            return None
         request = ClientRequest(interface, ip, client, client_mac)
-        if mac and asked.is_repeated and self._requests.hold(owner, request, now=now):
+        must_ping = self._requests.hold(owner, request, now=now)
+        if must_ping:
             self._ctx.replica.channel.send(owner, (Ping(),), now=now)
             self._pending.has_datagrams = True
         return None
@@ -110,7 +118,8 @@ class Inbox:
     def on_deadline(self, *, now: float) -> None:
         """Answer the repeated requests for addresses whose speaker has not answered its ping."""
         for request in self._requests.take_overdue(now=now):
-            if mac := self._stand_in(request.interface, request.ip)[1]:
+            _, mac = self._stand_in(request.interface, request.ip)
+            if mac:
                 self._pending.add(Answer(*request, mac))
 
     def _end_grace(self, owner: NodeName, reason: str) -> None:
@@ -139,7 +148,8 @@ class Inbox:
         Only a gratuitous announcement shows that the sender has taken the address. An ordinary
         reply (`is_answer`) may come from a switch that answers in a host's place.
         """
-        ctx, announcements = self._ctx, self._groups.having(ip)
+        ctx = self._ctx
+        announcements = self._groups.having(ip)
         ctx.prober.on_answer(interface, ip, mac, is_gratuitous=not is_answer, now=now)
         if is_answer or not announcements:
             return
@@ -155,19 +165,30 @@ class Inbox:
 
     def _on_claim(self, announcement: Announcement, ip: IPAddress, claim: PeerAnnouncement) -> None:
         """Handle another node's gratuitous ARP or NDP, which is a handover or may be a conflict."""
-        group, state = self._groups.of(announcement), announcement.state
-        if (record := group.record) is not None:
-            given = consent_of(state)
-            if given is not None and (given.node, given.ask.term) == (claim.node, record.term):
+        group = self._groups.of(announcement)
+        record = group.record
+        if record is not None:
+            given = consent_of(announcement.state)
+            if given is not None and given.node == claim.node and given.ask.term == record.term:
                 # The frame has overtaken the records. Unpinned, the guess loses a tie with them.
                 inferred = replace(record, term=record.term + 1, node=claim.node, is_pinned=False)
                 self._groups.merge(inferred.copy_for(ip), now=claim.at)
                 # The other node's group may lack an address of this one, and so write no record.
                 self._groups.copy(inferred, group, now=claim.at)
                 return
-            if claim.node != record.node and announcement.contradiction is None:
-                self._pending.decide_again((announcement.key,))
-            announcement.contradiction = None if claim.node == record.node else claim
+            if claim.node == record.node:
+                announcement.contradiction = None
+            else:
+                if announcement.contradiction is None:
+                    self._pending.decide_again((announcement.key,))
+                announcement.contradiction = claim
+        self._begin_dispute(announcement, record, claim)
+
+    def _begin_dispute(
+        self, announcement: Announcement, record: Record | None, claim: PeerAnnouncement
+    ) -> None:
+        """Note the sender of a claim as a rival, if this node announces the address too."""
+        state = announcement.state
         if isinstance(state, Elected):
             self._pending.add(CheckApi())
         elif not isinstance(state, Owning) or state.rival:
@@ -236,31 +257,32 @@ class Inbox:
         ctx.was_alone = False
 
     def _on_ask(self, request: HandoverRequest) -> None:
-        (sender, ask, now), replica = request, self._ctx.replica
-        announcements, record = self._groups.following(ask.ip), replica.records.get(ask.ip)
+        """Queue a request for a handover. Answer at once if it is outdated, or has no Service."""
+        sender, ask, now = request
+        replica = self._ctx.replica
+        announcements = self._groups.following(ask.ip)
+        record = replica.records.get(ask.ip)
         for announcement in announcements:
             if sender in announcement.requests:
                 self._pending.add(CheckApi())
             announcement.requests[sender] = request
             self._pending.decide_again((announcement.key,))
-        if record is not None and (record.node, record.term) != (self._ctx.node, ask.term):
+        if record is not None and (record.node != self._ctx.node or record.term != ask.term):
             replica.channel.send(sender, (record,), now=now)
         elif not announcements and self._ctx.has_decided:
             replica.channel.send(sender, (Consent(ask.ip, ask.term),), now=now)
 
     def _on_consent(self, sender: NodeName, consent: Consent) -> None:
         for announcement in self._groups.following(consent.ip):
-            match announcement.state:
-                case Asking(record) as state if (record.node, record.term) == (
-                    sender,
-                    consent.term,
-                ):
-                    announcement.enter(replace(state, has_consent=True))
-                    self._pending.decide_again((announcement.key,))
-                case _:
-                    pass  # this node no longer wants the address
+            state = announcement.state
+            if not isinstance(state, Asking):
+                continue  # this node no longer wants the address
+            if state.record.node == sender and state.record.term == consent.term:
+                announcement.enter(replace(state, has_consent=True))
+                self._pending.decide_again((announcement.key,))
 
     def on_cluster_changed(self) -> None:
         """Queue all Services for a new decision, because speakers or interfaces have changed."""
         self._ctx.cluster.on_changed()
-        self._pending.must_review = self._pending.must_decide_all = True
+        self._pending.must_review = True
+        self._pending.must_decide_all = True

@@ -109,8 +109,9 @@ class KnownHosts:
     def may_repeat(self, interface: NodeInterface, target: ProbeTarget, *, now: float) -> bool:
         """Return whether an unanswered request may be sent again."""
         host = target.about
-        if isinstance(host, bytes) or target.since is None or interface.has_sender_for(host):
+        if isinstance(host, bytes) or target.since is None:
+            return True  # it asks for a Service's address, not for a known host
+        if interface.has_sender_for(host) or now < target.since + BRIEF_S:
             return True
         client = self._clients.get(interface.name)
-        has_just_asked = client and client.ip == host and now < client.asked_at + BRIEF_S
-        return has_just_asked or now < target.since + BRIEF_S
+        return client is not None and client.ip == host and now < client.asked_at + BRIEF_S

@@ -47,10 +47,11 @@ class OwnInterfaces:
     def __init__(self, hosts: KnownHosts) -> None:
         self._hosts = hosts
         self.by_name: dict[str, NodeInterface] = {}
+        # An interface passes through these three in order: no carrier, under test, catching up.
         self._lost: dict[str, MacAddress] = {}
-        self._heard: set[str] = set()  # returned ones through which a client has asked
         self._returned_at: dict[str, float] = {}
         self._muted_until: dict[str, float] = {}
+        self._heard: set[str] = set()  # those under test through which a host was heard
 
     def set_interfaces(
         self, interfaces: Iterable[NodeInterface], gateways: Mapping[str, IPAddress], *, now: float
@@ -60,10 +61,8 @@ class OwnInterfaces:
         `gateways` maps interface names to the addresses of their gateways.
         """
         connected = self.by_name.keys() - self.muted
-        before, self.by_name = (
-            self.published(),
-            {interface.name: interface for interface in interfaces},
-        )
+        before = self.published()
+        self.by_name = {interface.name: interface for interface in interfaces}
         self._hosts.gateways = gateways
         replaced = set()
         for name in self._lost.keys() & self.by_name:
@@ -72,9 +71,8 @@ class OwnInterfaces:
             if not any(twin.name in connected for twin in self._twins(name)):
                 self._returned_at[name] = now
         lost = self._lost | {interface.name: interface.mac for interface in before}
-        self._lost = dict(
-            [entry for entry in lost.items() if entry[0] not in self.by_name][-MAX_LOST:]
-        )
+        still_lost = [(name, mac) for name, mac in lost.items() if name not in self.by_name]
+        self._lost = dict(still_lost[-MAX_LOST:])
         self._returned_at = {
             name: at for name, at in sorted(self._returned_at.items()) if name in self.by_name
         }
@@ -117,7 +115,8 @@ class OwnInterfaces:
             for ip in ips
             for interface in answering_interfaces(self.by_name.values(), rule, ip)
         )
-        return [*{interface.name: interface for interface in interfaces}.values()]
+        distinct = {interface.name: interface for interface in interfaces}
+        return list(distinct.values())
 
     def pending_probes(self, *, now: float) -> list[ProbeTarget | EchoTarget]:
         """Return the probes that test whether interfaces are connected after regaining carrier."""
@@ -130,7 +129,8 @@ class OwnInterfaces:
                 targets[name] = inquiry.probes
         self._heard.clear()
         self._muted_until = {name: at for name, at in self._muted_until.items() if now < at}
-        self._muted_until |= dict.fromkeys(self._returned_at.keys() - targets, now + CATCH_UP_S)
+        connected = self._returned_at.keys() - targets
+        self._muted_until |= dict.fromkeys(connected, now + CATCH_UP_S)
         self._returned_at = {name: self._returned_at[name] for name in targets}
         return [target for asked in targets.values() for target in asked]
 

@@ -61,11 +61,15 @@ class Pending:
     def take(self, *, now: float) -> list[Action]:
         """Return the actions in their order, and forget them."""
         while (due := self._deadlines.pop(now)) is not None:
-            self._undecided[due[0]] = None
+            key, _ = due
+            self._undecided[key] = None
         if self._undecided:
             self.add(Decide(tuple(self._undecided)))
         if self.must_decide_all:
             self.add(Decide(None))
-        actions, self._actions, self._undecided, self.must_decide_all = self._actions, [], {}, False
+        actions = self._actions
+        self._actions = []
+        self._undecided = {}
+        self.must_decide_all = False
         self.has_datagrams = False
         return actions

@@ -27,6 +27,9 @@ if TYPE_CHECKING:
     _Loads: TypeAlias = defaultdict[IPAddress | str, Counter[NodeName]]
     """Address counts per node, for each Service (by first address) and each L2Advertisement."""
 
+    _Batch: TypeAlias = tuple[IPAddress | None, str, frozenset[NodeName]]
+    """The Service, L2Advertisement and able nodes of addresses that are shared out together."""
+
 QUIET_S: Final = 0.005
 LONGEST_WAIT_S: Final = 0.1
 """Longest delay before addresses are rebalanced over the nodes while changes keep coming.
@@ -111,12 +114,14 @@ def settle(
     addresses: Mapping[IPAddress, tuple[NodeVerdicts, NodeName | None]],
 ) -> dict[IPAddress, NodeName]:
     """Return the node of each address that is balanced over nodes, given its ranking and owner."""
-    planned = [
-        placed(ip, verdict.order, placing, owner=owner if owner in placing.able else None)
-        for ip, (verdict, owner) in addresses.items()
-        if (placing := verdict.placing) is not None
-    ]
-    return {address.ip: address.owner for address in planned if address.owner} | next_nodes(planned)
+    planned = []
+    for ip, (verdict, owner) in addresses.items():
+        placing = verdict.placing
+        if placing is not None:
+            keeper = owner if owner in placing.able else None
+            planned.append(placed(ip, verdict.order, placing, owner=keeper))
+    kept = {address.ip: address.owner for address in planned if address.owner}
+    return kept | next_nodes(planned)
 
 
 def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
@@ -127,8 +132,10 @@ def next_nodes(addresses: Iterable[Placed]) -> dict[IPAddress, NodeName]:
         _count(address, address.owner, loads, 1)
     chosen = _choose([address for address in ordered if address.owner is None], loads)
     working = [address for address in ordered if address.owner and address.urgency is Urgency.NONE]
+    # Addresses that are on their most preferred node are the last to move.
     for address in sorted(working, key=lambda address: address.able[0] == address.owner):
-        if (node := _better_node(address, loads)) is not None:
+        node = _better_node(address, loads)
+        if node is not None:
             chosen[address.ip] = node
             _count(address, address.owner, loads, -1)
             _count(address, node, loads, 1)
@@ -143,15 +150,19 @@ def _count(address: Placed, node: NodeName | None, loads: _Loads, by: int) -> No
             loads[group][node] += by
 
 
+def _batch_order(batch: _Batch) -> tuple[bool, int]:
+    service, _, able = batch
+    return service is None, len(able)
+
+
 def _choose(addresses: Sequence[Placed], loads: _Loads) -> dict[IPAddress, NodeName]:
     """Share addresses out among nodes and update `loads`; those with fewer candidates go first."""
-    batches: defaultdict[tuple[IPAddress | None, str, frozenset[NodeName]], list[Placed]]
-    batches = defaultdict(list)
+    batches: defaultdict[_Batch, list[Placed]] = defaultdict(list)
     for address in addresses:
         if address.able:
             batches[address.service, address.spread, frozenset(address.able)].append(address)
     chosen = {}
-    for service, spread, able in sorted(batches, key=lambda key: (key[0] is None, len(key[2]))):
+    for service, spread, able in sorted(batches, key=_batch_order):
         batch = batches[service, spread, able]
         orders = [address.able for address in batch]
         if spread:
@@ -178,9 +189,13 @@ def _better_node(address: Placed, loads: _Loads) -> NodeName | None:
     siblings = loads[address.service] if address.service else Counter({address.owner: 1})
     spread = loads[address.spread] if address.spread else Counter()
     best = min(address.able, key=lambda node: (siblings[node], spread[node]))
-    gap = siblings[address.owner] - siblings[best]
-    is_uneven = address.may_even_out and spread[address.owner] - spread[best] > 1
-    return best if (gap > 1 and address.may_part) or (gap > 0 and is_uneven) else None
+    sibling_gap = siblings[address.owner] - siblings[best]
+    spread_gap = spread[address.owner] - spread[best]
+    if address.may_part and sibling_gap > 1:
+        return best
+    if address.may_even_out and spread_gap > 1 and sibling_gap > 0:
+        return best
+    return None
 
 
 class Plan:
@@ -189,7 +204,8 @@ class Plan:
     def __init__(self) -> None:
         self._addresses: dict[IPAddress, Placed] = {}
         self._next: dict[IPAddress, NodeName] = {}
-        self._stale_since = self._quiet_at = inf
+        self._stale_since = inf
+        self._quiet_at = inf
         self._rests_until = -inf
 
     def put(self, address: Placed, *, now: float) -> NodeName | None:
@@ -210,16 +226,20 @@ class Plan:
 
     def next_deadline(self) -> float:
         """Return when the addresses are next rebalanced over nodes; infinity if nothing changed."""
-        return max(min(self._quiet_at, self._stale_since + LONGEST_WAIT_S), self._rests_until)
+        due = min(self._quiet_at, self._stale_since + LONGEST_WAIT_S)
+        return max(due, self._rests_until)
 
     def take_changes(self, *, now: float) -> list[IPAddress]:
         """Rebalance addresses over nodes if that is due; return those whose next node changed."""
         if now < self.next_deadline():
             return []
-        self._stale_since = self._quiet_at = inf
+        self._stale_since = inf
+        self._quiet_at = inf
         self._rests_until = now + REST_S * len(self._addresses)
-        before, self._next = self._next, next_nodes(self._addresses.values())
+        before = self._next
+        self._next = next_nodes(self._addresses.values())
         return [ip for ip in self._addresses if before.get(ip) != self._next.get(ip)]
 
     def _outdate(self, now: float) -> None:
-        self._stale_since, self._quiet_at = min(self._stale_since, now), now + QUIET_S
+        self._stale_since = min(self._stale_since, now)
+        self._quiet_at = now + QUIET_S

@@ -110,15 +110,20 @@ class Prober:
         A speaker answers a unicast probe by a gratuitous frame. One for another address is no
         reply: a node that receives nothing may still send that.
         """
-        unicast = self._by_subject.get(ProbeTarget(interface, mac), ()) if is_gratuitous else ()
-        asking = [target for target in unicast if ip in self._results[target].asked]
-        for target in (*self._by_subject.get(ProbeTarget(interface, ip), ()), *asking):
+        answered = list(self._by_subject.get(ProbeTarget(interface, ip), ()))
+        if is_gratuitous:
+            unicast = self._by_subject.get(ProbeTarget(interface, mac), ())
+            answered += (target for target in unicast if ip in self._results[target].asked)
+        for target in answered:
             result = self._results[target]
             if result.answer is not None and not result.misses:
                 continue  # a host that keeps sending must not set the pace of decisions
             result.answers = result.answers + 1 if mac == result.answer else 1
-            result.is_pending, result.answer, result.answered_at = False, mac, now
-            result.misses, result.asked = 0, set()
+            result.is_pending = False
+            result.answer = mac
+            result.answered_at = now
+            result.misses = 0
+            result.asked = set()
             self.changed.append(target)
             self._due.set(target, now + result.pause_s)
             if target.since is None:
@@ -133,35 +138,48 @@ class Prober:
         """Time out unanswered ARP and NDP probes, and return those to send now."""
         probes = []
         while (popped := self._due.pop(now)) is not None:
-            target = popped[0]
-            result = self._results[target]
-            was_speaker = result.answer is not None and isinstance(target.about, bytes)
-            tries = TRIES_AFTER_ANSWER if was_speaker and not target.stranger_version else TRIES
-            is_open = result.is_pending or result.answer is not None
-            if is_open and result.misses >= tries:
-                result.is_pending, result.answer = False, None
-                self.changed.append(target)
-                if target.since is not None:
-                    self._due.set(target, now + REPEAT_S)
-                continue
-            probe = self._probe(target, result)
-            if not (is_open or self._may_repeat(target)):
-                self._due.set(target, now + REPEAT_S)
-                continue
-            if (later := self._wait_until(probe, now)) is None:
-                result.misses += 1
-                result.asked.add(probe.ip)
+            target, _ = popped
+            if probe := self._on_due(target, now):
                 probes.append(probe)
-                later = now + (TRY_S if is_open else REPEAT_S)
-            self._due.set(target, later)
         while (single := self._single.pop(now)) is not None:
-            if (later := self._wait_until(single[0], now)) is None:
-                probes.append(single[0])
+            probe, _ = single
+            retry_at = self._charge(probe, now)
+            if retry_at is None:
+                probes.append(probe)
             else:
-                self._single.set(single[0], later)
+                self._single.set(probe, retry_at)
         return probes
 
-    def _wait_until(self, probe: Probe, now: float) -> float | None:
+    def _on_due(self, target: ProbeTarget, now: float) -> Probe | None:
+        """Return a target's next probe, unless it times out or has to wait."""
+        result = self._results[target]
+        has_timed_out = not result.is_pending and result.answer is None
+        if not has_timed_out and result.misses >= _tries(target, result):
+            self._time_out(target, now)
+            return None
+        if has_timed_out and not self._may_repeat(target):
+            self._due.set(target, now + REPEAT_S)
+            return None
+        probe = self._probe(target, result)
+        retry_at = self._charge(probe, now)
+        if retry_at is not None:
+            self._due.set(target, retry_at)
+            return None
+        result.misses += 1
+        result.asked.add(probe.ip)
+        pause_s = REPEAT_S if has_timed_out else TRY_S
+        self._due.set(target, now + pause_s)
+        return probe
+
+    def _time_out(self, target: ProbeTarget, now: float) -> None:
+        result = self._results[target]
+        result.is_pending = False
+        result.answer = None
+        self.changed.append(target)
+        if target.since is not None:
+            self._due.set(target, now + REPEAT_S)
+
+    def _charge(self, probe: Probe, now: float) -> float | None:
         """Charge a probe to the ARP rate limit; if that is used up, return when to try again."""
         if probe.ip.version != 4:
             return None
@@ -169,6 +187,15 @@ class Prober:
 
     def _probe(self, target: ProbeTarget, result: ProbeResult) -> Probe:
         if not isinstance(target.about, bytes):
-            return Probe(target.interface, target.about, None, target.since is not None)
+            return Probe(target.interface, target.about, None, is_ordinary=target.since is not None)
         addresses = self._addresses_of(target)  # in turn: the host may have dropped one
-        return Probe(target.interface, addresses[result.misses % len(addresses)], target.about)
+        ip = addresses[result.misses % len(addresses)]
+        return Probe(target.interface, ip, target.about)
+
+
+def _tries(target: ProbeTarget, result: ProbeResult) -> int:
+    """Return how many probes in a row a target must miss to count as silent."""
+    is_known_speaker = isinstance(target.about, bytes) and not target.stranger_version
+    if is_known_speaker and result.answer is not None:
+        return TRIES_AFTER_ANSWER
+    return TRIES

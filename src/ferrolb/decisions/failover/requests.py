@@ -50,16 +50,23 @@ class Asked(NamedTuple):
     is_unheard: bool
 
 
+class _Held(NamedTuple):
+    """The requests that wait for one speaker's answer to a ping."""
+
+    until: float
+    requests: list[ClientRequest]
+
+
 class Requests:
     """Detects clients' retries from the times of their ARP and NDP requests. `now` is monotonic."""
 
     def __init__(self) -> None:
         self._times: dict[tuple[IPAddress, IPAddress], tuple[float, ...]] = {}
-        self._held: dict[NodeName, tuple[float, list[ClientRequest]]] = {}
+        self._held: dict[NodeName, _Held] = {}
 
     def hold(self, owner: NodeName, request: ClientRequest, *, now: float) -> bool:
         """Keep a request until the owner's speaker is heard; return whether to ping that now."""
-        _, requests = self._held.setdefault(owner, (now + PING_S, []))
+        requests = self._held.setdefault(owner, _Held(now + PING_S, [])).requests
         if len(requests) < MAX_HELD:
             requests.append(request)
         return len(requests) == 1
@@ -70,12 +77,15 @@ class Requests:
 
     def next_deadline(self) -> float:
         """Return when the wait for a speaker's answer ends."""
-        return min((until for until, _ in self._held.values()), default=inf)
+        return min((held.until for held in self._held.values()), default=inf)
 
     def take_overdue(self, *, now: float) -> list[ClientRequest]:
         """Return the requests whose speaker has stayed silent."""
-        silent = [owner for owner, (until, _) in self._held.items() if now >= until]
-        return [request for owner in silent for request in self._held.pop(owner)[1]]
+        silent = [owner for owner, held in self._held.items() if now >= held.until]
+        overdue = []
+        for owner in silent:
+            overdue += self._held.pop(owner).requests
+        return overdue
 
     def on_broadcast(self, ip: IPAddress, client: IPAddress, *, since: float, now: float) -> Asked:
         """Count an ARP or NDP request; return whether its client is retrying or gets no reply.
@@ -85,9 +95,12 @@ class Requests:
         """
         earlier = self._times.pop((ip, client), ())
         is_polling = bool(earlier) and now - earlier[-1] < POLLING_S
-        times = (*(earlier[:-1] if is_polling else earlier[1 - UNHEARD :]), now)
+        if is_polling:
+            earlier = earlier[:-1]  # this request replaces the last one
+        times = (*earlier, now)[-UNHEARD:]
         if len(self._times) >= MAX_CLIENTS:
-            del self._times[next(iter(self._times))]
+            oldest = next(iter(self._times))
+            del self._times[oldest]
         self._times[ip, client] = times
         return Asked(
             is_repeated=not is_polling and len(times) > 1 and now - times[-2] <= REPEAT_S,

@@ -49,8 +49,10 @@ def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     split_until = ev.group.split_since + SPLIT_S
     if ev.wait_until(split_until) and await_api(ctx, ev, since=split_until):
         ctx.groups.follow_best(ev.group)
-    announcement, record = ev.announcement, ev.group.record
-    election = ctx.cluster.elect(ev, owner=None if record is None else record.node)
+    announcement = ev.announcement
+    record = ev.group.record
+    owner = None if record is None else record.node
+    election = ctx.cluster.elect(ev, owner=owner)
     can_serve = is_able(ctx.node, election.verdict)
     announcement.able_since = min(announcement.able_since, ev.now) if can_serve else inf
     announcement.has_candidates = election.verdict.leader is not None
@@ -65,7 +67,8 @@ def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
     if record.node != ctx.node or announcement.answering is None:
         _follow_withheld(ctx, ev, record)
     if record.node == ctx.node:
-        return _without_moved(ctx, ev, election, _as_owner(ctx, ev, record, election))
+        decision = _as_owner(ctx, ev, record, election)
+        return _without_moved(ctx, ev, election, decision)
     if not is_waiting(announcement.state):
         announcement.enter(Standby())
         ctx.groups.align(ev.group, now=ev.now)  # if groups were joined, this is the handover
@@ -76,33 +79,44 @@ def by_record(ctx: Context, ev: Evaluation) -> Announce | Withhold:
 
 
 def _follow_withheld(ctx: Context, ev: Evaluation, record: Record) -> None:
-    """Take the owner's word for which addresses are checked, except those without a record."""
-    announcement, known = ev.announcement, ctx.replica.records
+    """Mark as unchecked the addresses that the owner withholds, and new ones without a record."""
+    announcement = ev.announcement
+    known = ctx.replica.records
     new = {ip for ip in announcement.unchecked if ip not in known and ip in ev.group.addresses}
-    announcement.unchecked = new.union(set(record.withheld).intersection(announcement.addresses))
+    withheld = set(record.withheld).intersection(announcement.addresses)
+    announcement.unchecked = new | withheld
 
 
 def _without_moved(
     ctx: Context, ev: Evaluation, election: Judgement, decision: Announce | Withhold
 ) -> Announce | Withhold:
     """Answer for no address that another node has taken out of the group."""
-    if not (isinstance(decision, Announce) and (moved := ctx.groups.moved(ev.group))):
+    if not isinstance(decision, Announce):
+        return decision
+    moved = ctx.groups.moved(ev.group)
+    if not moved:
         return decision
     kept = tuple(ip for ip in decision.addresses if ip not in moved)
-    return replace(decision, addresses=kept) if kept else stand_by(ctx, ev, election)
+    if not kept:
+        return stand_by(ctx, ev, election)
+    return replace(decision, addresses=kept)
 
 
 def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announce | Withhold:
+    """Take an address that has no record, when it is this node's turn."""
     first = plan_move(ctx, ev, election, keeper=None)
     # A starting speaker need not see the other Services first, if they cannot change this result.
     is_independent = election.verdict.placing is None and not is_shared(ev.service)
     is_early = first == ctx.node and is_independent and ctx.has_reported and not ctx.is_leaving
     line = line_of(first, election.verdict.order if ctx.has_api else ())
-    if not ((is_early or await_start(ctx, ev)) and await_turn(ctx, ev, line, extra_s=TURN_S)):
+    may_take = is_early or await_start(ctx, ev)
+    if not (may_take and await_turn(ctx, ev, line, extra_s=TURN_S)):
         return stand_by(ctx, ev, election)
     decision = announce(ctx, ev, election, Owning("it was elected, and no node had the address"))
-    # If the probes take long, the record tells the next node that this one has acted.
-    if isinstance(decision, Announce) or (ctx.has_api and ev.wait_until(ev.vacant_since + TURN_S)):
+    if isinstance(decision, Announce):
+        take(ctx, ev, election)
+    elif ctx.has_api and ev.wait_until(ev.vacant_since + TURN_S):
+        # The probes take long. The record tells the next node that this one has acted.
         take(ctx, ev, election)
     return decision
 
@@ -110,22 +124,17 @@ def _without_owner(ctx: Context, ev: Evaluation, election: Judgement) -> Announc
 def _as_owner(
     ctx: Context, ev: Evaluation, record: Record, election: Judgement
 ) -> Announce | Withhold:
-    state, ranking = ev.announcement.state, election.verdict
+    """Find the next state of an address whose record names this node."""
+    state = ev.announcement.state
+    ranking = election.verdict
     can_keep = is_able(ctx.node, ranking)
     better = plan_move(ctx, ev, election, keeper=ctx.node if can_keep else None)
 
-    def agrees(request: HandoverRequest) -> bool:
-        is_same_group = request.ask.group in (0, ev.group.checksum)
-        if (request.node == better and is_same_group) or not can_keep:
-            return True
-        knows_more = request.ask.has_api and not ctx.has_api
-        return knows_more and not ev.wait_until(request.at + 2 * ASK_S)
-
-    request = consent(ctx, ev, agrees)
+    request = consent(ctx, ev, lambda asked: not can_keep or _agrees(ctx, ev, asked, better))
     if ctx.node not in ranking.order:
         _give_away(ctx, ev, record, line_of(better, ranking.order[:SUCCESSORS]))
         return leave(ctx, ev, election, request)
-    if ctx.node in ev.endpoints.refusing and ctx.has_api and (heir := _heir(ctx, ev, election)):
+    if heir := _heir(ctx, ev, election):
         ctx.groups.write(ev.group, heir, record.withheld, now=ev.now)
         return stand_by(ctx, ev, election)
     owning = _dispute(ctx, ev, record, state) if isinstance(state, Owning) else Owning()
@@ -137,34 +146,67 @@ def _as_owner(
     take(ctx, ev, election)
     if request is not None:
         ev.announcement.enter(HandingOver(request))
-    consented = None if request is None else request.node
+    if can_keep:
+        successor = None if request is None else request.node
+    else:
+        successor = better or ranking.leader
     is_alone = bool(ctx.muted) and ctx.evidence.present <= {ctx.node}
     return replace(
         decision,
-        successor=consented if can_keep else better or ranking.leader,
+        successor=successor,
         is_cut_off=is_alone and has_failed(ctx, ev, decision.interfaces),
     )
 
 
+def _agrees(
+    ctx: Context, ev: Evaluation, request: HandoverRequest, better: NodeName | None
+) -> bool:
+    """Return whether to hand over an address that this node could keep.
+
+    The asking node must be the `better` one, or have the API server while this one does not.
+    """
+    is_same_group = request.ask.group in (0, ev.group.checksum)  # older speakers send 0
+    if request.node == better and is_same_group:
+        return True
+    if ctx.has_api or not request.ask.has_api:
+        return False
+    has_expired = ev.wait_until(request.at + 2 * ASK_S)
+    return not has_expired
+
+
 def _heir(ctx: Context, ev: Evaluation, election: Judgement) -> NodeName | None:
-    """Return the node for an address whose drained Pod has ended, which only its owner knows."""
-    ranking, endpoints = election.verdict, ev.endpoints
+    """Return the next owner if this node's terminating Pods refuse connections.
+
+    Only this node knows that they do, so no other would ask for the address.
+    """
+    if ctx.node not in ev.endpoints.refusing or not ctx.has_api:
+        return None
+    ranking = election.verdict
+    endpoints = ev.endpoints
     ready = (endpoints.ready & ctx.evidence.working()) - ranking.unfit
     found = (node for node in ranking.order if node in ready)
-    return min(found, key=endpoints.arriving.__contains__, default=None)
+    return min(found, key=lambda node: node in endpoints.arriving, default=None)
 
 
 def _give_away(ctx: Context, ev: Evaluation, record: Record, line: list[NodeName]) -> None:
-    """Name the next owner if no node asks in its turn: without the API server, none knows to."""
-    is_unclaimed = line and ev.announcement.contradiction is None
-    is_due = is_unclaimed and await_turn(ctx, ev, [*line, ctx.node])
+    """Write a record for the first node in `line`, if no node has asked for the address in time.
+
+    Nodes without the API server do not know that they should ask.
+    """
+    if not line or ev.announcement.contradiction is not None:
+        return
+    is_due = await_turn(ctx, ev, [*line, ctx.node])
     if is_due and await_api(ctx, ev, since=ev.vacant_since):
         ctx.groups.write(ev.group, line[0], record.withheld, now=ev.now)
 
 
 def _dispute(ctx: Context, ev: Evaluation, record: Record, state: Owning) -> Owning | None:
-    """Settle with a node that announces too, and gets no record; return None if that node wins."""
-    if (rival := state.rival) is None or not ev.wait_until(rival.at + DISPUTE_S):
+    """Resolve a double announcement with a node that records do not reach.
+
+    Return this node's next state, or None if it has given the address to that rival.
+    """
+    rival = state.rival
+    if rival is None or not ev.wait_until(rival.at + DISPUTE_S):
         return state
     is_stuck = ctx.replica.channel.is_unacknowledged(rival.node, since=ev.now - DISPUTE_S / 2)
     if rival.node in ctx.evidence.present and not is_stuck:
@@ -184,7 +226,7 @@ def _dispute(ctx: Context, ev: Evaluation, record: Record, state: Owning) -> Own
     if not result.answer:
         return Owning(state.reason, deaf=rival.node)
     ctx.pending.add(CheckApi())
-    return Owning(state.reason, rival._replace(at=ev.now), state.rounds + 1)
+    return Owning(state.reason, rival=rival._replace(at=ev.now), rounds=state.rounds + 1)
 
 
 def _gives_way(ctx: Context, ev: Evaluation, rival: NodeName, rounds: int) -> bool:
@@ -196,4 +238,6 @@ def _gives_way(ctx: Context, ev: Evaluation, rival: NodeName, rounds: int) -> bo
     if not ctx.has_api:
         return not has_lower_hash or rounds >= ROUNDS
     ranking = ctx.cluster.elect(ev, owner=rival).verdict
-    return is_able(rival, ranking) and (not has_lower_hash or ctx.node in ranking.unfit)
+    if not is_able(rival, ranking):
+        return False
+    return not has_lower_hash or ctx.node in ranking.unfit

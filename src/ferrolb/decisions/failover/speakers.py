@@ -39,6 +39,14 @@ A kubelet that has stopped earlier is reported by the speaker beside it.
 LEAVING_S: Final = 1.5
 """Seconds after leaving the gossip in which a speaker may still answer ARP and NDP for handover."""
 
+NO_GRACE: Final = -inf
+"""The end of a restart grace that was cut short: it is over at any time."""
+
+_LONG_AGO: Final = -inf
+"""When a speaker has exited whose exit this one has not seen."""
+
+_RING_SIZE: Final = 2**64
+
 _NO_KUBELET: Final = "its kubelet has stopped"
 _FAILS_PROBES: Final = "probes through its node get no answer"
 
@@ -72,7 +80,9 @@ class Speakers:
     def __init__(self, node: NodeName, *, grace_s: float, shortens_hangs: bool = True) -> None:
         self._node = node
         self._grace_s = grace_s
-        self._hang_s = min(max(grace_s, PAUSE_S), HANG_S if shortens_hangs else inf)
+        self._hang_s = max(grace_s, PAUSE_S)
+        if shortens_hangs:
+            self._hang_s = min(self._hang_s, HANG_S)
         self.members: Mapping[NodeName, Speaker] = {}
         self.present: frozenset[NodeName] = frozenset()
         """The speakers in the gossip that are not suspected of having failed."""
@@ -95,26 +105,36 @@ class Speakers:
         A speaker that has left is forgotten once its time to restart is over, unless it is among
         `owners`, the nodes that still own an address.
         """
-        were_running, self.members = self.running, members
+        were_running = self.running
+        self.members = members
         self.present = frozenset(
             name for name, member in members.items() if not member.is_suspected
         )
         self.running = frozenset(name for name in self.present if not members[name].is_starting)
-        counts = all(member.protocol >= API_REPORTS for member in members.values())
+        all_report_api = all(member.protocol >= API_REPORTS for member in members.values())
         self.without_api = frozenset(
-            name for name, member in members.items() if counts and not member.has_api
+            name for name, member in members.items() if all_report_api and not member.has_api
         )
         self._ring = sorted(self.running - {self._node}, key=_position)
         self._ended_at = {name: at for name, at in self._ended_at.items() if now < at + LEAVING_S}
         for name in were_running - self.running:
-            self._absences[name] = _Absence(now, now, self._ended_at.pop(name, None))
+            ended_at = self._ended_at.pop(name, None)
+            self._absences[name] = _Absence(since=now, heard_at=now, ended_at=ended_at)
         for name in self.present - self.running:
-            absence = self._absences.setdefault(name, _Absence(now, now, None))
-            if absence.ended_at is None:
-                absence.ended_at = -inf  # a new process
+            self._note_exit(name, ended_at=_LONG_AGO, now=now)  # a new process is starting
+        self._review_absences(owners, now)
+
+    def _note_exit(self, name: NodeName, *, ended_at: float, now: float) -> None:
+        absence = self._absences.setdefault(name, _Absence(since=now, heard_at=now, ended_at=None))
+        if absence.ended_at is None:
+            absence.ended_at = ended_at
+
+    def _review_absences(self, owners: Collection[NodeName], now: float) -> None:
+        """Forget the absences that no longer matter, and schedule the end of the others' grace."""
         for name in [*self._absences]:
             until = self.grace_end(name, now=now)
-            is_gone = name not in members and name not in owners and not now < until < inf
+            is_awaited = now < until < inf
+            is_gone = not (name in self.members or name in owners or is_awaited)
             if name in self.running or is_gone:
                 del self._absences[name]
                 self._kubelet_open_at.pop(name, None)
@@ -126,13 +146,14 @@ class Speakers:
         """Record that a speaker exited: it left the gossip, or its kernel closed its sockets."""
         if name in self.running:
             self._ended_at[name] = now
-            return
-        absence = self._absences.setdefault(name, _Absence(now, now, None))
-        if absence.ended_at is None:
-            absence.ended_at = now
+        else:
+            self._note_exit(name, ended_at=now, now=now)
 
     def on_goodbye(self, name: NodeName) -> None:
-        """Record that a speaker ends in order. Had its kubelet stopped, it would have said so."""
+        """Record a graceful exit, after which a refusal at the kubelet's port does not count.
+
+        If the kubelet had stopped, the speaker would have reported that itself.
+        """
         self._kubelet_open_at.pop(name, None)
 
     def on_heard(self, name: NodeName, *, now: float) -> None:
@@ -158,14 +179,19 @@ class Speakers:
 
         A firewall refuses connections too, so only a port that was open a moment ago counts.
         """
-        if is_open and (name in self.members or name in self._absences):
-            self._kubelet_open_at[name] = now
-        was_open = self._kubelet_open_at.get(name, -inf) + KUBELET_S >= self.absent_since(name)
-        return was_open and not is_open and self.end_grace(name, _NO_KUBELET)
+        if is_open:
+            if name in self.members or name in self._absences:
+                self._kubelet_open_at[name] = now
+            return False
+        open_at = self._kubelet_open_at.get(name, -inf)
+        if open_at + KUBELET_S < self.absent_since(name):
+            return False
+        return self.end_grace(name, _NO_KUBELET)
 
     def on_stopped(self, report: Stopped) -> bool:
         """Take a speaker's word that a node has stopped; return whether that ends a grace."""
-        return self.end_grace(report.node, _FAILS_PROBES if report.fails_probes else _NO_KUBELET)
+        reason = _FAILS_PROBES if report.fails_probes else _NO_KUBELET
+        return self.end_grace(report.node, reason)
 
     def fails_probes(self, name: NodeName) -> bool:
         """Return whether the forwarding check has ended an absent speaker's grace."""
@@ -194,14 +220,16 @@ class Speakers:
         if name in self.running:
             return inf
         if name not in self._absences:
-            self._absences[name] = _Absence(now, now, ended_at=-inf)
+            self._absences[name] = _Absence(since=now, heard_at=now, ended_at=_LONG_AGO)
             self._grace_ends.set(name, now + self._grace_s)
         absence = self._absences[name]
         if absence.why_no_grace:
-            return -inf
+            return NO_GRACE
         if absence.ended_at is not None:
             return absence.heard_at + self._grace_s
-        return inf if name in self._doubted else absence.heard_at + self._hang_s
+        if name in self._doubted:
+            return inf  # the echoes decide
+        return absence.heard_at + self._hang_s
 
     def absent_since(self, name: NodeName) -> float:
         """Return since when a speaker is absent; infinity if it runs."""
@@ -239,12 +267,14 @@ class Speakers:
         for it. The ring is sorted by the hashes of the node names. Sorting by name would make
         neighbours of the nodes of one rack, which fail together.
         """
-        ring, own = self._ring, _position(self._node)
+        ring = self._ring
         start = _position(name)
+        own_distance = (_position(self._node) - start) % _RING_SIZE
         first = bisect_right(ring, start, key=_position)
         for step in range(len(ring)):
             other = ring[(first + step) % len(ring)]
-            if other == name or (_position(other) - start) % 2**64 > (own - start) % 2**64:
+            distance = (_position(other) - start) % _RING_SIZE
+            if other == name or distance > own_distance:
                 return
             yield other
 
@@ -257,8 +287,9 @@ class Speakers:
         """Return the nodes whose speaker's time to return has run out since the last call."""
         found = []
         while (popped := self._grace_ends.pop(now)) is not None:
-            name = popped[0]
-            if (until := self.grace_end(name, now=now)) > now:
+            name, _ = popped
+            until = self.grace_end(name, now=now)
+            if until > now:
                 self._grace_ends.set(name, until)
             else:
                 found.append(name)

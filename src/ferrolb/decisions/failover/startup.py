@@ -30,7 +30,8 @@ def start_steps(machine: Ownership) -> Iterator[StartStep]:
     """
     if not machine.is_plain:
         yield StartStep.RECALL_OWNERS
-    if decides_first := not machine.is_plain and bool(machine.records):
+    decides_first = not machine.is_plain and bool(machine.records)
+    if decides_first:
         yield StartStep.DECIDE_ALL
     yield StartStep.REPORT_START
     machine.on_start_reported()

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from ferrolb.decisions.failover.context import Context
     from ferrolb.decisions.failover.evaluation import Evaluation
     from ferrolb.decisions.failover.states import HandoverRequest, PeerAnnouncement, State
-    from ferrolb.model import InterfaceRule, NodeName
+    from ferrolb.model import InterfaceRule, IPAddress, NodeName
 
 ASK_S: Final = 1.0
 """Seconds between requests that a node hand over an address. It remembers one for twice as long."""
@@ -80,7 +80,8 @@ def await_start(ctx: Context, ev: Evaluation) -> bool:
 
 def has_failed(ctx: Context, ev: Evaluation, rule: InterfaceRule) -> bool:
     """Return whether this node has no interface for a Service, or one that it used is down."""
-    ips, failed = ev.announcement.addresses, ev.view.fitness.failed.get(ctx.node, ())
+    ips = ev.announcement.addresses
+    failed = ev.view.fitness.failed.get(ctx.node, ())
     is_down = any(interface.serves(ips) and not interface.lacks_ndp for interface in failed)
     return is_down or not ctx.own_interfaces.admitted(rule, *ips)
 
@@ -109,19 +110,25 @@ def plan_move(
 
     The failback delay is not considered. `keeper` is the owner, or None if no node can keep it.
     """
-    ranking, placing = election.verdict, election.verdict.placing
-    if placing is None:
-        ctx.plan.discard(ev.group.ip, now=ev.now)
-        is_pinned = ev.election_group and ev.group.record and ev.group.record.is_pinned
-        fails_back = failback_s(ranking) < inf and not is_pinned
-        stays = keeper is not None and urgency is Urgency.NONE and not fails_back
-        return None if stays or ranking.leader == keeper else ranking.leader
-    address = placed(ev.group.ip, ranking.order, placing, owner=keeper, urgency=urgency)
-    return ctx.plan.put(address, now=ev.now)
+    ranking = election.verdict
+    placing = election.verdict.placing
+    if placing is not None:
+        address = placed(ev.group.ip, ranking.order, placing, owner=keeper, urgency=urgency)
+        return ctx.plan.put(address, now=ev.now)
+    ctx.plan.discard(ev.group.ip, now=ev.now)
+    if ranking.leader == keeper:
+        return None
+    if keeper is None or urgency is not Urgency.NONE:
+        return ranking.leader
+    record = ev.group.record
+    if ev.election_group and record and record.is_pinned:
+        return None
+    fails_back = failback_s(ranking) < inf
+    return ranking.leader if fails_back else None
 
 
 def stand_by(ctx: Context, ev: Evaluation, election: Judgement) -> Withhold:
-    """Enter `Standby`."""
+    """Enter `Standby`, and return the decision not to announce."""
     ev.announcement.enter(Standby())
     return election.withhold(ctx.node)
 
@@ -129,13 +136,14 @@ def stand_by(ctx: Context, ev: Evaluation, election: Judgement) -> Withhold:
 def announce(
     ctx: Context, ev: Evaluation, election: Judgement, state: State
 ) -> Announce | Withhold:
-    """Enter a state that answers, for the addresses that no other host uses; else `Probing`."""
+    """Enter `state` and announce the addresses known to be free; with none, enter `Probing`."""
     announcement = ev.announcement
     decision = election.announce(announcement.addresses, ctx.node)
     occupied = ctx.first_use.check(
         ev, lambda ip: ctx.own_interfaces.admitted(decision.interfaces, ip)
     )
-    if free := tuple(ip for ip in announcement.addresses if ip not in announcement.unchecked):
+    free = tuple(ip for ip in announcement.addresses if ip not in announcement.unchecked)
+    if free:
         announcement.enter(state)
         announcement.stand_in = None
         return replace(decision, addresses=free, occupied=occupied)
@@ -150,26 +158,54 @@ def announce(
 
 
 def take(ctx: Context, ev: Evaluation, election: Judgement, *, skips: int = 0) -> None:
-    """Let the group's records name this node, and the addresses that it withholds."""
-    group, record, announcement = ev.group, ev.group.record, ev.announcement
-    before = () if record is None else record.withheld
-    withheld = [ip for ip in announcement.addresses if ip in announcement.unchecked]
-    for ip in before if group.is_aligned else group.addresses:  # those of Services that share
+    """Record this node as the owner of the group, unless the record is up to date."""
+    record = ev.group.record
+    withheld = _withheld(ctx, ev)
+    is_pinned = _should_pin(ctx, ev, election)
+    is_current = (
+        record is not None
+        and record.node == ctx.node
+        and set(record.withheld) == set(withheld)
+        and record.is_pinned == is_pinned
+    )
+    if not is_current:
+        ctx.groups.write(ev.group, ctx.node, withheld, is_pinned=is_pinned, skips=skips, now=ev.now)
+    ctx.groups.align(ev.group, now=ev.now)
+
+
+def _withheld(ctx: Context, ev: Evaluation) -> list[IPAddress]:
+    """Return the group's addresses that are not known to be free, this Service's first."""
+    group = ev.group
+    own = ev.announcement.addresses
+    withheld = [ip for ip in own if ip in ev.announcement.unchecked]
+    candidates = group.addresses
+    if group.is_aligned:  # then the record lists all that other Services withhold
+        candidates = () if group.record is None else group.record.withheld
+    for ip in candidates:
         is_unchecked = any(ip in other.unchecked for other in ctx.groups.having(ip))
-        if is_unchecked and ip not in announcement.addresses:
+        if is_unchecked and ip not in own:
             withheld.append(ip)
-    own, placing = record if record and record.node == ctx.node else None, election.verdict.placing
-    has_siblings = ev.election_group and placing and placing.eldest
-    stays = own and not placing and (own.is_pinned or _is_outranked_by_rollout(ctx, ev, election))
-    is_pinned = bool(has_siblings or stays or _replaces_faulty_node(ctx, ev, election))
-    if own is None or set(withheld) != set(before) or is_pinned != own.is_pinned:
-        ctx.groups.write(group, ctx.node, withheld, is_pinned=is_pinned, skips=skips, now=ev.now)
-    ctx.groups.align(group, now=ev.now)
+    return withheld
+
+
+def _should_pin(ctx: Context, ev: Evaluation, election: Judgement) -> bool:
+    """Return whether the address should stay on this node instead of failing back."""
+    placing = election.verdict.placing
+    if placing is not None:
+        has_siblings = placing.eldest is not None
+        return has_siblings and ev.election_group is not None
+    record = ev.group.record
+    if record is not None and record.node == ctx.node:
+        stays = record.is_pinned or _is_outranked_by_rollout(ctx, ev, election)
+        if stays:
+            return True
+    return _replaces_faulty_node(ctx, ev, election)
 
 
 def _is_outranked_by_rollout(ctx: Context, ev: Evaluation, election: Judgement) -> bool:
     """Return whether the end of a rollout would move an address for the hash's sake alone."""
-    leader, eligibility = election.verdict.leader, election.eligibility
+    leader = election.verdict.leader
+    eligibility = election.eligibility
     if not (leader and eligibility and is_draining(ev.service, ev.endpoints, ev.view)):
         return False
     is_equal = eligibility.scores.get(leader) == eligibility.scores.get(ctx.node)
@@ -179,7 +215,7 @@ def _is_outranked_by_rollout(ctx: Context, ev: Evaluation, election: Judgement) 
 def _replaces_faulty_node(ctx: Context, ev: Evaluation, election: Judgement) -> bool:
     """Return whether the repair of a node would move an address for the hash's sake alone."""
     eligibility = election.eligibility
-    if eligibility is None or eligibility.has_failback_rule or election.verdict.placing:
+    if eligibility is None or eligibility.has_failback_rule:
         return False
     ips = ev.announcement.addresses
     faulty = {node for node in ev.view.fitness.faults if ev.view.fault_of(node, ips)}
@@ -188,7 +224,8 @@ def _replaces_faulty_node(ctx: Context, ev: Evaluation, election: Judgement) -> 
     if not faulty or ctx.node in faulty:
         return False
     rivals = faulty.intersection(election.verdict.order)
-    return elect(ev.group.ip, (ctx.node, *rivals), scores={})[0] != ctx.node
+    by_hash = elect(ev.group.ip, (ctx.node, *rivals), scores={})
+    return by_hash[0] != ctx.node
 
 
 def consent(
@@ -198,7 +235,9 @@ def consent(
 
     An earlier consent is no longer delivered once this node disagrees.
     """
-    requests, record, channel = ev.announcement.requests, ev.group.record, ctx.replica.channel
+    requests = ev.announcement.requests
+    record = ev.group.record
+    channel = ctx.replica.channel
     term = record.term if record is not None and record.node == ctx.node else None
     given = consent_of(ev.announcement.state)
     if given is not None and not (given.ask.term == term and agrees(given)):
@@ -216,13 +255,18 @@ def consent(
 def leave(
     ctx: Context, ev: Evaluation, election: Judgement, request: HandoverRequest | None
 ) -> Announce | Withhold:
-    """Be `Leaving` for a moment, if this node has answered so far and can still deliver traffic."""
-    answering, state, ranking = ev.announcement.answering, ev.announcement.state, election.verdict
+    """Keep answering briefly for an address that this node must give up, if it can still serve."""
+    answering = ev.announcement.answering
+    state = ev.announcement.state
+    ranking = election.verdict
     if not (answering and ranking.leader) or has_failed(ctx, ev, answering.interfaces):
         return stand_by(ctx, ev, election)
     rules = {out.rule for out in ranking.excluded if out.node == ctx.node}
+    if rules & _UNREACHABLE:
+        return stand_by(ctx, ev, election)
     since = state.since if isinstance(state, Leaving) else ev.now
-    if rules & _UNREACHABLE or ev.wait_until(since + (FORBIDDEN_S if rules else YIELD_S)):
+    limit_s = FORBIDDEN_S if rules else YIELD_S
+    if ev.wait_until(since + limit_s):
         return stand_by(ctx, ev, election)
     ev.announcement.enter(Leaving(since, request))
     return replace(answering, verdict=ranking, successor=ranking.leader, recheck_at=None)

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from enum import Enum
-from itertools import islice
+from itertools import chain, islice
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -69,6 +69,8 @@ class Finding(Enum):
 
 @dataclass(slots=True)
 class _Checks:
+    """The progress of the checks for one owner."""
+
     since: float
     witnessed_at: float | None = None
     pinged: frozenset[EchoTarget] = frozenset()
@@ -134,10 +136,9 @@ class Takeovers:
         """Note a client's request; return the nodes whose takeover should probe that client."""
         owners = []
         for owner, checks in self._checks.items():
-            is_news = (
-                interface in checks.interfaces and now >= checks.last_request_at + NEW_CLIENT_S
-            )
-            if is_news and checks.witnessed_at is None:
+            if checks.witnessed_at is not None or interface not in checks.interfaces:
+                continue
+            if now >= checks.last_request_at + NEW_CLIENT_S:
                 checks.first_request_at = min(checks.first_request_at, now)
                 checks.last_request_at = now
                 owners.append(owner)
@@ -164,28 +165,43 @@ class Takeovers:
         """
         if owner not in self._checks:
             self._checks[owner] = _Checks(ev.now, knows_others=self._evidence.has_lost_all(owner))
-        checks, vetoes = self._checks[owner], [replace(veto, since=None) for veto in vetoes]
         ev.dependencies.append(Takeover(owner))
-        if checks.witnessed_at is not None:
-            results = [self._prober[replace(veto, since=checks.witnessed_at)] for veto in vetoes]
-            was_vetoed = any(result.answered_at is not None for result in results)
-            if was_vetoed and all(result.answer is None for result in results):
-                checks = self._checks[owner] = _Checks(ev.now)  # it may be this node's link now
-                checks.silent = frozenset(veto for veto in vetoes if veto.stranger_version)
+        vetoes = [replace(veto, since=None) for veto in vetoes]
+        if self._has_veto_ended(self._checks[owner], vetoes):
+            # This node's own link may have failed, so it needs a new witness.
+            strangers = frozenset(veto for veto in vetoes if veto.stranger_version)
+            self._checks[owner] = _Checks(ev.now, silent=strangers)
+        checks = self._checks[owner]
         if checks.witnessed_at is None:
             self._seek_witness(owner, ev, interfaces, is_segment_alone=is_segment_alone)
-        if checks.witnessed_at is None and not ev.wait_until(_without_witness_at(checks)):
-            return Finding.NO_WITNESS
-        since = checks.since if checks.witnessed_at is None else checks.witnessed_at
+
+        if checks.witnessed_at is not None:
+            if ev.now < checks.since + FRESH_S:
+                vetoes = [veto for veto in vetoes if veto not in checks.silent]
+            return self._objection(ev, vetoes, since=checks.witnessed_at) or Finding.FREE
+        if ev.wait_until(_without_witness_at(checks)):
+            return self._objection(ev, vetoes, since=checks.since) or Finding.FREE_WITHOUT_WITNESS
+        return Finding.NO_WITNESS
+
+    def _has_veto_ended(self, checks: _Checks, vetoes: Iterable[ProbeTarget]) -> bool:
+        """Return whether a speaker has answered since the witness did, and none does any more."""
+        if checks.witnessed_at is None:
+            return False
+        results = [self._prober[replace(veto, since=checks.witnessed_at)] for veto in vetoes]
+        was_vetoed = any(result.answered_at is not None for result in results)
+        return was_vetoed and all(result.answer is None for result in results)
+
+    def _objection(
+        self, ev: Evaluation, vetoes: Iterable[ProbeTarget], *, since: float
+    ) -> Finding | None:
+        """Request the probes for a veto; return why to wait, or None if all have timed out."""
         targets = [replace(veto, since=since) for veto in vetoes]
-        if checks.witnessed_at is not None and ev.now < checks.since + FRESH_S:
-            targets = [each for each in targets if replace(each, since=None) not in checks.silent]
         ev.dependencies += targets
-        if any(self._prober[veto].answer for veto in targets):
+        if any(self._prober[target].answer for target in targets):
             return Finding.VETOED
-        if any(self._prober[veto].is_pending for veto in targets):
+        if any(self._prober[target].is_pending for target in targets):
             return Finding.CHECKING
-        return Finding.FREE_WITHOUT_WITNESS if checks.witnessed_at is None else Finding.FREE
+        return None
 
     def _seek_witness(
         self,
@@ -196,31 +212,48 @@ class Takeovers:
         is_segment_alone: bool,
     ) -> None:
         """Probe gateways and clients, and ping other nodes, to show that this one is connected."""
-        checks, evidence, both = self._checks[owner], self._evidence, {self._node, owner}
+        checks = self._checks[owner]
+        evidence = self._evidence
+        both = {self._node, owner}
         names = [interface.name for interface in interfaces]
         inquiry = self._hosts.ask_any(interfaces, since=checks.since)
         if inquiry.is_answered:
             self._on_witness(owner, ev.now)
             return
         others = evidence.working() - both
-        nearby = (each for interface in interfaces for each in self._cluster.neighbours(interface))
-        targets = nearby if is_segment_alone else map(EchoTarget, sorted(others))
-        pinged = [*islice((each for each in targets if each.node in others), WITNESSES)]
-        # These nodes may be shutting down, so only an answer means something.
-        unsure = set() if is_segment_alone else evidence.restarting(now=ev.now) - both
-        ev.dependencies += (*inquiry.probes, *pinged, *map(EchoTarget, sorted(unsure)[:WITNESSES]))
-        may_answer = inquiry.is_pending or Health.ANSWERING in map(self._watch.health, pinged)
-        lost = ((evidence.silent - unsure) | evidence.unheard(now=ev.now)) - both
+        candidates: Iterable[EchoTarget]
+        if is_segment_alone:
+            candidates = chain.from_iterable(map(self._cluster.neighbours, interfaces))
+            unsure = set()
+        else:
+            candidates = map(EchoTarget, sorted(others))
+            # These nodes may be shutting down, so only an answer means something.
+            unsure = set(evidence.restarting(now=ev.now)) - both
+        working = (target for target in candidates if target.node in others)
+        pinged = list(islice(working, WITNESSES))
+        ev.dependencies += inquiry.probes
+        ev.dependencies += pinged
+        ev.dependencies += map(EchoTarget, sorted(unsure)[:WITNESSES])
         checks.interfaces = checks.interfaces.union(names)
         checks.pinged = checks.pinged.union(pinged)
-        checks.counts_any_echo |= not (is_segment_alone and (inquiry.probes or pinged))
-        checks.was_cut_off |= bool(inquiry.probes or pinged or lost) and not may_answer
-        checks.knows_others |= bool(pinged or lost or self._hosts.gateways.keys() & names)
+
+        has_asked = bool(inquiry.probes or pinged)
+        has_gateway = any(name in self._hosts.gateways for name in names)
+        may_answer = inquiry.is_pending or Health.ANSWERING in map(self._watch.health, pinged)
+        dead = evidence.silent - unsure
+        lost = (dead | evidence.unheard(now=ev.now)) - both
+        if not (is_segment_alone and has_asked):
+            checks.counts_any_echo = True
+        if (has_asked or lost) and not may_answer:
+            checks.was_cut_off = True
+        if pinged or lost or has_gateway:
+            checks.knows_others = True
 
     def _on_witness(self, owner: NodeName, now: float) -> None:
         checks = self._checks[owner]
         self._watch.recount(owner, was_cut_off=checks.was_cut_off, now=now)
-        checks.witnessed_at, checks.was_cut_off = now, False
+        checks.witnessed_at = now
+        checks.was_cut_off = False
 
 
 def _without_witness_at(checks: _Checks) -> float:

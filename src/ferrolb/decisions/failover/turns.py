@@ -35,22 +35,29 @@ FRESH_S: Final = 1.0
 
 def line_of(first: NodeName | None, others: Iterable[NodeName]) -> list[NodeName]:
     """Return the nodes in the order of their turns; none until the plan has named the first."""
-    return [*dict.fromkeys((first, *others))] if first else []
+    if not first:
+        return []
+    return list(dict.fromkeys((first, *others)))
 
 
 def await_turn(
     ctx: Context, ev: Evaluation, line: Sequence[NodeName], *, extra_s: float = 0.0
 ) -> bool:
-    """Return whether the nodes before this one have had their time, the first `extra_s` more."""
+    """Return whether it is this node's turn; if not, have the Service evaluated again then.
+
+    Each node ahead in `line` gets `TURN_S`, and the first one `extra_s` more.
+    """
     if ctx.node not in line:
         return False
-    since, ahead = ev.note_vacancy(), line[: line.index(ctx.node)]
+    since = ev.note_vacancy()
+    ahead = line[: line.index(ctx.node)]
     if not ahead:
         return True
     turns_s = len(ahead) * TURN_S
     if ev.wait_until(since + turns_s + LONG_TURN_S):
         return True
-    began = max(since + extra_s, *(ctx.took_at.get(name, -inf) for name in ahead))
+    last_active_at = max(ctx.took_at.get(name, -inf) for name in ahead)
+    began = max(since + extra_s, last_active_at)
     if not ev.wait_until(began + turns_s):
         return False
     ev.dependencies += map(GossipPort, ahead)
@@ -58,9 +65,11 @@ def await_turn(
 
 
 def await_api(ctx: Context, ev: Evaluation, *, since: float) -> bool:
-    """Return whether this speaker's view is known to have been current at that time, or later."""
-    is_current = ctx.api_answered_at + FRESH_S >= since
-    if ctx.has_api and not is_current:
-        ctx.pending.add(CheckApi())
-        ev.dependencies.append(ApiAnswer())
-    return ctx.has_api and is_current
+    """Return whether the API server has answered around `since` or later; if not, ask it."""
+    if not ctx.has_api:
+        return False
+    if ctx.api_answered_at + FRESH_S >= since:
+        return True
+    ctx.pending.add(CheckApi())
+    ev.dependencies.append(ApiAnswer())
+    return False

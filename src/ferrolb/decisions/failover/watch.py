@@ -9,7 +9,7 @@ speaker that still reaches the node contradicts it, until it misses the node too
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from enum import IntEnum
+from enum import Enum, IntEnum, auto
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -63,8 +63,17 @@ class Health(IntEnum):
     SILENT = 3
 
 
+class _Report(Enum):
+    """What this speaker has done about another one's report that a node is silent."""
+
+    UNANSWERED = auto()
+    CONTRADICTED = auto()
+
+
 @dataclass(slots=True)
 class _Watched:
+    """The echoes to one address of a node, and their replies."""
+
     since: float = inf
     """When the first unanswered echo was sent."""
     misses: int = 0
@@ -84,14 +93,33 @@ class _Watched:
     is_needed: bool = True
     """False if the node is watched only for the sake of speakers that miss it."""
 
+    @property
+    def is_missed(self) -> bool:
+        """Whether this speaker gets no replies, even if others do."""
+        return self.health is not Health.ANSWERING or bool(self.reached_by)
+
+    @property
+    def lacks_echo(self) -> bool:
+        """Whether ICMP echoes keep getting lost, although the node is known to live."""
+        lost = self.misses if self.reached_by else self.filtered
+        return lost >= MISSES
+
+    def end_silence(self) -> None:
+        self.since = inf
+        self.misses = 0
+        self.reported_at = -inf
+
     def end_round(self) -> None:
+        """Count the result of the last echo, before the next one is sent."""
         if self.has_echo:
             self.echoes_in_row += 1
         elif self.sent_at > -inf:
             self.echoes_in_row = 0
-            self.filtered += not self.misses
+            if self.misses == 0:  # the gossip's port has answered instead
+                self.filtered += 1
         if self.echoes_in_row >= STEADY:
-            self.filtered, self.is_proven = 0, True
+            self.filtered = 0
+            self.is_proven = True
         self.has_echo = False
 
 
@@ -103,8 +131,7 @@ class EchoMonitor:
         self._watched: dict[EchoTarget, _Watched] = {}
         self._due: DueQueue[EchoTarget] = DueQueue()
         self._reports: DueQueue[NodeName] = DueQueue()  # those of others, until they expire
-        # by node, the speakers that have reported it, and whether each has been contradicted
-        self._reporters: dict[NodeName, dict[NodeName, bool]] = {}
+        self._reporters: dict[NodeName, dict[NodeName, _Report]] = {}  # by node, then by speaker
         self._single: DueQueue[NodeName] = DueQueue()
         self.contradictions: list[tuple[NodeName, NodeName]] = []
         """Pairs of a speaker to tell, and the node that answers here; the caller empties it."""
@@ -120,14 +147,14 @@ class EchoMonitor:
             return
         self._watched[target] = _Watched()
         self._due.set(target, now)
-        if target.address is None and target.node in self._reports:
+        if self._is_reported(target):
             self._believe(target, now)
 
     def end(self, target: EchoTarget) -> None:
         """Stop monitoring a node and forget its health, once no speaker relies on that."""
         watched = self._watched[target]
         watched.is_needed = False
-        if target.address is None and target.node in self._reports and not watched.health:
+        if self._is_reported(target) and watched.health is Health.ANSWERING:
             return
         self._set_health(target, Health.ANSWERING)
         del self._watched[target]
@@ -145,14 +172,15 @@ class EchoMonitor:
         """
         if target in self._watched:
             return self._watched[target].health
-        is_reported = target.address is None and target.node in self._reports
-        return Health.DOUBTED if is_reported else Health.ANSWERING
+        return Health.DOUBTED if self._is_reported(target) else Health.ANSWERING
 
     @property
     def has_news(self) -> bool:
         """Whether any monitored node has changed its health, or is not answering ICMP echoes."""
-        is_missed = any(watched.health or watched.reached_by for watched in self._watched.values())
-        return is_missed or bool(self.changed or self.contradictions)
+        for watched in self._watched.values():
+            if watched.is_missed:
+                return True
+        return bool(self.changed or self.contradictions)
 
     def __contains__(self, target: EchoTarget) -> bool:
         return target in self._watched
@@ -166,29 +194,32 @@ class EchoMonitor:
         return sorted(
             target.node
             for target, watched in self._watched.items()
-            if target.address is None
-            and (watched.misses if watched.reached_by else watched.filtered) >= MISSES
+            if target.address is None and watched.lacks_echo
         )
 
     def segment_health(self, target: EchoTarget) -> Health:
         """Return a node's health at one of its addresses; ANSWERING if that may be filtered."""
-        watched, node = self._watched.get(target), self._watched.get(EchoTarget(target.node))
-        if watched is None or not watched.is_proven or (node is not None and node.reached_by):
+        watched = self._watched.get(target)
+        if watched is None or not watched.is_proven:
+            return Health.ANSWERING
+        node = self._watched.get(EchoTarget(target.node))
+        if node is not None and node.reached_by:
             return Health.ANSWERING
         return watched.health
 
     def on_reply(self, target: EchoTarget, *, is_echo: bool, now: float) -> None:
         """Mark a node as alive: it has answered an ICMP echo, or else at the gossip's port."""
-        if (watched := self._watched.get(target)) is None:
+        watched = self._watched.get(target)
+        if watched is None:
             return
-        if target.address is None and (reporters := self._reporters.get(target.node)):
-            untold = [name for name, is_told in reporters.items() if watched.health or not is_told]
-            self.contradictions += ((name, target.node) for name in untold)
-            reporters.update(dict.fromkeys(untold, True))
-        watched.since, watched.misses, watched.answered_at = inf, 0, now
-        watched.reported_at = -inf
-        watched.has_echo |= is_echo
-        watched.is_proven |= not is_echo
+        if target.address is None and target.node in self._reporters:
+            self._contradict_reports(target.node, watched)
+        watched.end_silence()
+        watched.answered_at = now
+        if is_echo:
+            watched.has_echo = True
+        else:
+            watched.is_proven = True
         watched.reached_by.clear()
         self._set_health(target, Health.ANSWERING)
 
@@ -199,8 +230,10 @@ class EchoMonitor:
             self.changed.append(target)
         self._reports.set(node, now + 2 * REPORT_S)
         reporters = self._reporters.setdefault(node, {})
-        was_contradicted, reporters[by] = reporters.get(by), False
-        if (watched := self._watched.get(target)) is not None:
+        was_contradicted = reporters.get(by) is _Report.CONTRADICTED
+        reporters[by] = _Report.UNANSWERED
+        watched = self._watched.get(target)
+        if watched is not None:
             self._drop_reached(target, [by], now)
             if not was_contradicted:  # else it says nothing about when a silence has begun
                 self._believe(target, now)
@@ -223,7 +256,8 @@ class EchoMonitor:
         for target, watched in self._watched.items():
             if target.node == node and watched.misses > DOUBT_MISSES:
                 watched.misses = DOUBT_MISSES
-                watched.since = now if was_cut_off else watched.since
+                if was_cut_off:
+                    watched.since = now
                 self._set_health(target, min(watched.health, Health.FAILING))
                 self._due.set(target, now + RETRY_S)
 
@@ -231,7 +265,7 @@ class EchoMonitor:
         """Return the nodes that this speaker misses, each once in `REPORT_S`."""
         nodes = []
         for target, watched in self._watched.items():
-            is_missed = target.address is None and (watched.health or watched.reached_by)
+            is_missed = target.address is None and watched.is_missed
             if is_missed and now >= watched.reported_at + REPORT_S:
                 watched.reported_at = now
                 nodes.append(target.node)
@@ -245,10 +279,12 @@ class EchoMonitor:
     def echoes_to_send(self, *, now: float) -> list[Echo]:
         """Update each node's health from its missed ICMP echoes; return the echoes to send now."""
         while (expired := self._reports.pop(now)) is not None:
-            self._end_report(EchoTarget(expired[0]))
+            node, _ = expired
+            self._end_report(EchoTarget(node))
         echoes = []
         while (single := self._single.pop(now)) is not None:
-            echoes.append(Echo(single[0], None, tests_gossip_port=True))
+            node, _ = single
+            echoes.append(Echo(node, None, tests_gossip_port=True))
         if len(self._watched) > 1 and self.next_deadline() <= now:
             self._join_beat(now)
         while (popped := self._due.pop(now)) is not None:
@@ -260,13 +296,27 @@ class EchoMonitor:
                 old = [name for name, until in watched.reached_by.items() if due >= until]
                 self._drop_reached(target, old, now)
             watched.end_round()
-            tests_gossip_port = bool(watched.filtered) or not watched.echoes_in_row
+            tests_gossip_port = watched.filtered > 0 or watched.echoes_in_row == 0
             self._set_health(target, self._judge(watched))
             self._due.set(target, now + self._pause_s(watched, now))
-            watched.since, watched.sent_at = min(watched.since, now), now
+            watched.since = min(watched.since, now)
+            watched.sent_at = now
             watched.misses += 1
             echoes.append(Echo(target.node, target.address, tests_gossip_port))
         return echoes
+
+    def _is_reported(self, target: EchoTarget) -> bool:
+        """Return whether another speaker has reported the target as silent."""
+        return target.address is None and target.node in self._reports
+
+    def _contradict_reports(self, node: NodeName, watched: _Watched) -> None:
+        """Tell the speakers that miss a node that it answers here: once, and after each doubt."""
+        reporters = self._reporters[node]
+        was_doubted = watched.health is not Health.ANSWERING
+        for speaker, report in reporters.items():
+            if was_doubted or report is _Report.UNANSWERED:
+                self.contradictions.append((speaker, node))
+                reporters[speaker] = _Report.CONTRADICTED
 
     def _end_report(self, target: EchoTarget) -> None:
         del self._reporters[target.node]
@@ -276,11 +326,13 @@ class EchoMonitor:
             self.end(target)
 
     def _drop_reached(self, target: EchoTarget, speakers: list[NodeName], now: float) -> None:
-        """Forget that these speakers reach a node. Its silence counts from the last one's doubt."""
+        """Forget that these speakers reach a node. If none is left, its silence begins to count."""
         watched = self._watched[target]
-        dropped = [watched.reached_by.pop(name) for name in speakers if name in watched.reached_by]
-        if dropped and not watched.reached_by:
-            watched.since, watched.misses, watched.reported_at = inf, 0, -inf
+        was_reached = bool(watched.reached_by)
+        for name in speakers:
+            watched.reached_by.pop(name, None)
+        if was_reached and not watched.reached_by:
+            watched.end_silence()
             self._believe(target, now)
 
     def _join_beat(self, now: float) -> None:
@@ -297,7 +349,8 @@ class EchoMonitor:
         """
         watched = self._watched[target]
         if watched.answered_at < now - DOUBT_S and watched.misses < DOUBT_MISSES:
-            watched.since, watched.misses = min(watched.since, now - DOUBT_S), DOUBT_MISSES
+            watched.since = min(watched.since, now - DOUBT_S)
+            watched.misses = DOUBT_MISSES
             watched.sent_at = now
             self._set_health(target, self._judge(watched))
             self._due.set(target, now)
@@ -315,12 +368,18 @@ class EchoMonitor:
             return BEAT_S
         if watched.misses < MISSES:
             return RETRY_S
-        return min(max(watched.since + self._failover_s - LEAD_S - now, RETRY_S), BEAT_S)
+        until_failing_s = watched.since + self._failover_s - LEAD_S - now
+        return min(max(until_failing_s, RETRY_S), BEAT_S)
 
     def _set_health(self, target: EchoTarget, health: Health) -> None:
         watched = self._watched[target]
-        if health is not watched.health:
-            watched.health = health
-            self.changed.append(target)
-            if target.address is None:
-                (self.silent.add if health is Health.SILENT else self.silent.discard)(target.node)
+        if health is watched.health:
+            return
+        watched.health = health
+        self.changed.append(target)
+        if target.address is not None:
+            return
+        if health is Health.SILENT:
+            self.silent.add(target.node)
+        else:
+            self.silent.discard(target.node)

@@ -61,11 +61,12 @@ class ForwardingCheck:
             budget: the ARP rate limit.
             is_restarting: returns whether a node keeps addresses although its speaker has exited.
         """
-        self._ctx = ctx = Context(node)
+        ctx = Context(node)
+        self._ctx = ctx
         self._segments = Segments(ctx, hosts_of=hosts_of, budget=budget)
         self._probes = Probes(ctx, self._segments, is_restarting)
         self._verdict = Verdict(ctx, announced)
-        self._turns: deque[Turn | str] = deque()
+        self._turns: deque[Turn | str] = deque()  # other nodes' lanes, and own interfaces' names
         self._turn_at = -inf
         self._remembered: dict[NodeName, list[Fault]] = {}
         self._trouble: set[object] = set()
@@ -107,17 +108,19 @@ class ForwardingCheck:
 
     def set_targets(self, targets: Mapping[IPAddress, Target]) -> None:
         """Set the addresses to check."""
-        self._must_plan |= targets != self._ctx.targets
+        if targets != self._ctx.targets:
+            self._must_plan = True
         self._ctx.targets = targets
 
     def set_cluster(
         self, own: Iterable[NodeInterface], peers: Mapping[NodeName, Peer], *, may_move: bool
     ) -> None:
-        """Set this node's interfaces, the other running speakers, and whether faults may rank."""
+        """Set this node's interfaces, the other speakers, and whether faults may move addresses."""
         ctx = self._ctx
         interfaces = {interface.name: interface for interface in own}
         self._remember(peers)
-        self._must_plan |= (interfaces, _layout(peers)) != (ctx.interfaces, _layout(ctx.peers))
+        if interfaces != ctx.interfaces or _layout(peers) != _layout(ctx.peers):
+            self._must_plan = True
         ring = sorted(peers, key=lambda name: (name < ctx.node, name))
         ctx.interfaces = interfaces
         ctx.peers = {name: peers[name] for name in ring}
@@ -150,7 +153,8 @@ class ForwardingCheck:
 
     def _judge(self) -> None:
         cut_off = sorted(self._segments.cut_off)
-        signs = [*(Sign(FaultCause.SEGMENT, interface=name) for name in cut_off), *self.signs.bad]
+        signs = [Sign(FaultCause.SEGMENT, interface=name) for name in cut_off]
+        signs += self.signs.bad
         if signs or self._is_examined or self._verdict.faults:
             self._verdict.judge(signs, may_move=self._may_move)
 
@@ -171,6 +175,7 @@ class ForwardingCheck:
         return False
 
     def _read_findings(self) -> None:
+        """Read the other speakers' findings, and probe all lanes if a fault has begun or ended."""
         peers = self._ctx.peers.items()
         results = [each for _, peer in peers for each in peer.findings.results]
         self._is_examined = node_id(self._ctx.node) in (each.node_id for each in results)
@@ -185,15 +190,18 @@ class ForwardingCheck:
     def _remember(self, peers: Mapping[NodeName, Peer]) -> None:
         """Keep the faults of speakers that have left, because a restart makes them forget."""
         for name in self._ctx.peers.keys() - peers.keys():
-            if faults := [fault for fault in self._ctx.peers[name].faults if fault.is_confirmed]:
+            faults = [fault for fault in self._ctx.peers[name].faults if fault.is_confirmed]
+            if faults:
                 self._remembered[name] = faults
-        absent = [pair for pair in self._remembered.items() if pair[0] not in peers]
+        absent = [(name, faults) for name, faults in self._remembered.items() if name not in peers]
         self._remembered = dict(absent[-MAX_REMEMBERED:])
 
     def _inherit(self) -> None:
+        """Continue the faults that the others remember of this node's previous speaker."""
         own = node_id(self._ctx.node)
         told = (pair for peer in self._ctx.peers.values() for pair in peer.findings.remembered)
-        for fault in {fault for node, fault in told if node == own} - self._verdict.inherited:
+        faults = {fault for node, fault in told if node == own}
+        for fault in faults - self._verdict.inherited:
             self._verdict.inherit(fault)
             self.signs.inherited.add(fault.cause)
             if fault.cause is FaultCause.SEGMENT:
@@ -201,4 +209,5 @@ class ForwardingCheck:
 
 
 def _layout(peers: Mapping[NodeName, Peer]) -> object:
+    """Return the facts about the peers that decide who probes whom."""
     return {name: (peer.interfaces, peer.knows_check) for name, peer in peers.items()}

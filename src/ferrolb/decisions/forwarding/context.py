@@ -25,7 +25,9 @@ class Peer(NamedTuple):
     interfaces: Sequence[NodeInterface]
     findings: Findings
     knows_check: bool = True
+    """Whether its version has the forwarding check."""
     knows_lanes: bool = True
+    """Whether it takes probe results for samples of lanes, and not for single addresses."""
 
     @property
     def faults(self) -> list[Fault]:
@@ -54,4 +56,6 @@ class Context:
     def segments_of(self, interface: str) -> frozenset[str]:
         """Return the checksums of the subnets of one of this node's interfaces."""
         known = self.interfaces.get(interface)
-        return frozenset(map(segment_of, known.segments if known else ()))
+        if known is None:
+            return frozenset()
+        return frozenset(map(segment_of, known.segments))

@@ -53,15 +53,19 @@ class Jobs:
         """Give the jobs the answers to the queries that `begin_round` has returned."""
         rest = iter(answers)
         for key, (job, queries) in [*self._running.items()]:
+            own_answers = list(islice(rest, len(queries)))
             try:
-                self._running[key] = job, job.send([*islice(rest, len(queries))])
+                next_queries = job.send(own_answers)
             except StopIteration:
                 del self._running[key]
+            else:
+                self._running[key] = (job, next_queries)
 
     def begin_round(self) -> list[Query]:
         """Return the queries of all jobs."""
         while self._new:
             key, job = self._new.popitem()
-            if (queries := next(job, None)) is not None:
+            queries = next(job, None)
+            if queries is not None:
                 self._running[key] = job, queries
         return [query for _, queries in self._running.values() for query in queries]

@@ -55,6 +55,7 @@ class Target(NamedTuple):
     homes: frozenset[NodeName]
     """The nodes with an endpoint."""
     is_local: bool = False
+    """Whether its Service has `externalTrafficPolicy: Local`."""
     nodes: frozenset[NodeName] | None = None
     """The nodes that its advertisements allow; None for all."""
     is_selective: bool = False
@@ -85,7 +86,9 @@ class Target(NamedTuple):
         """Return where a node sends the address's traffic."""
         if node not in self.homes:
             return Path.REMOTE
-        return Path.LOCAL if self.is_local or len(self.homes) == 1 else Path.BOTH
+        if self.is_local or len(self.homes) == 1:
+            return Path.LOCAL
+        return Path.BOTH
 
     def lane(self, node: NodeName) -> Lane:
         """Return the address's way through a node."""

@@ -21,6 +21,7 @@ PROBERS: Final = 2
 """How many speakers probe a node. One of them may be the only possible control."""
 
 MAX_CONTROLS: Final = 4
+"""The most *controls* of a probe: other nodes through which it is sent for comparison."""
 
 
 class Neighbour(NamedTuple):
@@ -72,7 +73,8 @@ class Neighbours:
         return [*islice(syns, MAX_CONTROLS)]
 
     def _find(self, entrance: Entrance) -> dict[NodeName, Neighbour]:
-        if (own := self._ctx.interfaces.get(entrance.interface)) is None:
+        own = self._ctx.interfaces.get(entrance.interface)
+        if own is None:
             return {}
         sources = [address.ip for address in own.addresses if address.version == entrance.version]
         found = {}
@@ -96,4 +98,6 @@ def _on_same_subnet(
 
 def _is_control(node: NodeName, target: Target) -> bool:
     """Return whether a node is a fair comparison. One with all the Pods needs no Pod network."""
-    return node in target.homes if target.is_local else target.path(node) is not Path.LOCAL
+    if target.is_local:
+        return node in target.homes
+    return target.path(node) is not Path.LOCAL

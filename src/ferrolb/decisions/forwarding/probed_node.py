@@ -45,6 +45,7 @@ RECENT_S: Final = 10.0
 class _Examination:
     rounds: int = 0
     proven: Trial | None = None
+    """The trial whose proof has shown that the node fails."""
 
 
 class ProbedNode:
@@ -68,7 +69,10 @@ class ProbedNode:
         """Follow a change of the addresses, speakers or interfaces."""
         ctx = self._ctx
         self._neighbours = neighbours
-        self._absent_since = inf if self._has_speaker else min(self._absent_since, ctx.now)
+        if self._has_speaker:
+            self._absent_since = inf
+        else:
+            self._absent_since = min(self._absent_since, ctx.now)
         self._lanes_by_pool = defaultdict(set)
         probed: dict[Lane, list[Target]] = defaultdict(list)
         for target in self._targets():
@@ -106,7 +110,8 @@ class ProbedNode:
         self._trust_earlier_probers()
         is_wanted = bool(self._faults()) or not self._has_speaker
         if self._examination is None:
-            if not (is_wanted or any(map(_is_suspect, self.samples.values()))):
+            has_suspect_lane = any(map(_is_suspect, self.samples.values()))
+            if not (is_wanted or has_suspect_lane):
                 return
             self._examination = _Examination()
             self._review_all()
@@ -115,7 +120,9 @@ class ProbedNode:
         if examination.proven and not proven:
             self._review_all()
         examination.proven = proven
-        if examination.rounds >= REVIEW_ROUNDS and not (is_wanted or proven or self.proofs()):
+        if is_wanted or proven:
+            return
+        if examination.rounds >= REVIEW_ROUNDS and not self.proofs():
             self._examination = None
 
     def on_round_sent(self) -> None:
@@ -127,15 +134,18 @@ class ProbedNode:
 
     def rechecks(self) -> list[Batch]:
         """Return the probes that show whether the evidence against the node still holds."""
-        proven = self._examination.proven if self._examination else None
-        return [proven.follow_up() or proven.repetition()] if proven else []
+        if self._examination is None or self._examination.proven is None:
+            return []
+        proven = self._examination.proven
+        return [proven.follow_up() or proven.repetition()]
 
     def follow_ups(self) -> list[Batch]:
         """Return the probes for the results that are in doubt."""
-        samples = (
-            each for each in self.samples.values() if self._examination or each.review_rounds
-        )
-        return [batch for sample in samples for batch in sample.follow_ups()]
+        batches = []
+        for sample in self.samples.values():
+            if self._examination or sample.review_rounds:
+                batches += sample.follow_ups()
+        return batches
 
     def proofs(self) -> list[Batch]:
         """Return the probes for a proof, if one is needed. One is enough for all lanes."""
@@ -153,7 +163,11 @@ class ProbedNode:
         if self._has_speaker:
             return [trial.repetition() for trial in trials]
         # Without a proof, only the number of misses tells silence from some hanging Pods.
-        return [trial.batch(SILENT if 0 < trial.misses < PROOF else 1) for trial in trials]
+        batches = []
+        for trial in trials:
+            is_in_doubt = 0 < trial.misses < PROOF
+            batches.append(trial.batch(SILENT if is_in_doubt else 1))
+        return batches
 
     # What they show
 
@@ -194,7 +208,8 @@ class ProbedNode:
         served = self._served()
         for results in self._ctx.results_about(self.name):
             served += (target for target in self._targets() if target.ip in results.served)
-        return not lapsed <= with_shorter(target.lane(self.name) for target in served)
+        working = with_shorter(target.lane(self.name) for target in served)
+        return bool(lapsed - working)
 
     def by_pool(self) -> Iterator[tuple[PoolName, ProbeOutcome]]:
         """Yield the worst outcome among each pool's lanes, as far as it is known."""
@@ -238,6 +253,7 @@ class ProbedNode:
         ]
 
     def _can_refute(self, trial: Trial, fault: Fault) -> bool:
+        """Return whether a trial's passing probes may be reported despite a fault of the node."""
         if trial.target.ip not in fault.addresses:
             return True
         if fault.cause is FaultCause.PROXY:  # its old rules may lead to some of today's Pods
@@ -257,10 +273,14 @@ class ProbedNode:
     def _trust_earlier_probers(self) -> None:
         """Conclude from a verdict that probes have passed once, which a new speaker cannot know."""
         peer = self._ctx.peers.get(self.name)
-        for fault in peer.findings.faults if peer else ():
-            if fault.cause is FaultCause.PROBES:
-                for _, trial in self._trials():
-                    trial.has_passed |= trial.target.ip in fault.addresses
+        if peer is None:
+            return
+        for fault in peer.findings.faults:
+            if fault.cause is not FaultCause.PROBES:
+                continue
+            for _, trial in self._trials():
+                if trial.target.ip in fault.addresses:
+                    trial.has_passed = True
 
     def _review_all(self) -> None:
         for sample in self.samples.values():
@@ -282,7 +302,8 @@ class ProbedNode:
 
     def _addressing(self, target: Target) -> tuple[Syn, list[Syn]]:
         syn = self.entrances[target.entrance].syn(target)
-        return syn, self._neighbours.controls(target, self.name) if self._has_speaker else []
+        controls = self._neighbours.controls(target, self.name) if self._has_speaker else []
+        return syn, controls
 
 
 def _is_suspect(sample: Sample) -> bool:

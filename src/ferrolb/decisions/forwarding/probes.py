@@ -82,7 +82,8 @@ class Probes:
         node = self._current.get(turn.node)
         if node is None or turn.lane not in node.samples or not node.needs_turn(turn.lane):
             return False
-        self._singles.append((node, node.samples[turn.lane].take_turn(now=self._ctx.now)))
+        batch = node.samples[turn.lane].take_turn(now=self._ctx.now)
+        self._singles.append((node, batch))
         return True
 
     def begin_round(self) -> list[Syn]:
@@ -95,7 +96,8 @@ class Probes:
                 node.resume()
             node.begin_round()
             self._seek_witnesses(node)
-        self.results = frozenset(filter(None, map(ProbedNode.results, self._active)))
+        results = (node.results() for node in self._active)
+        self.results = frozenset(each for each in results if each is not None)
         self._fill_round()
         return [syn for _, batch in self._round.values() for syn in batch.syns]
 
@@ -155,5 +157,6 @@ class Probes:
             if len(self._sent_at) + len(batch.syns) > limit:
                 return False
             self._sent_at += [self._ctx.now] * len(batch.syns)
-            self._round[batch.trial] = node.samples[batch.trial.target.lane(node.name)], batch
+            lane = batch.trial.target.lane(node.name)
+            self._round[batch.trial] = (node.samples[lane], batch)
         return True

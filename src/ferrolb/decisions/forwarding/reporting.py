@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ferrolb.model import EventNote, EventType, FaultCause, FaultStage, NodeName, quote
 
@@ -15,24 +15,30 @@ if TYPE_CHECKING:
 MAX_RELAYED: Final = 8
 """The most faults of other nodes in a speaker's ConfigurationState."""
 
+
+class _Texts(NamedTuple):
+    symptom: str
+    cure: str
+
+
 _TEXTS: Final = {
-    FaultCause.PROBES: (
+    FaultCause.PROBES: _Texts(
         "probes through its interface {} no longer pass, while they pass through another node",
         "check its firewall and CNI plugin, and restart its service proxy",
     ),
-    FaultCause.SEGMENT: (
+    FaultCause.SEGMENT: _Texts(
         "no host answers on its interface {} any more, while another node reaches one there",
         "check the VLANs of its switch port",
     ),
-    FaultCause.PROXY: (
+    FaultCause.PROXY: _Texts(
         "its service proxy is not healthy, or has stopped together with the kubelet",
         "check kube-proxy, or start k3s again",
     ),
-    FaultCause.PODS: (
+    FaultCause.PODS: _Texts(
         "it has lost its routes to the Pods of other nodes",
         "restart its CNI plugin",
     ),
-    FaultCause.FORWARDING: (
+    FaultCause.FORWARDING: _Texts(
         "IP forwarding has been switched off on its interface {}",
         "set net.ipv4.ip_forward or net.ipv6.conf.all.forwarding to 1",
     ),
@@ -41,12 +47,12 @@ _TEXTS: Final = {
 
 def symptom_of(fault: Fault) -> str:
     """Return what was seen of a node."""
-    return _TEXTS[fault.cause][0].format(quote(fault.interface))
+    return _TEXTS[fault.cause].symptom.format(quote(fault.interface))
 
 
 def cure_of(fault: Fault) -> str:
     """Return what will probably end a node's fault."""
-    return _TEXTS[fault.cause][1]
+    return _TEXTS[fault.cause].cure
 
 
 def not_serving(node: NodeName, fault: Fault) -> EventNote:
@@ -74,5 +80,9 @@ def faults_to_relay(
         if fault.is_confirmed and (fault.cause is FaultCause.PROBES or not report.has_api)
     ]
     able = {name for name, report in reports.items() if report.has_api and report.knows_serving}
-    is_first = node == min(able - {name for name, _ in found}, default=None)
-    return sorted(found, key=lambda pair: pair[0])[:MAX_RELAYED] if is_first else []
+    faulty = {name for name, _ in found}
+    reporter = min(able - faulty, default=None)
+    if node != reporter:
+        return []
+    found.sort(key=lambda pair: pair[0])
+    return found[:MAX_RELAYED]

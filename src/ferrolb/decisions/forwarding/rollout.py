@@ -23,8 +23,12 @@ NOTICE_S: Final = 1.0
 ROUTE_S: Final = 0.3
 """Other nodes wait so much longer, so that the new route is there before theirs goes."""
 
-POLL_S, SLOW_POLL_S, SLOW_AFTER_S = 0.025, 0.5, 60.0
-"""The pause between two looks, and that for a Pod which drains for a long time."""
+POLL_S: Final = 0.025
+"""The pause between two checks of the health ports and the terminating Pods."""
+
+SLOW_POLL_S: Final = 0.5
+SLOW_AFTER_S: Final = 60.0
+"""Once the endpoints have not changed for so long, the pause is `SLOW_POLL_S`."""
 
 
 def arrivals(before: Endpoints, after: Endpoints) -> frozenset[NodeName]:
@@ -32,7 +36,10 @@ def arrivals(before: Endpoints, after: Endpoints) -> frozenset[NodeName]:
 
     A Pod that was published although it was not ready is not new: the proxy has its rules.
     """
-    return after.ready - (before.nodes - before.terminating) if before.nodes else frozenset()
+    if not before.nodes:
+        return frozenset()
+    established = before.nodes - before.terminating
+    return after.ready - established
 
 
 class Rollout:
@@ -66,8 +73,12 @@ class Rollout:
         """Remove the nodes from `arriving` whose wait is over."""
         least_s = 0.0 if endpoints.terminating or endpoints.is_draining else NOTICE_S
         for node, since in [*self.arriving.items()]:
-            until = min(max(self._healthy_at.get(node, inf), since + least_s), since + ARRIVAL_S)
-            if node not in endpoints.ready or now >= until + (0 if node == self._node else ROUTE_S):
+            healthy_at = self._healthy_at.get(node, inf)
+            until = max(healthy_at, since + least_s)
+            until = min(until, since + ARRIVAL_S)
+            if node != self._node:
+                until += ROUTE_S
+            if node not in endpoints.ready or now >= until:
                 del self.arriving[node]
                 self._healthy_at.pop(node, None)
 

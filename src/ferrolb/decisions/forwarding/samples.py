@@ -29,8 +29,10 @@ if TYPE_CHECKING:
     from ferrolb.protocols.syn import Reply
 
 SIZE: Final = 3
+"""The most Services in a lane's sample."""
 
 REVIEW_ROUNDS: Final = 5
+"""How many rounds a review lasts."""
 
 REVIEW_PAUSE_S: Final = 10.0
 """A lane that has worked, and is not cleared, is reviewed so often."""
@@ -131,7 +133,8 @@ class Sample:
         """Return the trial that gets the lane's next single probe."""
         self._turns += 1
         answering = [trial for trial in self.trials if trial.is_answering]
-        choice = answering if answering and self._turns % SILENT_TURN else self.trials
+        includes_silent = self._turns % SILENT_TURN == 0 or not answering
+        choice = self.trials if includes_silent else answering
         return min(choice, key=lambda trial: trial.probed_at)
 
     def take_turn(self, *, now: float) -> Batch:
@@ -146,14 +149,18 @@ class Sample:
     def follow_ups(self) -> list[Batch]:
         """Return the probes for a round of a review."""
         witnesses = sum(trial.is_witness for trial in self.trials)
-        tries = CONTROL_TRIES // witnesses if witnesses and not self.is_passing else FIRST_CONTROLS
+        tries = FIRST_CONTROLS
+        if witnesses and not self.is_passing:
+            tries = CONTROL_TRIES // witnesses
         batches = {trial: trial.follow_up(control_tries=tries) for trial in self.trials}
         best = max(self.trials, key=lambda trial: trial.passes)
         if best.passes and not self.is_cleared:
-            missing = STEADY - best.passes
-            # After failures, only double the run: most runs of a lossy lane end early.
-            batches[best] = best.batch(min(missing, best.passes) if best.recent_misses else missing)
-        return [*filter(None, batches.values())]
+            count = STEADY - best.passes
+            if best.recent_misses:
+                # After failures, only double the run: most runs of a lossy lane end early.
+                count = min(count, best.passes)
+            batches[best] = best.batch(count)
+        return [batch for batch in batches.values() if batch is not None]
 
     def record(self, batch: Batch, replies: Sequence[Reply], *, sent_at: float) -> None:
         """Take the replies to a batch. Begin a review if they are unexpected."""
@@ -170,9 +177,11 @@ class Sample:
         return [trial for trial in self.trials if trial.has_passed and not trial.has_direct_return]
 
     def _replace_silent(self, now: float) -> None:
+        """Swap Services that fail through all nodes for others, if the lane has more."""
         before = self._replaced_at
         self._replaced_at = {key: at for key, at in before.items() if now < at + REPLACED_S}
-        for trial in self.trials if len(self._targets) > SIZE else ():
+        replaceable = self.trials if len(self._targets) > SIZE else []
+        for trial in replaceable:
             if trial.is_answering:
                 self._replaced_at.pop(_key(trial.target), None)
             elif trial.misses >= SILENT and not (trial.fails_alone or trial is self._kept()):
@@ -189,16 +198,22 @@ class Sample:
         )
 
     def _choose(self) -> None:
+        """Fill the sample anew. Services that stay in it keep their trials."""
         known = {_key(trial.target): trial for trial in self.trials}
-        chosen = [_key(kept.target)] if (kept := self._kept()) else []
+        kept = self._kept()
+        chosen = [_key(kept.target)] if kept else []
         while len(chosen) < min(SIZE, len(self._targets)):
             chosen.append(self._best_addition(chosen))
         self.trials = []
         for key in chosen:
             target = self._targets[key]
-            if trial := known.get(key):
-                trial.update(target, *self._addressing(target))
-            self.trials.append(trial or Trial(target, *self._addressing(target)))
+            syn, controls = self._addressing(target)
+            trial = known.get(key)
+            if trial is None:
+                trial = Trial(target, syn, controls)
+            else:
+                trial.update(target, syn, controls)
+            self.trials.append(trial)
 
     def _best_addition(self, chosen: Sequence[_Key]) -> _Key:
         """Return the Service that is likeliest to pass, and least like the chosen ones."""

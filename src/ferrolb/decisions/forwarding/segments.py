@@ -15,11 +15,11 @@ from ferrolb.decisions.election import SegmentHost
 from ferrolb.decisions.forwarding.jobs import ROUND_S, HostQuery
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Sequence, Set
 
     from ferrolb.decisions.forwarding.context import Context
     from ferrolb.decisions.forwarding.jobs import Job, Query
-    from ferrolb.model import IPAddress
+    from ferrolb.model import IPAddress, NodeName
     from ferrolb.protocols.arp_ndp import ArpBudget
 
 QUIET_S: Final = 2.0
@@ -35,6 +35,7 @@ CONTROLS: Final = 3
 """How many nodes try to reach the hosts that another one misses."""
 
 MAX_HOSTS: Final = 5
+"""The most hosts that are asked on one interface, and named in the gossip."""
 
 BREAK_S: Final = 2.5 * ROUND_S
 """If nothing answers on an interface for so long, this node may have been cut off meanwhile.
@@ -60,8 +61,11 @@ class Segments:
         self.serving: dict[str, IPAddress] = {}
         """The interfaces that serve addresses, each with one of them."""
         self.missed: Final[dict[str, set[SegmentHost]]] = {}
+        """By interface, the hosts of which none answers any more."""
         self.reached: set[SegmentHost] = set()
+        """The hosts that another node misses, and that have answered this one."""
         self.cut_off: set[str] = set()
+        """The interfaces whose missed hosts another node has reached."""
 
     def plan(self) -> None:
         """Follow a change of the addresses or interfaces."""
@@ -77,25 +81,40 @@ class Segments:
 
     def on_findings(self) -> None:
         """Read which hosts the other speakers miss, and which they reach."""
-        ctx, self._wanted = self._ctx, set()
-        for node, peer in ctx.peers.items():
-            for host in sorted(peer.findings.missed, key=str)[: MAX_HOSTS * len(ctx.interfaces)]:
-                target = ctx.targets.get(host.beside)
-                if target and node in [*filter(target.admits, ctx.peers)][:CONTROLS]:
-                    self._wanted.add(host)
-                    ctx.jobs.start(host, self._reach(host, target.interface))
-            for name in self.missed.keys() - self.cut_off:
-                if reached := self.missed[name] & peer.findings.reached:
-                    self.cut_off.add(name)
-                    self._best[name] = min(reached, key=str).ip
-                    ctx.jobs.start(("search", name), self._search(name))
+        self._wanted = set()
+        for node, peer in self._ctx.peers.items():
+            self._act_as_control(node, peer.findings.missed)
+            self._on_reached_elsewhere(peer.findings.reached)
         self.reached &= self._wanted
+
+    def _act_as_control(self, node: NodeName, missed: Set[SegmentHost]) -> None:
+        """Try to reach the hosts that another node misses, if this one is among its controls."""
+        ctx = self._ctx
+        limit = MAX_HOSTS * len(ctx.interfaces)
+        for host in sorted(missed, key=str)[:limit]:
+            target = ctx.targets.get(host.beside)
+            if target is None:
+                continue
+            candidates = [name for name in ctx.peers if target.admits(name)]
+            if node in candidates[:CONTROLS]:
+                self._wanted.add(host)
+                ctx.jobs.start(host, self._reach(host, target.interface))
+
+    def _on_reached_elsewhere(self, hosts: Set[SegmentHost]) -> None:
+        """Count an interface as cut off if it misses one of these hosts."""
+        for name in self.missed.keys() - self.cut_off:
+            reached = self.missed[name] & hosts
+            if reached:
+                self.cut_off.add(name)
+                self._best[name] = min(reached, key=str).ip
+                self._ctx.jobs.start(("search", name), self._search(name))
 
     def on_heard(self, name: str) -> None:
         """Note that some host has answered through an interface."""
         asked_at = self._ctx.now - ROUND_S
         self._connected_since[name] = min(self.connected_since(name), asked_at)
-        self._heard_at[name], self._misses[name] = self._ctx.now, 0
+        self._heard_at[name] = self._ctx.now
+        self._misses[name] = 0
         self.missed.pop(name, None)
         self.cut_off.discard(name)
 
@@ -132,6 +151,7 @@ class Segments:
             self.on_heard(name)
 
     def _search(self, name: str) -> Job:
+        """Ask two hosts in each round, until one answers or `SEARCH_ROUNDS` are over."""
         heard_at = self._heard_at.get(name)
         for _ in range(SEARCH_ROUNDS):
             if self._heard_at.get(name) != heard_at or not self._hosts(name):
@@ -139,16 +159,19 @@ class Segments:
             yield from self._ask(name, count=2)
 
     def _ask(self, name: str, *, count: int) -> Job:
-        """Ask the best host, and with every second request each of the others in turn."""
-        hosts, misses = self._hosts(name), self._misses.get(name, 0)
-        places = (n % 2 * (n // 2 + 1) % len(hosts) for n in range(misses, misses + count))
-        queries = self._within_budget(name, [hosts[place] for place in places])
-        for query, is_answered in zip(queries, (yield queries), strict=True):
+        """Send `count` requests in a round. After `MISSES` in a row, report the hosts as missed."""
+        hosts = self._hosts(name)
+        misses = self._misses.get(name, 0)
+        asked = [_host_for(attempt, hosts) for attempt in range(misses, misses + count)]
+        queries = self._within_budget(name, asked)
+        answers = yield queries
+        for query, is_answered in zip(queries, answers, strict=True):
             if is_answered:
                 self._best[name] = query.ip
                 self.on_heard(name)
                 return
-            self._misses[name] = misses = self._misses.get(name, 0) + 1
+            misses = self._misses.get(name, 0) + 1
+            self._misses[name] = misses
         if misses >= MISSES and name in self._heard_at and name in self.serving:
             self.missed[name] = {SegmentHost(self.serving[name], ip) for ip in hosts}
 
@@ -157,15 +180,20 @@ class Segments:
         pause = 0
         while host in self._wanted and all(host.beside != each.beside for each in self.reached):
             hosts = [host.ip] if self._can_ask(name, host.ip) else []
-            if any((yield self._within_budget(name, hosts))) and host in self._wanted:
+            answers = yield self._within_budget(name, hosts)
+            if any(answers) and host in self._wanted:
                 self.reached.add(host)
             for _ in range(pause):
                 yield []
             pause = min(pause + 1, SEARCH_ROUNDS)
 
     def _hosts(self, name: str) -> list[IPAddress]:
-        hosts = (ip for ip in (self._best.get(name), *self._hosts_of(name)) if ip is not None)
-        return [ip for ip in dict.fromkeys(hosts) if self._can_ask(name, ip)][:MAX_HOSTS]
+        """Return the hosts to ask on an interface, the one that has last answered first."""
+        hosts = list(self._hosts_of(name))
+        if name in self._best:
+            hosts.insert(0, self._best[name])
+        usable = [ip for ip in dict.fromkeys(hosts) if self._can_ask(name, ip)]
+        return usable[:MAX_HOSTS]
 
     def _can_ask(self, name: str, host: IPAddress) -> bool:
         interface = self._ctx.interfaces.get(name)  # one without an address may be unlisted
@@ -173,9 +201,19 @@ class Segments:
 
     def _within_budget(self, name: str, hosts: list[IPAddress]) -> list[Query]:
         """Return the requests that the ARP rate limit allows. A takeover's probes go first."""
-        take, now = self._budget.take, self._ctx.now
-        return [
-            HostQuery(name, ip)
-            for ip in hosts
-            if ip.version == 6 or take(name, frames=1, is_probe=False, now=now) is None
-        ]
+        queries: list[Query] = []
+        for ip in hosts:
+            if ip.version == 4:
+                retry_at = self._budget.take(name, frames=1, is_probe=False, now=self._ctx.now)
+                if retry_at is not None:
+                    continue
+            queries.append(HostQuery(name, ip))
+        return queries
+
+
+def _host_for(attempt: int, hosts: Sequence[IPAddress]) -> IPAddress:
+    """Return the first host for every second attempt, and in between each host in turn."""
+    if attempt % 2 == 0:
+        return hosts[0]
+    turn = attempt // 2 + 1
+    return hosts[turn % len(hosts)]

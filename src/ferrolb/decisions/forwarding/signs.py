@@ -1,4 +1,7 @@
-"""The node's own signs. One counts only once it has turned from good to bad."""
+"""The *signs*: what a node can see of its own ability to serve, such as a sysctl or a route.
+
+A sign counts against the node only once it has turned from good to bad.
+"""
 
 from __future__ import annotations
 

@@ -40,7 +40,8 @@ def suspicions(
 
     found = {}
     for target in own:
-        if every := [Suspicion(cause, evidence.refutes(cause, target)) for cause in causes(target)]:
+        every = [Suspicion(cause, evidence.refutes(cause, target)) for cause in causes(target)]
+        if every:
             found[target.ip] = min(every, key=lambda suspicion: suspicion.is_refuted)
     return found
 
@@ -73,7 +74,8 @@ class _Evidence:
         if cause is FaultCause.PROXY:  # a stopped proxy keeps the rules of unchanged Services
             return target in self._served
         if cause is FaultCause.PODS:  # the node's own Pods would still answer
-            return target.lane(self._node)._replace(path=Path.REMOTE) in self._cleared
+            remote = target.lane(self._node)._replace(path=Path.REMOTE)
+            return remote in self._cleared
         return self._is_cleared(target)
 
     def _is_cleared(self, target: Target) -> bool:

@@ -24,6 +24,8 @@ SURELY_SILENT: Final = 20
 """So many failures in a row are rare even if most of a Service's Pods hang."""
 
 FIRST_CONTROLS: Final = 2
+"""How many probes first go through the *controls*: other nodes, for comparison."""
+
 CONTROL_TRIES: Final = 12
 """After so many failures in a row, the controls fail too."""
 
@@ -67,7 +69,7 @@ class Trial:
         self.passes = 0
         """How many of the latest probes in a row have passed."""
         self.misses = 0
-        """How many have failed."""
+        """How many of the latest probes in a row have failed."""
         self.failing_since = inf
         self.probed_at = -inf
         self.has_passed = False
@@ -95,10 +97,9 @@ class Trial:
     @property
     def fails_alone(self) -> bool:
         """Whether the Service has gone silent through the node, but not through a control."""
-        has_gone_silent = (
-            self.has_passed and self.misses >= self._misses_needed and not self.has_direct_return
-        )
-        return has_gone_silent and self._control is not None
+        if not self.has_passed or self.has_direct_return:
+            return False
+        return self.misses >= self._misses_needed and self._control is not None
 
     @property
     def is_proven(self) -> bool:
@@ -126,15 +127,12 @@ class Trial:
 
     def batch(self, count: int, *, controls: int = 0) -> Batch:
         """Return so many probes through the node, and so many through controls."""
-        choice = self._controls
-        if self._control and self._control in choice and self._control_misses < SILENT:
-            choice = [self._control]
-        places = range(self._control_misses, self._control_misses + controls) if choice else ()
-        return Batch(self, [self._syn] * count, [choice[place % len(choice)] for place in places])
+        return Batch(self, [self._syn] * count, self._next_controls(controls))
 
     def repetition(self) -> Batch:
         """Return the fewest probes that show whether the result still holds."""
-        return self.batch(1, controls=int(self.has_passed and self.misses > 0))
+        has_stopped = self.has_passed and self.misses > 0
+        return self.batch(1, controls=1 if has_stopped else 0)
 
     def follow_up(self, *, control_tries: int = CONTROL_TRIES) -> Batch | None:
         """Return the probes that tell a lost packet from a failure; None if that is known.
@@ -143,7 +141,8 @@ class Trial:
         """
         if self.has_passed and self.misses and not self.has_direct_return:
             controls = self._missing_controls(control_tries)
-            missing = (SILENT if self.misses < SILENT else self._misses_needed) - self.misses
+            needed = SILENT if self.misses < SILENT else self._misses_needed
+            missing = needed - self.misses
             if controls or missing > 0:
                 return self.batch(max(missing, 1), controls=controls)
         return self.repetition() if self._is_due else None
@@ -155,7 +154,11 @@ class Trial:
         self.probed_at = sent_at
         self._record_controls([*zip(batch.through_controls, replies[count:], strict=True)])
         for reply in replies[:count]:
-            self._record_probe(reply)
+            self._latest.append(reply)
+            if reply is Reply.PASSED:
+                self._record_pass()
+            else:
+                self._record_miss()
         if count == PROOF:
             self._may_prove = False
             has_control = replies[count:].count(Reply.PASSED) >= PROOF_CONTROL
@@ -163,38 +166,50 @@ class Trial:
             if self.misses < PROOF and not self.is_steady:  # spare the rate limit the next time
                 self._misses_needed = SURELY_SILENT
 
+    def _next_controls(self, count: int) -> list[Syn]:
+        """Return probes through the control that passes, or else through each one in turn."""
+        controls = self._controls
+        if not controls:
+            return []
+        if self._control and self._control in controls and self._control_misses < SILENT:
+            return [self._control] * count
+        attempts = range(self._control_misses, self._control_misses + count)
+        return [controls[attempt % len(controls)] for attempt in attempts]
+
     def _missing_controls(self, tries: int) -> int:
         """Return how many probes the controls get next: few at first, since one usually passes."""
         is_passing = self._control is not None and not self._control_misses
         if is_passing or not self._controls:
             return 0
         limit = CONTROL_TRIES if self._control else tries
-        totals = (min(total, limit) for total in (FIRST_CONTROLS, SILENT, CONTROL_TRIES))
-        missing = (total - self._control_misses for total in totals)
-        return next((count for count in missing if count > 0), 0)
+        for total in (FIRST_CONTROLS, SILENT, CONTROL_TRIES):
+            missing = min(total, limit) - self._control_misses
+            if missing > 0:
+                return missing
+        return 0
 
     def _record_controls(self, results: list[tuple[Syn, Reply]]) -> None:
         passed = next((syn for syn, reply in results if reply is Reply.PASSED), None)
         if passed:
             self._control = passed
             self._control_misses = 0
-            self.has_direct_return |= (passed, Reply.ELSEWHERE) in results
+            if (passed, Reply.ELSEWHERE) in results:
+                self.has_direct_return = True
             return
         self._control_misses += len(results)
         if self._control_misses >= CONTROL_TRIES:
             self._drop_control()
 
-    def _record_probe(self, reply: Reply) -> None:
-        self._latest.append(reply)
-        if reply is not Reply.PASSED:
-            self.passes = 0
-            self.misses += 1
-            self.failing_since = min(self.failing_since, self.probed_at)
-            self._missed_at.append(self.probed_at)
-            if self.is_steady and 2 * self.recent_misses >= STEADY:
-                self.is_steady = False
-                self.unsteady_since = self._missed_at[0]
-            return
+    def _record_miss(self) -> None:
+        self.passes = 0
+        self.misses += 1
+        self.failing_since = min(self.failing_since, self.probed_at)
+        self._missed_at.append(self.probed_at)
+        if self.is_steady and 2 * self.recent_misses >= STEADY:
+            self.is_steady = False
+            self.unsteady_since = self._missed_at[0]
+
+    def _record_pass(self) -> None:
         self.passes += 1
         self.misses = 0
         self.failing_since = inf

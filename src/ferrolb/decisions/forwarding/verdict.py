@@ -45,6 +45,8 @@ class _Outage:
 
 
 class _Loss(NamedTuple):
+    """Why an address has left this node, and until when it must not return."""
+
     cause: FaultCause
     until: float
 
@@ -93,12 +95,15 @@ class Verdict:
 
     def _advance_outages(self, *, may_move: bool) -> None:
         now = self._ctx.now
-        of_others = [faults for peer in self._ctx.peers.values() if (faults := peer.faults)]
+        of_peers = (peer.faults for peer in self._ctx.peers.values())
+        of_others = [faults for faults in of_peers if faults]
         for ip, outage in self._outages.items():
             if may_move and outage.stage is FaultStage.AVOIDED:
                 continue
-            is_movable = may_move and self._is_in_minority(ip, of_others)
-            outage.movable_since = min(outage.movable_since, now) if is_movable else inf
+            if may_move and self._is_in_minority(ip, of_others):
+                outage.movable_since = min(outage.movable_since, now)
+            else:
+                outage.movable_since = inf
             if now >= outage.movable_since + CONFIRM_S:
                 outage.stage = FaultStage.AVOIDED
             elif now >= outage.since + CONFIRM_S:
@@ -121,18 +126,22 @@ class Verdict:
         announced = self._announced()
         leaving = {ip for ip in self._avoided() if ip in announced}
         if leaving and not self._lost:
-            longer_s = min(2 * self._recovery_s, MAX_RECOVERY_S)
-            self._recovery_s = longer_s if now < self._lost_at + CALM_S else RECOVERY_S
+            if now < self._lost_at + CALM_S:
+                self._recovery_s = min(2 * self._recovery_s, MAX_RECOVERY_S)
+            else:
+                self._recovery_s = RECOVERY_S
             self._lost_at = now
         self._lost = {
             ip: loss
             for ip, loss in self._lost.items()
             if now < loss.until and ip in self._ctx.targets and ip not in announced
         }
-        for ip in leaving | (self._lost.keys() & self._outages.keys()):
+        still_failing = self._lost.keys() & self._outages.keys()
+        for ip in leaving | still_failing:
             self._lost[ip] = _Loss(found[ip].cause, now + self._recovery_s)
 
     def _summarize(self, found: Mapping[IPAddress, Suspicion]) -> frozenset[Fault]:
+        """Return one fault for all addresses with the same stage, cause and interface."""
         ctx = self._ctx
         groups: dict[tuple[FaultStage, FaultCause, str], set[IPAddress]] = defaultdict(set)
         for ip, suspicion in found.items():

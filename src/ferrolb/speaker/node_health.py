@@ -49,7 +49,8 @@ class ProxyReader:
         """Return the proxy's health; with `needs_rules`, it must also have written its rules."""
         addresses = node.addresses if node else ()
         own = {str(ip) for each in self._interfaces.by_index.values() for ip in each.addresses}
-        if (host := await find_proxy(["127.0.0.1", "::1", *own.intersection(addresses)])) is None:
+        host = await find_proxy(["127.0.0.1", "::1", *own.intersection(addresses)])
+        if host is None:
             self._record(Proxy.ABSENT, node)
             return Proxy.ABSENT
         is_healthy = await is_proxy_alive(host)
@@ -66,18 +67,23 @@ class ProxyReader:
         self.history.on_reading(proxy, is_node_ready=is_ready, now=self._shared.now())
 
 
+def _version(address: str) -> int:
+    return 6 if ":" in address else 4
+
+
 def _versions(addresses: Iterable[str]) -> set[int]:
-    return {6 if ":" in text else 4 for text in addresses if text}
+    return {_version(text) for text in addresses if text}
 
 
 def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> set[IPAddress]:
     """Return endpoints that this node forwards to: one for each ready node and IP version."""
     services = (obj for obj in shared.watches.services.values() if obj.ingress and not obj.is_local)
-    found: dict[tuple[str, bool], IPAddress] = {}
+    found: dict[tuple[str, int], IPAddress] = {}
     for obj in islice(services, MAX_SERVICES):
         key = ServiceKey(obj.metadata.namespace, obj.metadata.name)
         for name, text in shared.endpoints.samples(key):
-            if (place := (name, ":" in text)) in found or name in skipped:
+            place = (name, _version(text))
+            if place in found or name in skipped:
                 continue
             node = shared.watches.nodes.get(("", name))
             ip = parse_address(text)
@@ -92,7 +98,9 @@ def sample_endpoints(shared: Shared, *, skipped: Collection[str]) -> set[IPAddre
 async def read_pod_routes(endpoints: Set[IPAddress], *, sends_echoes: bool) -> PodRoutes:
     """Look up the routes to these Pods; with `sends_echoes`, ping those that have none."""
     unrouted = without_own_route(endpoints) if endpoints else set()
-    unreached = await _without_echo(unrouted) if unrouted and sends_echoes else unrouted
+    unreached = unrouted
+    if unrouted and sends_echoes:
+        unreached = await _without_echo(unrouted)
     return PodRoutes(endpoints, unrouted, unreached)
 
 

@@ -113,9 +113,8 @@ class Forwarding:
         all_know = sum(report.knows_serving for report in reports.values()) == members.count()
         may_move = all_know and members.check_mode is CheckMode.MOVE
         self._check.set_cluster(facts[node].interfaces, peers, may_move=may_move)
-        self.relayed = faults_to_relay(
-            node, {name: reports[name] for name in reports.keys() & {node, *peers}}
-        )
+        running = reports.keys() & {node, *peers}
+        self.relayed = faults_to_relay(node, {name: reports[name] for name in running})
         self._publish()
         self._warn()
 
@@ -160,12 +159,13 @@ class Forwarding:
     async def _read_signs(self) -> None:
         signs = self._check.signs
         self._signs_at = self._shared.now()
-        sysctls = {
-            sign: (forwards_ipv4 if sign.version == 4 else forwards_ipv6)(sign.interface)
-            for sign in self._sysctls
-        }
+        sysctls = {}
+        for sign in self._sysctls:
+            forwards = forwards_ipv4 if sign.version == 4 else forwards_ipv6
+            sysctls[sign] = forwards(sign.interface)
         signs.on_readings(FaultCause.FORWARDING, sysctls)
-        if (proxy := self._fitness.proxy_works) is not None:
+        proxy = self._fitness.proxy_works
+        if proxy is not None:
             signs.on_readings(FaultCause.PROXY, {Sign(FaultCause.PROXY): proxy})
         has_had_routes = any(sign.cause is FaultCause.PODS for sign in signs.known)
         routes = await read_pod_routes(self._pods, sends_echoes=has_had_routes)
@@ -196,18 +196,20 @@ class Forwarding:
         return [replies.get(number, Reply.NONE) for number in range(len(queries))]
 
     def _publish(self) -> None:
-        if (findings := self._check.findings) != self._published:
+        findings = self._check.findings
+        if findings != self._published:
             self._published = findings
             self._fitness.set_findings(findings)
             self._warn()
 
     def _warn(self) -> None:
+        """Keep a Warning on each Node whose confirmed fault this speaker reports."""
         own = ((self._shared.node, fault) for fault in self._published.faults if fault.is_confirmed)
-        events = [
-            (node_subject(node), not_serving(name, fault))
-            for name, fault in (*own, *self.relayed)
-            if (node := self._shared.watches.nodes.get(("", name)))
-        ]
+        events = []
+        for name, fault in (*own, *self.relayed):
+            node = self._shared.watches.nodes.get(("", name))
+            if node is not None:
+                events.append((node_subject(node), not_serving(name, fault)))
         for note in self._shared.recorder.keep_all(self, events):
             get_logger().warning("a node does not serve", message=note.message)
 
@@ -216,11 +218,12 @@ class Forwarding:
         return {cause: cause in found for cause in FaultCause}
 
     def _hosts_of(self, name: str) -> Sequence[IPAddress]:
-        """Return the hosts to ask. The gossip's interface needs none: its loss is a death."""
+        """Return the hosts to ask; none on the gossip's interface, whose loss failover detects."""
         own = self._members.address_of(self._shared.node)
         return self._machine.known_hosts(name, unless_beside=own.ip) if own else ()
 
     def _on_slice(self, change: Change[EndpointSliceObject]) -> None:
         """Follow a Pod that is replaced on its node, which causes no pass."""
-        if change.new and change.new.key and self._shared.watches.is_load_balancer(change.new.key):
-            self._targets.outdated.add(change.new.key)
+        key = change.new.key if change.new else None
+        if key and self._shared.watches.is_load_balancer(key):
+            self._targets.outdated.add(key)

@@ -29,15 +29,19 @@ class Rollouts:
         """Follow rollouts, until cancelled."""
         index = self._shared.endpoints
         index.subscribe(self._on_endpoints)
-        for service in (each for each in self._shared.watches.services.values() if each.is_local):
+        for service in self._shared.watches.services.values():
+            if not service.is_local:
+                continue
             key = ServiceKey(service.metadata.namespace, service.metadata.name)
             self._on_endpoints(key, Endpoints(), index.endpoints(key))
         async with asyncio.TaskGroup() as group:
             while True:
-                group.create_task(self._follow(await self._begun.get()), name="rollout")
+                key = await self._begun.get()
+                group.create_task(self._follow(key), name="rollout")
 
     def _on_endpoints(self, key: ServiceKey, before: Endpoints, after: Endpoints) -> None:
-        service, node = self._shared.watches.services.get(key), self._shared.node
+        service = self._shared.watches.services.get(key)
+        node = self._shared.node
         if service is None or not service.is_local or node not in after.nodes:
             return
         arrived = arrivals(before, after) if service.health_port else ()
@@ -49,9 +53,12 @@ class Rollouts:
             self._publish(key, rollout)
 
     async def _follow(self, key: ServiceKey) -> None:
-        shared, rollout = self._shared, self._rollouts[key]
+        """Poll a Service's terminating Pods and arriving nodes, until there are none."""
+        shared = self._shared
+        rollout = self._rollouts[key]
         while service := shared.watches.services.get(key):
-            endpoints, port = shared.endpoints.endpoints(key), service.health_port
+            endpoints = shared.endpoints.endpoints(key)
+            port = service.health_port
             if not (shared.node in endpoints.terminating or rollout.arriving):
                 break
             pods = set(shared.endpoints.draining(key, shared.node))
@@ -71,14 +78,20 @@ class Rollouts:
 
     async def _ask_proxy(self, name: NodeName, port: int, rollout: Rollout) -> None:
         node = self._shared.watches.nodes.get(("", name))
-        hosts = node.internal_ips or node.addresses if node else ()
-        if any(await asyncio.gather(*(health_at(host, port) for host in hosts))):
+        if node is None:
+            return
+        hosts = node.internal_ips or node.addresses
+        answers = await asyncio.gather(*(health_at(host, port) for host in hosts))
+        if any(answers):
             rollout.on_healthy(name, now=self._shared.now())
 
     def _publish(self, key: ServiceKey, rollout: Rollout) -> None:
-        index, node = self._shared.endpoints, self._shared.node
-        endpoints, pods = index.endpoints(key), set(index.draining(key, node))
+        index = self._shared.endpoints
+        node = self._shared.node
+        endpoints = index.endpoints(key)
+        pods = set(index.draining(key, node))
         rollout.end_waits(endpoints, now=self._shared.now())
         rollout.refused.intersection_update(pods)
-        refuses = node in endpoints.terminating and pods and pods == rollout.refused
-        index.set_progress(key, arriving=rollout.arriving, refusing=[node] if refuses else ())
+        all_refuse = bool(pods) and pods == rollout.refused
+        refusing = [node] if all_refuse and node in endpoints.terminating else []
+        index.set_progress(key, arriving=rollout.arriving, refusing=refusing)

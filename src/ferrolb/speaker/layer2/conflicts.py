@@ -135,6 +135,7 @@ class Conflicts:
             self._record_events()
 
     def _is_excused(self, mac: MacAddress, now: float) -> bool:
+        """Return whether a MAC address is another speaker's, whose claims are no conflict."""
         if now >= self._excused_until:
             self._excused.clear()
             self._excused_until = now + EXCUSED_S
@@ -143,6 +144,7 @@ class Conflicts:
         return mac in self._excused
 
     def _follow(self, now: float) -> None:
+        """Watch exactly the addresses that this node announces now."""
         held = frozenset(self._announcer.addresses)
         for ip in held - self._held:
             self._watch.hold(ip, now=now)

@@ -74,7 +74,8 @@ class TwinInterfaces:
 
     async def run(self) -> None:
         """Probe which interfaces share a segment, and report the results, until cancelled."""
-        twins, known = self._twins, None
+        twins = self._twins
+        known = None
         while True:
             self._wakes.clear()
             self._interfaces.frames.greet(now=self._shared.now())
@@ -98,10 +99,13 @@ class TwinInterfaces:
         asyncio.get_running_loop().call_soon_threadsafe(self._wakes.set)
 
     def _report(self) -> None:
+        """Keep an event on some of the Services that two NICs of one subnet could answer for."""
         events = []
         for pair, is_joined in self._twins.pairs.items():
             note = same_subnet(pair, node=self._shared.node, is_silenced=is_joined)
-            if ips := set(islice(self._interfaces.announcer.choice.allowed_on(pair), MAX_REPORTED)):
+            allowed = self._interfaces.announcer.choice.allowed_on(pair)
+            ips = set(islice(allowed, MAX_REPORTED))
+            if ips:
                 users = islice(self._users(ips), MAX_REPORTED)
                 events += [(subject, note) for _, _, subject in users]
         self._shared.recorder.keep_all(self, events)

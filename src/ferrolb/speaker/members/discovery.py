@@ -67,13 +67,17 @@ class Discovery:
         membership: Membership,
         driver: GossipDriver,
     ) -> None:
-        self._client, self._options, self._gossip = client, options, gossip
-        self._membership, self._driver = membership, driver
+        self._client = client
+        self._options = options
+        self._gossip = gossip
+        self._membership = membership
+        self._driver = driver
         self._peers: tuple[SocketAddress, ...] = ()
         self.nodes: dict[SocketAddress, NodeName] = {}
         """The node of each listed Pod, by the Pod's gossip address."""
         self._failure = ""
-        self._renumbering, self._is_renumbered = Renumbering(), asyncio.Event()
+        self._renumbering = Renumbering()
+        self._is_renumbered = asyncio.Event()
         self._log = get_logger(component="Memberlist")
         self.join_log: Final = JoinLog(self._log)
         self._rejoin = Rejoin(
@@ -109,8 +113,10 @@ class Discovery:
                 await self._list_peers()
 
     def on_node(self, change: Change[NodeObject], used: SocketAddress | None) -> None:
-        """Note a Node's changed addresses, to follow its speaker away from the `used` one."""
-        name, old, new = NodeName(change.key.name), change.old, change.new
+        """Note a change of a Node's addresses; `used` is its speaker's last gossip address."""
+        name = NodeName(change.key.name)
+        old = change.old
+        new = change.new
         if new is None:
             self._renumbering.forget(name)
         elif old is not None and old.addresses != new.addresses and used:
@@ -127,7 +133,8 @@ class Discovery:
             self._is_renumbered.clear()
             former = self._membership.address.ip
             successors = self._renumbering.successors(self._options.node_name, former)
-            if (ip := next(filter(is_local, successors), None)) is None or is_local(former):
+            ip = next(filter(is_local, successors), None)
+            if ip is None or is_local(former):
                 continue
             self._log.warning("the node has another address", old=str(former), new=str(ip))
             try:
@@ -143,7 +150,8 @@ class Discovery:
     def _absent_peers(self) -> Iterator[SocketAddress]:
         members = {member.name for member in self._membership.members}
         for peer in self._peers:
-            if (name := self.nodes[peer]) not in members:
+            name = self.nodes[peer]
+            if name not in members:
                 ips = (peer.ip, *self._renumbering.successors(name, peer.ip))
                 yield from (SocketAddress(ip, peer.port) for ip in ips)
 
@@ -164,6 +172,7 @@ class Discovery:
             await asyncio.sleep(PEERS_RETRY.delay_s(failures, half_to_full))
 
     async def _list_peers(self) -> bool:
+        """Update the other speakers' addresses; return whether the API server has answered."""
         try:
             pods = await self.list_pods()
         except ApiError as error:
@@ -195,9 +204,8 @@ class Discovery:
         interface.
         """
         own = [pod for pod in pods if pod.metadata.name == self._options.pod_name]
-        ip = next(
-            (peer.ip for peer in _peers(own, self._gossip.bind_port)), self._gossip.node_address
-        )
+        pod_ips = (peer.ip for peer in _peers(own, self._gossip.bind_port))
+        ip = next(pod_ips, self._gossip.node_address)
         if ip is None and own:
             if self._failure != _NO_ADDRESS:
                 self._log.warning(_NO_ADDRESS, pod=self._options.pod_name)
@@ -211,6 +219,7 @@ class Discovery:
 
 
 def _peers(pods: Iterable[PodObject], port: int) -> Iterator[SocketAddress]:
+    """Yield the gossip address of each Pod that has a valid IP."""
     for pod in pods:
         if not pod.ip:
             continue  # not yet scheduled; the next list has it

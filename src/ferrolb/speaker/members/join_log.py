@@ -22,12 +22,14 @@ class JoinLog:
 
     def on_outcome(self, event: JoinFailed | JoinSucceeded) -> None:
         """Log the outcome of one attempt."""
-        logged, log = self._logged.setdefault(event.peer, set()), self._log
+        logged = self._logged.setdefault(event.peer, set())
+        is_repeated = event in logged
         if isinstance(event, JoinFailed):
-            write = log.debug if event in logged else log.warning
+            write = self._log.debug if is_repeated else self._log.warning
             write("partial join", peer=str(event.peer), error=event.reason.value)
         else:
-            (log.debug if event in logged else log.info)("joined", peer=str(event.peer))
+            write = self._log.debug if is_repeated else self._log.info
+            write("joined", peer=str(event.peer))
         logged.add(event)
 
     def on_left(self, peer: SocketAddress) -> None:

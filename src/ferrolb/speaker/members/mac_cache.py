@@ -1,4 +1,4 @@
-"""Remembers for a while whose a MAC address is: the kernel takes a millisecond to tell."""
+"""Caches which host has a MAC address, because asking the kernel takes a millisecond."""
 
 from __future__ import annotations
 

@@ -114,7 +114,8 @@ class Members:
         """
         self._options = options
         self._on = on
-        self._notifies_soon, self._rests_until = False, 0.0
+        self._notifies_soon = False
+        self._rests_until = 0.0
         self._dead: dict[NodeName, Member] = {}  # in their last known state
         self._failed_at: dict[NodeName, float | None] = {}  # the same keys
         self.former: dict[NodeName, Member] = {}  # also of those that left, oldest first
@@ -247,11 +248,14 @@ class Members:
 
     def is_present(self, name: NodeName) -> bool:
         """Return whether a node's speaker is a member, and not suspected."""
-        return (member := self._find(name)) is not None and member.state is MemberState.ALIVE
+        member = self._find(name)
+        return member is not None and member.state is MemberState.ALIVE
 
     def _find(self, name: NodeName) -> Member | None:
-        if (members := self._membership.members) is not self._indexed:
-            self._indexed, self._by_name = members, {member.name: member for member in members}
+        members = self._membership.members
+        if members is not self._indexed:
+            self._indexed = members
+            self._by_name = {member.name: member for member in members}
         return self._by_name.get(name)
 
     def ping(self, name: NodeName) -> None:
@@ -261,7 +265,8 @@ class Members:
 
     def send(self, name: NodeName, data: bytes, *, is_tcp: bool = False) -> None:
         """Send a message to a current or former gossip member; drop it if `name` is unknown."""
-        if (address := self.address_of(name)) is None:
+        address = self.address_of(name)
+        if address is None:
             return
         if is_tcp:
             self._membership.send_user_by_tcp(address, data, now=asyncio.get_running_loop().time())
@@ -277,9 +282,10 @@ class Members:
         for member in (*self._membership.members, *self._dead.values()):
             if member.address.ip in ips:
                 return member.name
-        return next(
-            (node for peer, node in self.discovery.nodes.items() if node and peer.ip in ips), None
-        )
+        for peer, node in self.discovery.nodes.items():
+            if node and peer.ip in ips:
+                return node
+        return None
 
     def count(self) -> int:
         """Return how many members there are."""
@@ -362,7 +368,8 @@ class Members:
         self.former.pop(member.name, None)
         self.former[member.name] = member
         if len(self.former) > MAX_DEAD:
-            del self.former[next(iter(self.former))]
+            oldest = next(iter(self.former))
+            del self.former[oldest]
 
     def _on_evidence(self, event: Event) -> None:
         if isinstance(event, UserMessage):

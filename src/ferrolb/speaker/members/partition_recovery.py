@@ -6,7 +6,6 @@ Meanwhile several of them may have announced the same addresses, each the only o
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ferrolb.platform.timeouts import timeout
@@ -77,11 +76,18 @@ class PartitionRecovery:
                 continue  # they met before anything was announced
             await self._decided.wait()
             self._reassert()
-            with suppress(TimeoutError):
-                async with timeout(SETTLED_S):
-                    await self._has_met.wait()
+            if await self._meets_again():
                 continue
             await name_successors()
             if self._life.must_name_itself:
                 await reclaim()
             self._life.on(Input.SETTLED)
+
+    async def _meets_again(self) -> bool:
+        """Return whether another partition heals within `SETTLED_S`."""
+        try:
+            async with timeout(SETTLED_S):
+                await self._has_met.wait()
+        except TimeoutError:
+            return False
+        return True

@@ -30,8 +30,10 @@ class Renumbering:
         The Node is tracked once it loses `used`. If it never listed `used`, a user has chosen that
         address, and no replacement is offered.
         """
-        before, after = _parsed(old), _parsed(new)
-        if name in self._addresses or (used in before and used not in after):
+        before = _parsed(old)
+        after = _parsed(new)
+        has_lost_used = used in before and used not in after
+        if has_lost_used or name in self._addresses:
             self._addresses[name] = after
 
     def forget(self, name: NodeName) -> None:
@@ -44,7 +46,9 @@ class Renumbering:
         The list is empty unless the Node is known to have lost `ip`.
         """
         current = self._addresses.get(name, [])
-        return [] if ip in current else [other for other in current if other.version == ip.version]
+        if ip in current:
+            return []
+        return [other for other in current if other.version == ip.version]
 
 
 def _parsed(texts: Iterable[str]) -> list[IPAddress]:

@@ -58,9 +58,11 @@ def read_settings(gossip: GossipOptions) -> GossipSettings:
 
 def read_keyring(gossip: GossipOptions) -> Keyring | None:
     """Return the key that the memberlist secret yields; None, with a warning, without one."""
-    secret, key_bytes = gossip.secret, OLD_KEY_BYTES
+    secret = gossip.secret
+    key_bytes = OLD_KEY_BYTES
     if gossip.secret_folder is not None:
-        secret, key_bytes = read_secret(gossip.secret_folder), KEY_BYTES
+        secret = read_secret(gossip.secret_folder)
+        key_bytes = KEY_BYTES
     if not secret:
         get_logger().warning("the gossip is not encrypted: no memberlist secret is given")
         return None

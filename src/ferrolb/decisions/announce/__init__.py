@@ -40,7 +40,7 @@ from ferrolb.decisions.announce.events import (
 from ferrolb.decisions.announce.former import MAX_FORMER, Former, remember
 from ferrolb.decisions.announce.guests import guests_of, has_guest_pools
 from ferrolb.decisions.announce.held_peers import HeldPeers
-from ferrolb.decisions.announce.node_health import PodRoutes, Pods, Proxy, ProxyHistory
+from ferrolb.decisions.announce.node_health import PodRoutes, Pods, Proxy, ProxyHistory, ProxySign
 from ferrolb.decisions.announce.other_nodes import OtherNodes, Sessions, is_routing, session_id
 from ferrolb.decisions.announce.outages import Outages
 from ferrolb.decisions.announce.parts import addresses_of, keyed_parts, parts_of, service_key
@@ -122,6 +122,7 @@ __all__ = [
     "Pods",
     "Proxy",
     "ProxyHistory",
+    "ProxySign",
     "Reason",
     "Reporter",
     "RouteContest",

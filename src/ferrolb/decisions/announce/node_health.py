@@ -27,6 +27,16 @@ class Proxy(Enum):
     HEALTHY = auto()
 
 
+class ProxySign(Enum):
+    """What the service proxy's history tells the forwarding check."""
+
+    UNKNOWN = auto()
+    """No proxy has been seen healthy, and its port is closed: the cluster may have none."""
+    WORKING = auto()
+    """It is healthy, or may only be restarting."""
+    BROKEN = auto()
+
+
 class Pods(Enum):
     """How this node reaches the endpoints on other nodes."""
 
@@ -43,19 +53,24 @@ class ProxyHistory:
     def __init__(self) -> None:
         self._was_healthy = False
         self._unhealthy_since = inf
-        self.works: bool | None = None
-        """The sign for the forwarding check; None while there is none."""
+        self.sign = ProxySign.UNKNOWN
 
     def on_reading(self, proxy: Proxy, *, is_node_ready: bool, now: float) -> None:
         """Record what the health port shows."""
-        self._was_healthy |= proxy is Proxy.HEALTHY
-        self._unhealthy_since = min(self._unhealthy_since, now) if proxy is Proxy.UNHEALTHY else inf
-        if proxy is not Proxy.ABSENT:
-            self.works = self._was_healthy and now < self._unhealthy_since + PROXY_RESTART_S
-        elif not is_node_ready:  # k3s has stopped; a closed port alone is an update
-            self.works = False
+        if proxy is Proxy.HEALTHY:
+            self._was_healthy = True
+        if proxy is Proxy.UNHEALTHY:
+            self._unhealthy_since = min(self._unhealthy_since, now)
         else:
-            self.works = True if self._was_healthy else None
+            self._unhealthy_since = inf
+
+        if proxy is not Proxy.ABSENT:
+            works = self._was_healthy and now < self._unhealthy_since + PROXY_RESTART_S
+            self.sign = ProxySign.WORKING if works else ProxySign.BROKEN
+        elif not is_node_ready:  # k3s has stopped; a closed port alone is an update
+            self.sign = ProxySign.BROKEN
+        else:
+            self.sign = ProxySign.WORKING if self._was_healthy else ProxySign.UNKNOWN
 
 
 class PodRoutes(NamedTuple):

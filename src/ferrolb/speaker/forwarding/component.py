@@ -7,6 +7,7 @@ from contextlib import closing
 from math import inf
 from typing import TYPE_CHECKING, Final, assert_never
 
+from ferrolb.decisions.announce import ProxySign
 from ferrolb.decisions.config import ProbeFacts
 from ferrolb.decisions.forwarding import (
     ROUND_S,
@@ -164,9 +165,10 @@ class Forwarding:
             forwards = forwards_ipv4 if sign.version == 4 else forwards_ipv6
             sysctls[sign] = forwards(sign.interface)
         signs.on_readings(FaultCause.FORWARDING, sysctls)
-        proxy = self._fitness.proxy_works
-        if proxy is not None:
-            signs.on_readings(FaultCause.PROXY, {Sign(FaultCause.PROXY): proxy})
+        proxy = self._fitness.proxy_sign
+        if proxy is not ProxySign.UNKNOWN:
+            is_good = proxy is ProxySign.WORKING
+            signs.on_readings(FaultCause.PROXY, {Sign(FaultCause.PROXY): is_good})
         has_had_routes = any(sign.cause is FaultCause.PODS for sign in signs.known)
         routes = await read_pod_routes(self._pods, sends_echoes=has_had_routes)
         reached = routes.reaches_any()

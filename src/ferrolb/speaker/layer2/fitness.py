@@ -14,6 +14,7 @@ from ferrolb.decisions.announce import (
     HEAD_START_S,
     Awaited,
     Pods,
+    ProxySign,
     Reporter,
     pods_not_reached,
     proxy_not_healthy,
@@ -83,9 +84,9 @@ class FitnessReporter:
         self._proxy = ProxyReader(shared, interfaces)
 
     @property
-    def proxy_works(self) -> bool | None:
-        """The service proxy's sign for the forwarding check; None while there is none."""
-        return self._proxy.history.works
+    def proxy_sign(self) -> ProxySign:
+        """The service proxy's sign for the forwarding check."""
+        return self._proxy.history.sign
 
     @property
     def awaited(self) -> Awaited | None:
@@ -154,8 +155,9 @@ class FitnessReporter:
             await asyncio.sleep(max(WAITING_S, min(took_s, RESTING_S)))
             if self._reporter.awaited is None:
                 # a speaker that returns needs a current answer about the proxy here
+                pause_s = FAILING_S if self.proxy_sign is ProxySign.BROKEN else RESTING_S
                 with suppress(TimeoutError):
-                    async with timeout(FAILING_S if self.proxy_works is False else RESTING_S):
+                    async with timeout(pause_s):
                         await self._members_changed.wait()
             began, is_at_rest = self._shared.now(), not self._members_changed.is_set()
             self._members_changed.clear()

@@ -4,7 +4,7 @@ from ipaddress import ip_address
 
 import pytest
 
-from ferrolb.decisions.announce import PodRoutes, Pods, Proxy, ProxyHistory
+from ferrolb.decisions.announce import PodRoutes, Pods, Proxy, ProxyHistory, ProxySign
 
 READINGS = {
     "healthy": (Proxy.HEALTHY, True),
@@ -16,24 +16,24 @@ READINGS = {
 
 
 @pytest.mark.parametrize(
-    ("every_ten_seconds", "works"),
+    ("every_ten_seconds", "sign"),
     [
-        ("closed closed", None),
-        ("healthy failing failing failing", True),
-        ("healthy failing failing failing failing", False),
-        ("healthy failing failing healthy failing failing", True),
-        ("healthy closed closed closed closed failing failing", True),
-        ("healthy closed-unready", False),
-        ("healthy healthy-unready", True),
-        ("failing", False),
+        ("closed closed", ProxySign.UNKNOWN),
+        ("healthy failing failing failing", ProxySign.WORKING),
+        ("healthy failing failing failing failing", ProxySign.BROKEN),
+        ("healthy failing failing healthy failing failing", ProxySign.WORKING),
+        ("healthy closed closed closed closed failing failing", ProxySign.WORKING),
+        ("healthy closed-unready", ProxySign.BROKEN),
+        ("healthy healthy-unready", ProxySign.WORKING),
+        ("failing", ProxySign.BROKEN),
     ],
 )
-def test_a_proxy_that_restarts_is_not_broken(every_ten_seconds, works):
+def test_a_proxy_that_restarts_is_not_broken(every_ten_seconds, sign):
     history = ProxyHistory()
     for number, word in enumerate(every_ten_seconds.split()):
         proxy, is_ready = READINGS[word]
         history.on_reading(proxy, is_node_ready=is_ready, now=10.0 * number)
-    assert history.works is works
+    assert history.sign is sign
 
 
 def test_one_lost_route_delays_a_start_but_is_no_fault():

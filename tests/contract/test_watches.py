@@ -31,7 +31,7 @@ def test_changes_arrive_in_order_with_their_versions(maps):
     assert [event["object"]["metadata"]["resourceVersion"] for event in got] == versions
 
 
-def test_a_watch_that_times_out_says_where_to_go_on(maps):
+def test_watch_timeout_sends_bookmark(maps):
     with maps.watch(
         resourceVersion=maps.version, allowWatchBookmarks="true", timeoutSeconds="5"
     ) as events:

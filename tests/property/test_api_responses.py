@@ -208,7 +208,7 @@ async def test_a_damaged_tls_record_inside_the_body(server, status):
             assert type(found) is kube.UnreachableError, (verb, found)
 
 
-async def test_a_refusal_of_a_watch_that_never_ends_has_a_requests_time_limit(server):
+async def test_unfinished_503_body_times_out(server):
     server.response, server.ending = server.encode(503)[:-1], lambda _: None
     async with server.client(request_timeout_s=0.3) as client:
         assert isinstance(await outcome(watch(client)), kube.UnreachableError)

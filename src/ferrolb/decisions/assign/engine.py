@@ -157,7 +157,8 @@ class Engine:
         not loaded, but no other Service gets it while the status still shows it.
         """
         by_key = {service.key: service for service in services}
-        gone = (self._allocator.allocations.keys() | self._allocator.leavers()) - by_key.keys()
+        stale = self._allocator.services_with_stale_status()
+        gone = (self._allocator.allocations.keys() | stale) - by_key.keys()
         woken = [self.forget(key) for key in gone]
         return self.adopt_some(by_key.values()).union(*woken)
 

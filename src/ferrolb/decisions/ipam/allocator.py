@@ -486,7 +486,7 @@ class Allocator:
         """Return the addresses that the Service has lost but that its status still shows."""
         return self._leaving.get(key, ())
 
-    def leavers(self) -> frozenset[ServiceKey]:
+    def services_with_stale_status(self) -> frozenset[ServiceKey]:
         """Return the Services whose status still shows an address that they have lost."""
         return frozenset(self._leaving)
 

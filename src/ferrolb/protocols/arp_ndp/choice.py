@@ -58,7 +58,7 @@ class InterfaceChoice:
         That is so while the first test of whether the two share a segment is pending.
         """
         return any(
-            self._twins.is_open(responder.interface.index, index, now=now)
+            self._twins.awaits_first_probe(responder.interface.index, index, now=now)
             and self._rank(other, ip) > self._rank(responder, ip)
             and (ip.packed in other.requested or ip.packed not in responder.requested)
             for index, other in self._responders.items()

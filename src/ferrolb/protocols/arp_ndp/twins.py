@@ -115,7 +115,7 @@ class TwinWatch:
         self._asked_at = {index: at for index, at in self._asked_at.items() if index in known}
         self._regroup()
 
-    def is_open(self, first: int, second: int, *, now: float) -> bool:
+    def awaits_first_probe(self, first: int, second: int, *, now: float) -> bool:
         """Return whether two interfaces still await their first test for a shared segment."""
         judged_at = self._judged_at.get(frozenset((first, second)), inf)
         return now < judged_at and self._are_compared(first, second)

@@ -1,11 +1,13 @@
 """What the chart renders for each value, with Helm 3 and 4."""
 
 import json
+import math
 import sys
 
 import pytest
 import yaml
 from tests.roles.grants import grants_of, our_manifests
+from tests.support.examples import blocks
 from tests.support.installers import (
     CHART,
     ROOT,
@@ -21,6 +23,7 @@ from tests.support.installers import (
 
 from ferrolb import __version__
 from ferrolb.cli import controller, speaker
+from ferrolb.decisions.config import read_failback
 from ferrolb.model.crds import load_crds
 
 pytestmark = pytest.mark.rule("DEP-1")
@@ -412,3 +415,14 @@ def test_chart_of_a_build_installs_its_image(tmp_path):
     code = "import sys, version as v; v.write_chart(v.Path(sys.argv[1]), *sys.argv[2:])"
     run(sys.executable, "-c", code, chart, "1.2.3+abc", image, PYTHONPATH=str(ROOT / "scripts"))
     assert container_of(objects_in(helm("template", chart)), "speaker")["image"] == image
+
+
+def test_the_values_for_production_do_what_their_page_says():
+    [block] = blocks("docs/production.md")
+    found = helm.render(values=yaml.safe_load(block.text))
+    assert flags_of(found, "speaker")["failover_time"] == 3
+    assert flags_of(found, "controller")["leader_elect"]
+    assert found["Deployment/metallb-controller"]["spec"]["replicas"] == 2
+    assert read_failback(found["L2Advertisement/all"]) == (math.inf, [])
+    for kind in ("IPAddressPool", "ServiceMonitor", "PrometheusRule"):
+        assert of_kind(found, kind)

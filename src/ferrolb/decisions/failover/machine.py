@@ -139,7 +139,7 @@ _SETTLED: Final = (Standby, StandingIn, Probing, Owning, Elected)
 class Ownership:
     """Decides which addresses this node answers for. Call `take_actions` after each event."""
 
-    def __init__(  # noqa: PLR0913 - settings and sources, all by name
+    def __init__(  # noqa: PLR0913, PLR0915 - it only builds and connects the parts
         self,
         node: NodeName,
         *,
@@ -165,7 +165,8 @@ class Ownership:
         """
         self._node = node
         self._budget = budget
-        self._now, self._joined_at = now, inf
+        self._now = now
+        self._joined_at = inf
         self._dependencies = Dependencies(begin=self._begin, end=self._end)
         self._replica = Replica(
             node,
@@ -207,8 +208,10 @@ class Ownership:
         )
         self._inbox = Inbox(self._ctx, self._dependencies, self._speakers, self._watch)
         # the events of the segment, which make the machine an announcer's listener
-        self.on_request, self.on_frame = self._inbox.on_request, self._inbox.on_frame
-        self.on_client, self.on_datagram = self._inbox.on_client, self._inbox.on_datagram
+        self.on_request = self._inbox.on_request
+        self.on_frame = self._inbox.on_frame
+        self.on_client = self._inbox.on_client
+        self.on_datagram = self._inbox.on_datagram
         self.has_records = False
         """Whether this speaker has learned the addresses' owners from the other speakers.
 
@@ -279,7 +282,10 @@ class Ownership:
         }
 
     def kubelets_to_check(self) -> list[NodeName]:
-        """Return the nodes for `on_kubelet`: those that this one monitors, or would as owners."""
+        """Return the nodes whose kubelet port the caller should try, and report to `on_kubelet`.
+
+        They are the nodes that this speaker pings, or would ping if they owned an address.
+        """
         return self._speakers.before(NEIGHBOURS) if self._owners else []
 
     def nodes_without_echo(self) -> list[NodeName]:
@@ -291,7 +297,10 @@ class Ownership:
         return self._cluster.node_at(mac)
 
     def known_hosts(self, name: str, *, unless_beside: IPAddress | None = None) -> list[IPAddress]:
-        """Return hosts on an interface's segment; none if it is in the subnet of that address."""
+        """Return the hosts that should answer ARP or NDP on the interface `name`.
+
+        The list is empty if the interface has an address in the same subnet as `unless_beside`.
+        """
         own = self._own_interfaces.by_name.get(name)
         if own is None or (unless_beside and own.address_beside(unless_beside)):
             return []
@@ -303,7 +312,10 @@ class Ownership:
         return None if announcement is None else announcement.stand_in
 
     def overheard(self, key: ServiceKey) -> tuple[Iterable[IPAddress], Iterable[str]]:
-        """Return another node's addresses whose requests this one must hear, and the interfaces."""
+        """Return the addresses and interfaces on which to listen for a Service announced elsewhere.
+
+        This node needs the clients' ARP and NDP requests if it may stand in or take over.
+        """
         match self._groups.announcements.get(key):
             case Announcement(addresses=addresses, state=TakingOver(interfaces=interfaces)):
                 return addresses, interfaces
@@ -329,7 +341,7 @@ class Ownership:
         return ((each.ip, *describe(each.state)) for each in self._unsettled.values())
 
     def election_key(self, key: ServiceKey) -> IPAddress | None:
-        """Return the address whose hash ranks the nodes for a Service, unless it is the first."""
+        """Return the address whose hash ranks the nodes; None if it is the Service's first one."""
         if (announcement := self._groups.announcements.get(key)) is None:
             return None
         group = self._groups.election_of(self._groups.of(announcement))
@@ -360,9 +372,11 @@ class Ownership:
         """
         self._now = now
         self.foreign_hosts.pop(key, None)
-        is_fit = service is not None and unfit_reason(service, view) is None
         self._unsettled.pop(key, None)
-        announcement = self._follow(key, addresses_of(service) if service and is_fit else ())
+        addresses: tuple[IPAddress, ...] = ()
+        if service is not None and unfit_reason(service, view) is None:
+            addresses = addresses_of(service)
+        announcement = self._follow(key, addresses)
         if announcement is None or service is None:
             return decide(service, endpoints, view, node=self._node, now=now)
         if not self.has_records:
@@ -374,7 +388,8 @@ class Ownership:
         election_group = self._groups.election_of(group)
         ev = Evaluation(announcement, group, election_group, service, endpoints, view, now)
         has_answered = announcement.answering is not None
-        decision = (by_plain_rule if self.is_plain else by_record)(self._ctx, ev)
+        rule = by_plain_rule if self.is_plain else by_record
+        decision = rule(self._ctx, ev)
         has_taken = not has_answered and isinstance(announcement.state, Owning)
         if has_taken and not (announcement.unchecked or decision.verdict.placing):
             # its own record would cause a second evaluation, only to end the checks
@@ -384,16 +399,21 @@ class Ownership:
         return decision
 
     def _apply(self, ev: Evaluation, answering: Announce | None) -> None:
-        announcement, key, record = ev.announcement, ev.announcement.key, ev.group.record
+        """Store an evaluation's result, and start or stop the checks that it depends on."""
+        announcement = ev.announcement
+        key = announcement.key
+        record = ev.group.record
         if ev.foreign_hosts:
             self.foreign_hosts[key] = ev.foreign_hosts
         if not isinstance(announcement.state, _SETTLED):
             self._unsettled[key] = announcement
         has_answered = announcement.answering is not None or announcement.ip in self._inherited
         self._inherited.discard(announcement.ip)
-        if has_answered and not answering and record and record.node != self._node:
+        has_withdrawn = has_answered and not answering
+        if has_withdrawn and record and record.node != self._node:
             self._replica.channel.send(record.node, (Withdrawn(record.ip),), now=ev.now)
-        announcement.answering, announcement.vacant_since = answering, ev.vacant_since
+        announcement.answering = answering
+        announcement.vacant_since = ev.vacant_since
         self._dependencies.set(key, ev.dependencies)
         self._pending.set_deadline(key, ev.recheck_at)
         is_probing = any(isinstance(each, ProbeTarget | Takeover) for each in ev.dependencies)
@@ -403,9 +423,8 @@ class Ownership:
         """Probe once by ARP or NDP whether another host also has an address announced here."""
         for announcement in self._groups.having(ip):
             if announcement.answering:
-                for interface in self._own_interfaces.admitted(
-                    announcement.answering.interfaces, ip
-                ):
+                rule = announcement.answering.interfaces
+                for interface in self._own_interfaces.admitted(rule, ip):
                     self._prober.send_once(Probe(interface.name, ip, None), now=now)
 
     def on_joined(self, *, now: float) -> None:
@@ -433,7 +452,7 @@ class Ownership:
             self._groups.merge(record.copy_for(ip), now=now)
 
     def on_start_reported(self) -> None:
-        """Let this node take addresses without an owner: the elections know if it is ready."""
+        """Let this node take addresses without an owner, now that it has gossiped its readiness."""
         self._ctx.has_reported = True
 
     def on_decided(self) -> None:
@@ -450,15 +469,21 @@ class Ownership:
         self._ctx.is_leaving = True
 
     def set_kubelet(self, *, has_stopped: bool) -> None:
-        """Tell the others whether this node's kubelet has stopped. Then its end gets no grace."""
-        self._pending.must_review |= has_stopped != self._is_shutting_down
+        """Tell the other speakers whether this node's kubelet has stopped.
+
+        If it has, the node is shutting down, so they will not wait for this speaker to restart.
+        """
+        if has_stopped != self._is_shutting_down:
+            self._pending.must_review = True
         self._is_shutting_down = has_stopped
 
     def set_api(self, *, is_reachable: bool, now: float = -inf) -> None:
         """Record whether the API server answers, and so whether cached objects are current."""
-        self._pending.must_decide_all |= is_reachable != self._ctx.has_api
+        if is_reachable != self._ctx.has_api:
+            self._pending.must_decide_all = True
         self._pending.decide_again(self._dependencies.users(ApiAnswer()))
-        self._ctx.has_api, self._ctx.api_answered_at = is_reachable, now if is_reachable else -inf
+        self._ctx.has_api = is_reachable
+        self._ctx.api_answered_at = now if is_reachable else -inf
 
     # Events of this node and of the gossip
 
@@ -471,34 +496,44 @@ class Ownership:
 
     def set_macs(self, macs: frozenset[MacAddress]) -> None:
         """Set this node's MAC addresses, by which speakers recognize its ARP and NDP frames."""
-        self._macs, self._pending.must_review = macs, True
+        self._macs = macs
+        self._pending.must_review = True
 
     def set_metadata(self, metadata: bytes) -> None:
         """Set the metadata that this speaker sends to the others along with its interface list."""
-        self._metadata, self._pending.must_review = metadata, True
+        self._metadata = metadata
+        self._pending.must_review = True
 
     def on_members(self, members: Mapping[NodeName, Speaker], *, now: float) -> None:
         """Update which speakers run from the gossip's member list, which includes this one."""
-        speakers, replica = self._speakers, self._replica
+        speakers = self._speakers
         if members == speakers.members:
             return
-        for name in speakers.members.keys() - members.keys() - self._owners - {self._node}:
-            replica.release(name, now=now)
+        gone = speakers.members.keys() - members.keys()
+        for name in gone - self._owners - {self._node}:
+            self._replica.release(name, now=now)
         for name in members:
-            replica.use(name)
+            self._replica.use(name)
         speakers.on_members(members, owners=self._owners, now=now)
-        self._ctx.was_alone |= len(members) == 1 and bool(speakers.unheard(now=now))
+        if len(members) == 1 and speakers.unheard(now=now):
+            self._ctx.was_alone = True
         self._oldest.on_members((member.protocol for member in members.values()), now=now)
-        others = [name for name, member in members.items() if member.protocol >= RECORDS]
-        others = sorted(name for name in others if name != self._node)
-        self._peers = sorted(others, key=lambda name: name not in speakers.running) or self._peers
-        replica.on_members(others, started=speakers.running, now=now)
-        reached = (name for name in others if name in speakers.present)
-        replica.channel.detours.set_members(
-            name for name in reached if members[name].protocol >= DETOURS
-        )
+        self._choose_peers(now)
         self._ctx.took_at = {name: at for name, at in self._ctx.took_at.items() if name in members}
         self._inbox.on_cluster_changed()
+
+    def _choose_peers(self, now: float) -> None:
+        """Choose the speakers to exchange records with, and those that can relay them."""
+        speakers = self._speakers
+        members = speakers.members
+        others = sorted(members.keys() - {self._node})
+        peers = [name for name in others if members[name].protocol >= RECORDS]
+        if peers:
+            self._peers = sorted(peers, key=lambda name: name not in speakers.running)
+        self._replica.on_members(peers, started=speakers.running, now=now)
+        reached = (name for name in peers if name in speakers.present)
+        relays = (name for name in reached if members[name].protocol >= DETOURS)
+        self._replica.channel.detours.set_members(relays)
 
     def on_ended(self, node: NodeName, *, said_goodbye: bool = False, now: float) -> None:
         """Record that a node's speaker has exited: it left the gossip, or its sockets closed."""
@@ -517,7 +552,10 @@ class Ownership:
         return node in self._owners and node in self._speakers.restarting(now=self._now)
 
     def on_not_serving(self, node: NodeName, *, now: float) -> None:
-        """End a node's restart grace for all speakers, since its successor may not probe it."""
+        """End the restart grace of a node that fails the forwarding check.
+
+        All speakers are told, because the node's successor may not be among those that probe it.
+        """
         report = Stopped(node, fails_probes=True)
         if self._speakers.on_stopped(report):
             self._replica.tell_all((report,), now=now)
@@ -546,12 +584,15 @@ class Ownership:
     ) -> None:
         """Record that a TCP connection to the gossip's port was accepted or refused.
 
-        Where a speaker listens, a refusal is a firewall's, which may go on after the node's death.
+        Either shows that the node's kernel is alive, with one exception: if a speaker should be
+        listening there, a refusal comes from a firewall, which may outlive the node.
         """
-        if is_open and (waiting := self._dependencies.users(GossipPort(node))):
-            self._pending.decide_again(() if node in self._ctx.open_ports else waiting)
+        waiting = self._dependencies.users(GossipPort(node))
+        if is_open and waiting and node not in self._ctx.open_ports:
+            self._pending.decide_again(waiting)
             self._ctx.open_ports.add(node)
-        if is_open or address is not None or node not in self._speakers.present:
+        should_listen = address is None and node in self._speakers.present
+        if is_open or not should_listen:
             self.on_echo_reply(node, address, is_echo=False, now=now)
 
     # Time and actions
@@ -577,15 +618,21 @@ class Ownership:
             self._inbox,
             self._pending,
         )
-        own = min(inf if self.has_records else self._records_deadline(), self._review_deadline())
-        return min(own, *(component.next_deadline() for component in timed))
+        deadlines = [component.next_deadline() for component in timed]
+        deadlines.append(self._review_deadline())
+        if not self.has_records:
+            deadlines.append(self._records_deadline())
+        return min(deadlines)
 
     def take_actions(self, *, now: float) -> list[Action]:
         """Run the due failover timers, and return the queued actions in order; safe at any time."""
         self._now = now
-        watch, prober, replica = self._watch, self._prober, self._replica
+        watch = self._watch
+        prober = self._prober
+        replica = self._replica
         if not self.has_records and (replica.is_complete or now >= self._records_deadline()):
-            self.has_records = replica.is_complete = True
+            self.has_records = True
+            replica.is_complete = True
             self._pending.must_decide_all = True
         if self._pending.must_review or prober.changed or now >= self._review_deadline():
             self._review(now)
@@ -601,15 +648,17 @@ class Ownership:
         )
         for dependency in changed:
             self._pending.decide_again(self._dependencies.users(dependency))
-        watch.changed, prober.changed = [], []
+        watch.changed = []
+        prober.changed = []
         for ip in self._plan.take_changes(now=now):
             self._pending.decide_again(each.key for each in self._groups.following(ip))
         self._pending.add(*starmap(Send, replica.channel.datagrams_to_send(now=now)))
         return self._pending.take(now=now)
 
     def _share_watch(self, now: float) -> set[NodeName]:
-        """Tell other speakers which owners this one misses or reaches; return those with news."""
-        watch, channel = self._watch, self._replica.channel
+        """Tell other speakers the results of pings; return the nodes whose health has changed."""
+        watch = self._watch
+        channel = self._replica.channel
         for speaker, name in watch.contradictions:
             channel.send(speaker, (Reached(name),), now=now)
         watch.contradictions = []
@@ -619,8 +668,10 @@ class Ownership:
                 self._pending.add(NodeSilent(name, watch.silent_since(name)))
             is_doubted = watch.health(EchoTarget(name)) is not Health.ANSWERING
             self._speakers.on_doubted(name, is_doubted=is_doubted, now=now)
-            channel.retract(Reached(name) if is_doubted else Silent(name))
-            if not is_doubted:
+            if is_doubted:
+                channel.retract(Reached(name))
+            else:
+                channel.retract(Silent(name))
                 channel.hasten(name, now=now)
         for name in watch.take_reports(now=now):
             if name in self._watched:
@@ -631,7 +682,9 @@ class Ownership:
         return changed
 
     def _records_deadline(self) -> float:
-        members, present = self._speakers.members, self._speakers.present - {self._node}
+        """Return when a starting speaker stops waiting for the others' records."""
+        members = self._speakers.members
+        present = self._speakers.present - {self._node}
         has_old = any(speaker.protocol < RECORDS for speaker in members.values())
         wait_s = RECORDS_S if present and not has_old else 0.0
         return min(self._joined_at + wait_s, self._replica.enough_at)
@@ -649,7 +702,8 @@ class Ownership:
         targets = self._own_interfaces.pending_probes(now=now)
         if self._own_interfaces.is_catching_up and not was_catching_up:
             self._replica.catch_up(self._peers, now=now)
-        self._publish(is_returning=bool(targets) or self._own_interfaces.is_catching_up, now=now)
+        is_returning = bool(targets) or self._own_interfaces.is_catching_up
+        self._publish(is_returning=is_returning, now=now)
         known = self._replica.facts
         if self._pending.must_review:
             members = (name for name in (self._node, *self._speakers.members) if name in known)
@@ -665,6 +719,7 @@ class Ownership:
             self._pending.add(Mute(muted))
 
     def _publish(self, *, is_returning: bool, now: float) -> None:
+        """Send this node's interfaces and state to the other speakers, if they have changed."""
         before = self._replica.facts[self._node]
         facts = Facts(
             interfaces=self._own_interfaces.published(),
@@ -682,7 +737,8 @@ class Ownership:
         if facts != before:
             self._replica.publish(facts, now=now)
             self._cluster.on_macs_changed()
-        if facts != replace(before, metadata=facts.metadata, macs=facts.macs):
+        affects_decisions = facts != replace(before, metadata=facts.metadata, macs=facts.macs)
+        if affects_decisions:
             self._inbox.on_cluster_changed()
 
     def _follow(self, key: ServiceKey, addresses: tuple[IPAddress, ...]) -> Announcement | None:
@@ -702,25 +758,32 @@ class Ownership:
         return announcement if addresses else None
 
     def _is_unchecked(self, ip: IPAddress) -> bool:
-        """Return whether an address needs probes. At the start, any may be in service already."""
+        """Return whether to probe for a foreign host before announcing an address."""
         if others := self._groups.having(ip):
             return any(ip in other.unchecked for other in others)
-        return self._ctx.has_decided and (ip not in self.records or ip in self.records[ip].withheld)
+        if not self._ctx.has_decided:
+            return False  # what a starting speaker finds may be in service already
+        record = self.records.get(ip)
+        return record is None or ip in record.withheld
 
     def _on_record(self, announcement: Announcement) -> None:
         """Evaluate a Service whose record has changed; withdraw it at once if it has moved."""
         group = self._groups.of(announcement)
         if self._ctx.is_leaving and group.split_since < inf:  # it will see no Service change
             self._groups.follow_best(group)
-        record, stand_in = group.record, announcement.stand_in
-        announcement.contradiction, announcement.vacant_since = None, inf
+        record = group.record
+        stand_in = announcement.stand_in
+        announcement.contradiction = None
+        announcement.vacant_since = inf
         self._pending.decide_again((announcement.key,))
         if record is None or (stand_in and stand_in.owner != record.node):
             announcement.stand_in = None
-        if announcement.answering and record and record.node != self._node and not self.is_plain:
+        is_elsewhere = record is not None and record.node != self._node
+        if announcement.answering and is_elsewhere and not self.is_plain:
             self._pending.add(Withdraw(announcement.key))
 
     def _count_arp(self, key: ServiceKey, addresses: Iterable[IPAddress]) -> None:
+        """Set the addresses that a Service sends ARP for; the rate limit grows with their total."""
         users = self._arp_users
         for ip in self._arp_addresses.pop(key, ()):
             users[ip] -= 1
@@ -740,6 +803,7 @@ class Ownership:
         return interface is not None and self._hosts.may_repeat(interface, target, now=self._now)
 
     def _begin(self, dependency: Dependency) -> None:
+        """Start a check, because the first decision has come to depend on it."""
         match dependency:
             case Owner(node):
                 self._owners.add(node)
@@ -759,6 +823,7 @@ class Ownership:
                 assert_never(dependency)
 
     def _end(self, dependency: Dependency) -> None:
+        """Stop a check, because no decision depends on it any more."""
         match dependency:
             case Owner(node):
                 self._owners.remove(node)
